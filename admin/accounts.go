@@ -3,15 +3,16 @@ package admin
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"slices"
-	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 func (a *api) accountRoutes() {
@@ -26,10 +27,6 @@ func (a *api) accountRoutes() {
 		summary: "Freeze an account: refuse all its checks; events are still recorded", reach: ofAccount, needs: "account:write"}, a.freeze(true))
 	handle(a, route{method: http.MethodPost, path: path + "/unfreeze", id: "unfreeze-account", tag: "accounts",
 		summary: "Unfreeze an account", reach: ofAccount, needs: "account:write"}, a.freeze(false))
-}
-
-type accountInput struct {
-	Account string `path:"account"`
 }
 
 type listAccountsInput struct {
@@ -55,27 +52,6 @@ func (a *api) listAccounts(ctx context.Context, in *listAccountsInput) (*answer[
 		}
 	}
 	return out, nil
-}
-
-// accountsSeen returns the ids of the accounts that the caller reaches and a search finds, ascending.
-func (a *api) accountsSeen(ctx context.Context, search string) []string {
-	who, named := whoAsks(ctx), nameMatcher(search)
-	if who.token != nil && who.bound() == "" {
-		return a.machine.AccountIDs(func(x *fsm.Account) bool { return named(x.ID, x.Name) })
-	}
-	ids := who.accounts()
-	a.machine.View(func(v *fsm.View) {
-		ids = slices.DeleteFunc(ids, func(id string) bool { return v.Account(id) == nil || !named(id, v.Account(id).Name) })
-	})
-	return ids
-}
-
-// nameMatcher returns whether an id or a name has a text in it, in any case.
-func nameMatcher(search string) func(id, name string) bool {
-	lower := strings.ToLower(strings.TrimSpace(search))
-	return func(id, name string) bool {
-		return lower == "" || fold.Contains(id, lower) || fold.Contains(name, lower)
-	}
 }
 
 type putAccountInput struct {
@@ -147,10 +123,41 @@ func (a *api) readAccount(id string) (*answer[client.Account], error) {
 	return &out, err
 }
 
-// mustHaveAccount returns an error if the account does not exist.
-func mustHaveAccount(v *fsm.View, id string) error {
-	if v.Account(id) == nil {
-		return noAccount(id)
+// describeAccount documents that an account is put with its name, or with one of the other settings.
+func describeAccount(registry huma.Registry) {
+	s := registry.SchemaFromRef(registry.Schema(reflect.TypeFor[client.Account](), true, "").Ref)
+	s.AnyOf = []*huma.Schema{{Required: []string{"name"}}, {Required: []string{"sign_in"}}, {Required: []string{"embed_origins"}}, {Required: []string{"detect_subjects"}}, {Required: []string{"pseudonymize"}}}
+}
+
+func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
+	out := client.Account{
+		ID: x.ID, Name: x.Name, Timezone: x.Zone(), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
+		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
 	}
-	return nil
+	if require := people.Of(v).Requires(x.ID); require != people.RequireNothing {
+		out.SignIn = &client.SignInRule{Require: string(require)}
+	}
+	if gateway.Of(v).Settings(x.ID).NoDetection {
+		out.DetectSubjects = new(false)
+	}
+	if subjects := x.Pseudonyms.Covered(); len(subjects) > 0 {
+		out.Pseudonymize = &subjects
+	}
+	if origins := embed.Of(v).Origins(x.ID); len(origins) > 0 {
+		out.EmbedOrigins = &origins
+	}
+	return out
+}
+
+// requireSignIn sets how people have to sign in to enter an account. Nobody locks himself out.
+func (a *api) requireSignIn(ctx context.Context, account string, require people.Require) error {
+	set := people.RequireSignIn{Account: account, Require: require}
+	who := whoAsks(ctx)
+	if who.person != nil && who.session == nil {
+		return forbidden("sign in to change this: a personal token does not show that you would still get in")
+	}
+	if who.session != nil {
+		set.Factors = who.session.Factors
+	}
+	return a.propose(ctx, people.Body(set))
 }

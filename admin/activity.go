@@ -94,8 +94,6 @@ func (a *api) getActivity(ctx context.Context, in *keyInput) (*answer[client.Act
 	return &answer[client.Activity]{Index: index, Body: out}, nil
 }
 
-const dayMS = 24 * 60 * 60 * 1000
-
 // seesActivity reports whether the caller may read another member's sums, which cover all of that member's places.
 func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
 	if whoAsks(ctx).actor.Type == fsm.ActorEmbed {

@@ -3,25 +3,9 @@ package admin
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/bursar-dev/bursar/fsm"
 )
-
-// priced records an event of alice with a model, as a node that priced it by a book would.
-func (p *plane) priced(id, model string, input, usd int64, version uint64) {
-	p.t.Helper()
-	at := time.Now().UnixMilli()
-	e := fsm.Event{
-		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"}, Model: model,
-		Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: input}, {Capability: fsm.CapTokens, Amount: input}, {Capability: fsm.CapUSD, Amount: usd}},
-		At:    at, ReceivedAt: at, Node: 1, Pricing: &fsm.Pricing{Version: version, Model: model},
-	}
-	copy(e.Hash[:], id)
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
-}
 
 func TestAnEventIsVoidedAdjustedAndPricedAnew(t *testing.T) {
 	p := newPlane(t)

@@ -8,8 +8,6 @@ import (
 	"github.com/bursar-dev/bursar/admin/deliver"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/notice"
-	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
@@ -101,19 +99,4 @@ func wireAlert(x *fsm.Alert) client.Alert {
 		a.Threshold, a.Also = b.Threshold, &also
 	}
 	return a
-}
-
-// tellLocked adds an alert to each account of a person at whose password somebody guesses too often. A node
-// calls it when it hears of the lock, so there are at most as many log entries as nodes for each lock.
-func (a *api) tellLocked(p *people.Person) {
-	ctx, cancel := context.WithTimeout(context.Background(), writeWait)
-	defer cancel()
-	var members []*people.Member
-	a.machine.View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, now()) })
-	for _, m := range members {
-		report := notice.Report{Alert: fsm.Alert{Event: fsm.EventMemberLocked, Account: m.Account, Target: m.ID}}
-		if _, err := a.cluster.Propose(ctx, fsm.Actor{Type: "node", ID: a.node, Name: a.node}, notice.Body(notice.Command{Report: &report})); err != nil {
-			a.log.Warn("a member is locked out, and the alert could not be raised", "account", m.Account, "member", m.ID, "error", err)
-		}
-	}
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/client"
 )
 
 func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
@@ -69,5 +71,14 @@ func TestAChannelSaysWhichFieldIsWrong(t *testing.T) {
 	}
 	if r := p.call(p.root, "PUT", "/v1/accounts/acme/channels/x", `{"type":"webhook","url":"https://example.com/"}`); r.status != http.StatusServiceUnavailable || !strings.Contains(string(r.body), "--master-key-file") || r.json["missing"] != "master-key-file" {
 		t.Errorf("without a master key: %d %s", r.status, r.body)
+	}
+}
+
+func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
+	w := newWalk(t)
+	w.must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
+	c := decoded[client.List[client.Channel]](t, w.must("GET", "/v1/accounts/acme/channels", "").body).Items[0]
+	if c.Status != "active" || !strings.Contains(c.Failing, "--smtp-url") || !c.ToConcerned {
+		t.Errorf("%+v", c)
 	}
 }

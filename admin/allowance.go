@@ -3,93 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/people"
 )
-
-// held is a budget that the calls of a key or of a member meet. One that a default gives has no id and
-// no number until its first call.
-type held struct {
-	*fsm.Assignment
-	of, name string          // as in client.Allowance
-	rest     *fsm.Assignment // its unallocated rest, if the calls are held to that
-	decimals int             // of its capability; a key cannot list those
-}
-
-// duePrefix begins what stands for the id of such a budget.
-const duePrefix = "due_"
-
-// id returns what a request for more names the budget by.
-func (h held) id() string { return cmp.Or(h.ID, h.due()) }
-
-// due identifies a budget without its id, so it still does after the first call.
-func (h held) due() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %v", h.Entity, h.Subject, h.Capability, h.Models, h.Cadence))
-	return fmt.Sprintf("%s%x", duePrefix, sum[:12])
-}
-
-// heldByKey returns every budget that a key's calls meet, but for those of subjects that calls name.
-func heldByKey(v *fsm.View, k *access.Key) (all []held) {
-	for at := range access.Of(v).Lineage(k) {
-		of := client.OfParent
-		if at == k {
-			of = client.OfKey
-		}
-		all = append(all, heldOfKey(v, at, of)...)
-	}
-	return append(all, heldAbove(v, k.Account, k.Entity, k.TopID(), k.Member)...)
-}
-
-// heldOfKey returns the budgets of a key itself. A default for members may be under the key, too.
-func heldOfKey(v *fsm.View, k *access.Key, of string) []held {
-	all := heldOf(v, k.Account, fsm.Spender{Entity: k.ID}, k.ID, of, k.Name)
-	if owner := wireOwner(v, k.Account, k.Member); owner != nil {
-		all = append(all, heldOf(v, k.Account, memberAt(k.ID, owner), k.ID, client.OfMember, nameOf(owner))...)
-	}
-	return all
-}
-
-// heldAbove returns the budgets of an entity and of those above it, as calls from leaf meet them. With a
-// member, it has the member's budgets at these entities, too.
-func heldAbove(v *fsm.View, account, entity, leaf, member string) (all []held) {
-	owner := wireOwner(v, account, member)
-	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
-		of := client.OfShared
-		if owner != nil {
-			all = append(all, heldOf(v, account, memberAt(e.ID, owner), leaf, client.OfMember, nameOf(owner))...)
-			if people.Of(v).StandsFor(e, member) {
-				of = client.OfMember
-			}
-		}
-		all = append(all, heldOf(v, account, fsm.Spender{Entity: e.ID}, leaf, of, cmp.Or(e.Name, e.ID))...)
-	}
-	return all
-}
-
-func heldOf(v *fsm.View, account string, sp fsm.Spender, leaf, of, name string) (all []held) {
-	for _, x := range v.BudgetsOf(account, sp) {
-		if !slices.ContainsFunc(x.Scope, func(id string) bool { return !v.Within(account, leaf, id) }) {
-			all = append(all, held{x, of, name, v.RestFor(x, leaf), int(v.Capability(x.Capability).Decimals)})
-		}
-	}
-	return all
-}
-
-// memberPrefix begins the subject of a member's budgets.
-const memberPrefix = fsm.SubjectMember + ":"
-
-func memberAt(entity string, o *client.Owner) fsm.Spender {
-	return fsm.Spender{Entity: entity, Subject: memberPrefix + strings.ToLower(o.Email)}
-}
-
-func nameOf(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
 
 // allowances reads lists of budgets at one index, with what is reserved of them. Of the shared budgets in
 // a list it keeps those that would refuse a call before the others do.

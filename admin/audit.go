@@ -180,21 +180,6 @@ func auditEncoder(w io.Writer) *json.Encoder {
 	return e
 }
 
-// exported puts on the audit trail that the caller takes a whole list with him. An export that cannot be
-// recorded is refused, unless the caller reads from a node that has lost its leader.
-func (a *api) exported(ctx context.Context, action, account, format string) error {
-	detail, err := json.Marshal(map[string]string{"format": format})
-	if err != nil {
-		return err
-	}
-	err = a.note(ctx, fsm.Note{Account: account, Action: action, Target: account, Detail: detail})
-	if err != nil && whoAsks(ctx).stale && problemOf(err).Status == http.StatusServiceUnavailable {
-		a.log.Warn("an export is not on the audit trail, because the cluster has no leader", "action", action, "account", account, "by", whoAsks(ctx).actor.ID)
-		return nil
-	}
-	return err
-}
-
 func (a *api) verification(verify func() (entries, brokenAt uint64, err error)) (*answer[client.AuditVerification], error) {
 	index := a.applied()
 	entries, brokenAt, err := verify()
@@ -221,4 +206,17 @@ func wireAudit(stored *fsm.AuditEntry) client.AuditEntry {
 		e.AccountSeq, e.AccountHash = &x.AccountSeq, &hash
 	}
 	return e
+}
+
+// namedAudit returns wireAudit with the names of pseudonyms. It serves one page.
+func namedAudit(m *fsm.Machine) func(*fsm.AuditEntry) client.AuditEntry {
+	names := map[string]*fsm.Names{} // by account
+	return func(stored *fsm.AuditEntry) client.AuditEntry {
+		if names[stored.Account] == nil {
+			names[stored.Account] = m.Names(stored.Account)
+		}
+		e := wireAudit(stored)
+		e.Names = names[stored.Account].OfEntry(stored)
+		return e
+	}
 }

@@ -242,3 +242,39 @@ func TestAnExportIsOnTheTrailOrDoesNotHappen(t *testing.T) {
 		t.Error("an export that is on no trail was sent")
 	}
 }
+
+func TestAuditNamesWhoDidWhat(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	p.must("POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`)
+	p.apply(fsm.PutAccount{ID: "globex"})
+	r := p.must("GET", "/v1/audit?action=entity.move", "")
+	list := r.json["items"].([]any)
+	if len(list) != 1 {
+		t.Fatalf("entity.move: %s", r.body)
+	}
+	e := list[0].(map[string]any)
+	actor := e["actor"].(map[string]any)
+	if actor["type"] != "token" || !strings.HasPrefix(actor["id"].(string), "tok_") || e["ip"] != "127.0.0.1" || e["target"] != "carol" || e["account"] != "acme" {
+		t.Errorf("entry = %v", e)
+	}
+	if e["from"].(map[string]any)["parent"] != "team-b" || e["to"].(map[string]any)["parent"] != "team-a" {
+		t.Errorf("from %v to %v", e["from"], e["to"])
+	}
+	if len(e["hash"].(string)) != 64 {
+		t.Errorf("hash = %v", e["hash"])
+	}
+	bound := p.token(fsm.RoleAuditor, "acme")
+	for _, x := range p.call(bound, "GET", "/v1/audit", "").items("account") {
+		if x != "acme" {
+			t.Errorf("acme's auditor sees an entry of %s", x)
+		}
+	}
+	if r := p.call(bound, "GET", "/v1/audit?account=globex", ""); r.status != 404 {
+		t.Errorf("audit of another account: %d, want 404", r.status)
+	}
+	v := p.must("GET", "/v1/audit/verify", "")
+	if v.json["valid"] != true || v.json["entries"].(float64) < 5 || v.json["broken_at"] != nil {
+		t.Errorf("verify: %s", v.body)
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -105,28 +104,4 @@ func (a *api) backup(ctx context.Context, write func(context.Context, io.Writer)
 		}
 		a.log.Info("backup sent", "request", w.Header().Get(headerRequestID), "index", index, "took", time.Since(began))
 	}}, nil
-}
-
-// maxPiece is the number of bytes that make one piece of a long answer.
-const maxPiece = 1 << 20
-
-// pacedWriter allows each piece of a long answer as much time as a short answer has in all. A
-// caller that stops reading is cut off, and the node releases what it keeps for it.
-type pacedWriter struct {
-	w     http.ResponseWriter
-	rc    *http.ResponseController
-	begun bool // something was written
-}
-
-// Write implements io.Writer.
-func (p *pacedWriter) Write(b []byte) (n int, err error) {
-	p.begun = true
-	for piece := range slices.Chunk(b, maxPiece) {
-		p.rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // only recorders in tests do not support it
-		sent, err := p.w.Write(piece)
-		if n += sent; err != nil {
-			return n, err
-		}
-	}
-	return n, nil
 }

@@ -1,35 +1,12 @@
 package admin
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 )
-
-func TestABackupTokenCanDoNothingElse(t *testing.T) {
-	p := newPlane(t)
-	token := p.must("POST", "/v1/tokens", `{"name":"nightly","role":"backup"}`).json["token"].(string)
-	opens := map[string]int{"POST /v1/cluster/backup": 200, "POST /v1/cluster/backup/report": 204,
-		"POST /v1/cluster/backup/state": 200, "GET /v1/cluster/backup/segment?ledger=acme&through=1": 404}
-	fill := strings.NewReplacer("{account}", "acme", "{", "", "}", "")
-	for _, c := range append(roleMatrix[:len(roleMatrix):len(roleMatrix)], roleCase{method: "POST", path: "/console/session"}, roleCase{method: "GET", path: "/v1/nothing"}) {
-		want, open := opens[c.method+" "+c.path]
-		if !open {
-			want = 403
-		}
-		wantStatus(t, c.method+" "+c.path, p.call(token, c.method, fill.Replace(c.path), c.body), want)
-	}
-	if r := p.call(p.root, "POST", "/v1/tokens", `{"name":"x","role":"backup","account":"acme"}`); r.field() != "account" {
-		t.Errorf("a backup token of one account: %d %s", r.status, r.body)
-	}
-	if fsm.Version2.Admits(fsm.PutToken{Token: fsm.Token{Role: fsm.RoleBackup}}) == nil {
-		t.Error("a cluster of version 2 takes a backup token")
-	}
-}
 
 func TestFailedBackupsAreCountedAndAlertTheOperatorsOnce(t *testing.T) {
 	f := newFront(t)

@@ -19,9 +19,6 @@ const (
 	reservedRetry = 100 * time.Millisecond // before the read starts again
 )
 
-// errNotAllSaid: a node that counts as live has not said what it has set aside.
-var errNotAllSaid = errors.New("a live node did not report its reservations")
-
 func (a *api) balanceRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/balances", id: "list-balances", tag: "budgets",
 		summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
@@ -114,24 +111,6 @@ func cloneBudget(b fsm.Budget) fsm.Budget {
 	b.Leases = slices.Clone(b.Leases)
 	return b
 }
-
-// members is what balances need to know about the nodes.
-type members struct {
-	names map[fsm.NodeNum]string
-	doubt map[fsm.NodeNum]bool // dead, stopped or removed, so what they have leased is in doubt
-}
-
-func membersOf(v *fsm.View) members {
-	m := members{names: map[fsm.NodeNum]string{}, doubt: map[fsm.NodeNum]bool{}}
-	for _, n := range v.Nodes() {
-		m.names[n.Num] = n.Name
-		m.doubt[n.Num] = inDoubt(n)
-	}
-	return m
-}
-
-// inDoubt reports whether nobody can say how much of its leases a node has spent.
-func inDoubt(n *fsm.Node) bool { return n.Dead || n.Drained || n.RemovedAt != 0 }
 
 // balances completes rows with what the live nodes have set aside just now. For a stale read, the
 // nodes that answer are enough.

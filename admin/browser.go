@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -101,14 +100,6 @@ func (b *browser) device() (digest [32]byte) {
 	return digest
 }
 
-// as returns a context in which p proposes changes about himself.
-func as(ctx context.Context, p *people.Person) context.Context {
-	ctx = asActor(ctx, fsm.Actor{Type: "member", ID: p.ID, Name: personName(p), IP: browserOf(ctx).ip()})
-	who := whoAsks(ctx)
-	who.person = p
-	return context.WithValue(ctx, identityKey{}, who)
-}
-
 // personName is what the audit trail calls a person.
 func personName(p *people.Person) string { return actorName(cmp.Or(p.Name, p.Email)) }
 
@@ -120,10 +111,4 @@ func actorName(name string) string {
 		}
 		return r
 	}, name))
-}
-
-// asActor returns a context in which an actor proposes changes that the handler has judged.
-func asActor(ctx context.Context, actor fsm.Actor) context.Context {
-	judged := true
-	return context.WithValue(ctx, identityKey{}, identity{actor: actor, judged: &judged})
 }

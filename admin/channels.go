@@ -203,9 +203,6 @@ func (a *api) checkReceiver(c *notice.Channel) error {
 	return nil
 }
 
-// hidden stands for the part of a URL that is a secret.
-const hidden = "…"
-
 // shownURL returns a channel's URL as people may see it. Anybody who knows the last part of Slack's, as in
 // /services/T…/B…/…, can write there.
 func shownURL(c *notice.Channel) string {

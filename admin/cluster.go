@@ -240,3 +240,22 @@ func addAmount(a, b int64) int64 {
 	}
 	return 1<<63 - 1
 }
+
+func (a *api) vaultRoutes() {
+	handle(a, route{method: http.MethodPost, path: "/v1/keyset/rotate", id: "rotate-keyset", tag: "providers",
+		summary: "Rotate the data encryption key; stored secrets stay readable", reach: ofAll}, a.rotateKeyset)
+}
+
+func (a *api) rotateKeyset(ctx context.Context, _ *struct{}) (*done, error) {
+	if a.vault == nil || a.vault.master == nil {
+		return nil, startedWithout("master-key-file", "this node has no master key: use a node that has one")
+	}
+	k, version, err := a.vault.open()
+	if err == nil {
+		_, err = a.newKeyset(ctx, k, version)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &done{Index: a.applied()}, nil
+}

@@ -11,12 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// creditBudget gives an entity a budget of output tokens that takes credit grants, and returns its id.
-func (p *plane) creditBudget(entity string) string {
-	r := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"`+entity+`","capability":"output_tokens","limit":0,"cadence":"never","low_balance":50}]}`)
-	return r.json["assignments"].([]any)[0].(map[string]any)["id"].(string)
-}
-
 func TestCreditsOverTheAPI(t *testing.T) {
 	p := newPlane(t)
 	p.company()

@@ -1,36 +1,14 @@
 package admin
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"testing"
 
-	"github.com/bursar-dev/bursar/cluster/guess"
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/internal/mail"
 )
-
-// wantStatus fails a test unless a reply has a status.
-func wantStatus(t *testing.T, what string, r reply, status int) {
-	t.Helper()
-	if r.status != status {
-		t.Errorf("%s: %d %.200s, want %d", what, r.status, r.body, status)
-	}
-}
-
-// holding returns the token of somebody with one role in acme.
-func holding(role, entity string) string {
-	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: entity}}})
-}
 
 // acceptance returns the body that accepts the invitation in a reply.
 func acceptance(invited reply) string {
@@ -120,32 +98,6 @@ func TestWhoeverHasSeenALinkGainsNothingByIt(t *testing.T) {
 	}
 }
 
-func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	var called atomic.Bool
-	go func() {
-		if c, err := l.Accept(); err == nil {
-			called.Store(true)
-			l.Close()
-			c.Close()
-		}
-	}()
-	sender, err := mail.New("smtp://"+l.Addr().String(), "bursar@acme.test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, hangUp := context.WithCancel(t.Context())
-	hangUp()
-	a := &api{outside: Outside{Mail: sender}, log: slog.New(slog.DiscardHandler)}
-	if a.mailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
-		t.Error("the mail server was not tried, so the caller gets the link")
-	}
-}
-
 func TestWhatAMemberHandsOutEndsWithHisRightToIt(t *testing.T) {
 	f := newFront(t)
 	ada := f.join("ada@acme.test")
@@ -181,97 +133,4 @@ func TestWhatAMemberHandsOutEndsWithHisRightToIt(t *testing.T) {
 		})
 		wantStatus(t, "a write of her view that was under way", f.call(page, "POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"acme"}`), 409)
 	}, first, secret(f.call(first, "POST", "/v1/tokens", access)), secret(f.call(first, "POST", embeds, view)))
-}
-
-// rightGuesses is a cluster that remembers what was guessed right.
-type rightGuesses struct {
-	*fakeCluster
-	keys map[guess.Key]bool
-}
-
-func (c rightGuesses) Guess(ctx context.Context, r guess.Request) (guess.Answer, error) {
-	if r.Step == guess.Right {
-		c.keys[r.Key] = true
-	}
-	return c.fakeCluster.Guess(ctx, r)
-}
-
-// A right guess forgives the wrong ones under its key. So two secrets must never share a key: whoever knows one
-// could guess at the other without end.
-func TestEachSecretHasItsOwnCountOfGuesses(t *testing.T) {
-	f := newFront(t)
-	shared := f.join("ada@acme.test")
-	shared.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("eve@acme.test", "auditor", "acme"), goodPassword))
-	a, _ := build(f.config())
-	right := rightGuesses{f.cluster, map[guess.Key]bool{}}
-	a.cluster = right
-	r := httptest.NewRequest("POST", f.nodes[0].URL, nil)
-	for _, c := range shared.jar.Cookies(r.URL) {
-		r.AddCookie(c)
-	}
-	ctx := context.WithValue(a.inBrowser(nil, r), identityKey{}, identity{session: &people.Session{}})
-	ada, then := a.personByEmail("ada@acme.test"), func(*people.Person, people.Proof) error { return nil }
-	err := errors.Join(
-		a.prove(ctx, attempt{email: "ada@acme.test", password: goodPassword}, then),
-		a.prove(ctx, attempt{email: "eve@acme.test", password: goodPassword}, then),
-		a.checkOld(ctx, ada, goodPassword),
-		a.guessCode(ctx, ada, "", &people.Proof{}),
-	)
-	if err != nil || len(right.keys) != 4 {
-		t.Errorf("%d counts for two people's sign-ins in one browser, and a session's password and code; want 4: %v", len(right.keys), err)
-	}
-}
-
-// Somebody who finds a key may try to revoke it by its secret. Nothing is ever taken off the trail.
-func TestARefusedWritePutsNoSecretOnTheTrail(t *testing.T) {
-	key, _ := newSecret()
-	token, _ := NewToken()
-	for _, secret := range []string{key, token} {
-		s := denials{writing: true} // so that the refusal waits
-		s.add(fsm.Actor{}, fsm.Note{Target: secret, Reason: mayNot("key:write", secret).Error()})
-		if n := s.waiting[0].note; strings.Contains(n.Target+n.Reason, secret[3:]) {
-			t.Errorf("target %q, reason %q", n.Target, n.Reason)
-		}
-	}
-}
-
-func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
-	w := newWalk(t)
-	search, zebra := holding(people.ProjectAdmin, "search"), holding(people.ProjectAdmin, "zebra")
-	key := "keys/" + w.must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).json["id"].(string)
-	for i, c := range []struct {
-		who, method, path, body string
-		want                    int
-	}{
-		{zebra, "PUT", "policies/draft", `{"concurrent":1}`, 200},
-		{w.root, "PUT", "policies/draft", `{"concurrent":2}`, 200},
-		{search, "GET", "policies/draft", "", 403},
-		{search, "PUT", "policies/draft", `{}`, 403},
-		{search, "PUT", "policies/draft/bindings", `{"entities":["search"]}`, 403},
-		{search, "POST", "keys", `{"name":"x","entity":"search","policies":["draft"]}`, 403},
-		{search, "PUT", key, `{"policies":["draft"]}`, 403},
-		{search, "DELETE", "policies/draft", "", 403},
-		{zebra, "DELETE", "policies/draft", "", 204},
-
-		// Every project may use a policy of the account. None makes it its own that way.
-		{w.root, "PUT", "policies/common", `{"concurrent":1}`, 200},
-		{search, "PUT", "policies/common", `{}`, 403},
-		{search, "PUT", "policies/common/bindings", `{"entities":["search"]}`, 200},
-		{search, "POST", "keys", `{"name":"x","entity":"search","policies":["common"]}`, 200},
-		{search, "PUT", key, `{"policies":["common"]}`, 200},
-		{search, "PUT", "policies/common", `{}`, 403},
-		{zebra, "GET", "policies/common", "", 200},
-
-		{zebra, "PUT", "policies/zebra-policy", `{}`, 200}, // the account has bound it to his project alone
-
-		// Unpriced calls pass the budgets above, so only the account allows them.
-		{search, "PUT", "policies/lax", `{"allow_unpriced":true}`, 403},
-		{search, "PUT", "policies/strict", `{"refuse_unpriced_tools":true}`, 200},
-		{w.root, "PUT", "policies/lax", `{"allow_unpriced":true}`, 200},
-		{search, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 403},
-		{search, "PUT", key, `{"policies":["lax"]}`, 403},
-		{w.root, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 200},
-	} {
-		wantStatus(t, fmt.Sprint(i, " ", c.method, " ", c.path), w.call(c.who, c.method, "/v1/accounts/acme/"+c.path, c.body), c.want)
-	}
 }

@@ -6,6 +6,10 @@
 // # A request, in the order in which it is handled
 //
 //	api.go, outside.go    what the API is made of, and how it reaches people
+//	routes.go, paths.go, openapi.go   every route, those without a token, and their document
+//	state.go, nodes.go    reading and writing the replicated state
+//	caller*.go, credentials.go   who the caller is
+//	wire_names.go, assignments_wire.go, audit_note.go, request_approval.go
 //	harden.go             limits, request ids, panics
 //	mux.go, route.go, operation.go   which operation it is
 //	target.go             which entities it concerns
@@ -29,8 +33,8 @@
 //	accounts.go, entities.go, family.go       accounts and their trees
 //	erasures.go                               pseudonyms, and erasing a person
 //	deletions.go                              closing an account; the nodes' scrubs
-//	catalog.go, derived.go                    entity types and capabilities
-//	search.go, names.go, key_names.go         finding things, and the names of ids
+//	catalog.go                                entity types and capabilities
+//	search.go, names.go                       finding things, and the names of ids
 //	assignments.go, guarantee.go, defaults.go, balances.go  budgets
 //	overspend.go                              by how much a budget was passed
 //	credits.go                                credit grants, and their monthly statements
@@ -46,7 +50,7 @@
 //	plans.go                                  all policies of one entity, replaced in one step
 //	members.go, roles.go, tokens.go, me.go, explain.go    who may do what, and why
 //	identity_providers.go, directory.go, scim*.go         SSO and SCIM
-//	embeds.go, frames.go                      embedded views, and the sites that may frame them
+//	embeds.go                                 embedded views, and the sites that may frame them
 //	provider*.go, gateway_trial.go, sinks.go  providers, their health and tests; log exports
 //	services.go, service_probe.go             MCP servers and guardrails, their health and tests
 //	prices*.go                                the price book

@@ -1,16 +1,14 @@
 package admin
 
 import (
+	"bytes"
 	"encoding/json"
-	"log/slog"
-	"net/http"
-	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/modules"
 )
 
 // contract lists the calls of the contract that this package serves.
@@ -279,32 +277,6 @@ var signingIn = []string{
 	"POST /v1/password/reset",
 }
 
-// document fetches /openapi.json.
-func document(t *testing.T) map[string]any {
-	t.Helper()
-	a := New(Config{Machine: openMachine(t)})
-	rec := httptest.NewRecorder()
-	a.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))
-	if rec.Code != http.StatusOK {
-		t.Fatalf("GET /openapi.json: %d %s", rec.Code, rec.Body)
-	}
-	var doc map[string]any
-	if err := json.Unmarshal(rec.Body.Bytes(), &doc); err != nil {
-		t.Fatal(err)
-	}
-	return doc
-}
-
-func openMachine(t testing.TB) *fsm.Machine {
-	t.Helper()
-	m, err := fsm.Open(t.TempDir(), fsm.Options{Logger: slog.New(slog.DiscardHandler), Modules: modules.All()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { m.Close() })
-	return m
-}
-
 func TestDocumentNamesEveryCallOfTheContractAndNoOther(t *testing.T) {
 	var got []string
 	for path, item := range document(t)["paths"].(map[string]any) {
@@ -420,5 +392,21 @@ func TestDocumentStatesTheBoundsThatAreEnforced(t *testing.T) {
 	}
 	if _, ok := schemas["ErrorModel"]; ok {
 		t.Error("an error that no call answers is documented")
+	}
+}
+
+// The zero value is the response with the most nils.
+func TestNoTypeOfTheDocumentEncodesANullThatItForbids(t *testing.T) {
+	registry := documented().openapi.Components.Schemas
+	for name, s := range registry.Map() {
+		zero, _ := withoutNulls(reflect.Zero(registry.TypeFromRef("#/components/schemas/" + name)))
+		var text bytes.Buffer
+		var v any
+		if err := writeJSON(&text, zero.Interface()); err != nil || json.Unmarshal(text.Bytes(), &v) != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if found := strayNulls(registry, s, v, name); found != nil {
+			t.Errorf("null at %v", found)
+		}
 	}
 }

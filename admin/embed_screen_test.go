@@ -2,7 +2,6 @@ package admin
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,8 +9,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
-
-const sellCredits = `{"capabilities":[{"id":"credits","unit":"credit","from_cost":{"rate":"7654321"}}]}`
 
 // Every operation is called by views that may do everything but read the ledger. Every amount of dollars, and
 // the rate, has the digits 7654321.
@@ -51,65 +48,6 @@ func TestAViewWithoutTheLedgerLearnsNoCost(t *testing.T) {
 					}
 				}
 			}
-		}
-	}
-}
-
-func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/capabilities", sellCredits)
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
-	view := p.must("POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["entity:read","assignment:read","assignment:write"],"capabilities":["credits"]}`).json["token"].(string)
-	for _, step := range []struct {
-		budget string
-		status int
-	}{
-		{`"entity":"alice","capability":"credits","limit":60,"cadence":"month"`, 200},
-		{`"entity":"bob","capability":"credits","limit":41,"cadence":"month","mode":"cap"`, 409},
-		{`"entity":"bob","capability":"credits","limit":41,"cadence":{"every":"month","timezone":"Asia/Tokyo"}`, 409},
-		{`"entity":"bob","capability":"credits","limit":null,"cadence":"month"`, 400},
-		{`"entity":"bob","capability":"credits","limit":1,"cadence":"day","mode":"allocated"`, 403},
-		{`"entity":"bob","capability":"usd","limit":1,"cadence":"month"`, 403},
-		{`"entity":"bob","capability":"credits","limit":15,"cadence":"month"`, 200},
-	} {
-		if r := p.call(view, "PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[{%s}]}`, step.budget)); r.status != step.status {
-			t.Errorf("%s: %d %s, want %d", step.budget, r.status, r.body, step.status)
-		}
-	}
-	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated":25`) {
-		t.Errorf("the pool: %s", r.body)
-	}
-	others := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"credits","limit":500,"cadence":"month"},
-		{"entity":"team-a","capability":"usd","limit":500,"cadence":"month"},{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
-	for i, a := range decoded[client.Assignments](t, others.body).Assignments { // above the view, hidden from it, and its pool
-		if r, want := p.call(view, "PUT", "/v1/accounts/acme/assignments/"+a.ID+"/guarantee", `{"guarantee_allocations":true}`), []int{403, 404, 200}[i]; r.status != want {
-			t.Errorf("a guarantee for %s of %s: %d %s, want %d", a.Capability, a.Entity, r.status, r.body, want)
-		}
-	}
-	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated_used":0`) {
-		t.Errorf("the pool with its guarantee: %s", r.body)
-	}
-	if r := p.must("GET", "/v1/audit?action=assignment.put", ""); strings.Count(string(r.body), `"guarantee_allocations":true`) != 1 {
-		t.Errorf("the audit trail: %s", r.body)
-	}
-	if r := p.call(view, "GET", "/v1/capabilities", ""); !slices.Equal(r.items("id"), []string{"credits"}) {
-		t.Errorf("capabilities: %s", r.body)
-	}
-}
-
-func TestARateStaysUntilItIsEnded(t *testing.T) {
-	p := newPlane(t)
-	for _, step := range []struct{ more, want string }{
-		{`"credits","unit":"credit","from_cost":{"rate":"0.50"}`, `"from_cost":{"rate":"0.5"}`},
-		{`"credits","unit":"credit"`, `"from_cost":{"rate":"0.5"}`},
-		{`"credits","unit":"credit","from_cost":{"rate":"1,5"}`, `capabilities[0].from_cost.rate`},
-		{`"credits","unit":"credit","from_cost":{"rate":"1","exceptions":[{"models":[],"rate":"2"}]}`, `from_cost.exceptions[0].models`},
-		{`"tokens","unit":"token","from_cost":{"rate":"1"}`, `built-in`},
-		{`"credits","unit":"credit","from_cost":{}`, `"builtin":false}`},
-	} {
-		if r := p.call(p.root, "PUT", "/v1/capabilities", `{"capabilities":[{"id":`+step.more+`}]}`); !strings.Contains(string(r.body), step.want) {
-			t.Errorf("%s: %s, want %s", step.more, r.body, step.want)
 		}
 	}
 }

@@ -102,16 +102,3 @@ func (a *api) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
 	})
 	return err
 }
-
-// embedToken recognises the token of an embedded view.
-func embedToken(v *fsm.View, secret string) (who identity, ok bool) {
-	token := embed.Of(v).Token(TokenDigest(secret))
-	if token == nil {
-		return who, false
-	}
-	rights := token.Rights(v, now())
-	if rights == nil {
-		return who, false
-	}
-	return identity{rights: []*people.Rights{rights}, screen: screenOf(token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
-}

@@ -155,4 +155,13 @@ func (a *api) readEntity(account, id string) (*answer[client.Entity], error) {
 	return &out, err
 }
 
-func noEntity(account, id string) error { return notFound("no entity %q in account %q", id, account) }
+func wireEntity(x *fsm.Entity) client.Entity {
+	e := client.Entity{
+		ID: x.ID, Type: x.Type, Parent: orNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
+		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+	}
+	if e.Metadata == nil {
+		e.Metadata = map[string]string{}
+	}
+	return e
+}

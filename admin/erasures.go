@@ -88,16 +88,3 @@ func (a *api) pseudonymize(ctx context.Context, account string, subjects *[]stri
 	}
 	return a.machine.NewPseudonymize(ctx, account, *subjects)
 }
-
-// namedAudit returns wireAudit with the names of pseudonyms. It serves one page.
-func namedAudit(m *fsm.Machine) func(*fsm.AuditEntry) client.AuditEntry {
-	names := map[string]*fsm.Names{} // by account
-	return func(stored *fsm.AuditEntry) client.AuditEntry {
-		if names[stored.Account] == nil {
-			names[stored.Account] = m.Names(stored.Account)
-		}
-		e := wireAudit(stored)
-		e.Names = names[stored.Account].OfEntry(stored)
-		return e
-	}
-}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestChainAndChildrenShowEntitiesWithTheirBudgetsAndWhatTheyUsed(t *testing.T) {
@@ -29,39 +28,4 @@ func TestChainAndChildrenShowEntitiesWithTheirBudgetsAndWhatTheyUsed(t *testing.
 	}
 	p.fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/nobody/children")
 	p.fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/nobody/chain")
-}
-
-// fails makes a call that must be refused with a status.
-func (p *plane) fails(status int, method, path string) {
-	p.t.Helper()
-	if r := p.call(p.root, method, path, ""); r.status != status {
-		p.t.Errorf("%s %s: %d, want %d: %s", method, path, r.status, status, r.body)
-	}
-}
-
-func TestSearchFindsEntitiesKeysAndEvents(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.settle("evt-alice", p.assignment("team-a", "tokens"), 500)
-	for text, want := range map[string]string{"ALI": "entity alice", "%C3%A4rzte": "entity team-a", "evt-alice": "event evt-alice", "evt": ""} {
-		items := p.must("GET", "/v1/accounts/acme/search?text="+text, "").json["items"].([]any)
-		got := ""
-		if len(items) > 0 {
-			first := items[0].(map[string]any)
-			got = first["kind"].(string) + " " + first["id"].(string)
-		}
-		if got != want {
-			t.Errorf("%s finds %q, want %q", text, got, want)
-		}
-	}
-	p.fails(http.StatusBadRequest, "GET", "/v1/accounts/acme/search?text=%20")
-	p.fails(http.StatusNotFound, "GET", "/v1/accounts/nobody/search?text=a")
-}
-
-func TestMeIsTheTokenThatAsks(t *testing.T) {
-	p := newPlane(t)
-	me := p.call(p.token(fsm.RoleAuditor, "acme"), "GET", "/v1/me", "").json["token"].(map[string]any)
-	if me["role"] != "auditor" || me["account"] != "acme" || me["token"] != nil {
-		t.Errorf("an auditor of acme is told %v", me)
-	}
 }

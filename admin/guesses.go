@@ -9,6 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/cluster/guess"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // Bounds of guesses at this node.
@@ -113,5 +116,20 @@ func (a *api) report(ctx context.Context, key guess.Key, step guess.Step) {
 	defer cancel()
 	if _, err := a.cluster.Guess(ctx, guess.Request{Key: key, Step: step}); err != nil {
 		a.log.Warn("a sign-in's outcome could not be reported to the leader", "error", err)
+	}
+}
+
+// tellLocked adds an alert to each account of a person at whose password somebody guesses too often. A node
+// calls it when it hears of the lock, so there are at most as many log entries as nodes for each lock.
+func (a *api) tellLocked(p *people.Person) {
+	ctx, cancel := context.WithTimeout(context.Background(), writeWait)
+	defer cancel()
+	var members []*people.Member
+	a.machine.View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, now()) })
+	for _, m := range members {
+		report := notice.Report{Alert: fsm.Alert{Event: fsm.EventMemberLocked, Account: m.Account, Target: m.ID}}
+		if _, err := a.cluster.Propose(ctx, fsm.Actor{Type: "node", ID: a.node, Name: a.node}, notice.Body(notice.Command{Report: &report})); err != nil {
+			a.log.Warn("a member is locked out, and the alert could not be raised", "account", m.Account, "member", m.ID, "error", err)
+		}
 	}
 }

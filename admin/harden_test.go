@@ -13,11 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestWithoutALeaderOnlyStaleReadsAreAnswered(t *testing.T) {
@@ -169,37 +166,4 @@ func TestCallerWhoHangsUpIsNoFault(t *testing.T) {
 		}
 	}()
 	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/accounts", nil))
-}
-
-func TestReadyzFollowsTheNode(t *testing.T) {
-	p := newPlane(t)
-	if r := p.call("", "GET", "/readyz", ""); r.status != 200 {
-		t.Errorf("ready: %d %s", r.status, r.body)
-	}
-	p.mu.Lock()
-	p.ready = errors.New("no leader heard for 11s")
-	p.mu.Unlock()
-	if r := p.call("", "GET", "/readyz", ""); r.status != 503 || !strings.Contains(string(r.body), "no leader heard") {
-		t.Errorf("not ready: %d %s, want 503 and why", r.status, r.body)
-	}
-	if r := p.call("", "GET", "/healthz", ""); r.status != 200 {
-		t.Errorf("healthz: %d", r.status)
-	}
-}
-
-func TestMetricsShowRaftAndMembers(t *testing.T) {
-	p := newPlane(t)
-	p.apply(fsm.DeadNode{Node: 2})
-	reg := prometheus.NewPedanticRegistry()
-	Metrics(reg, p.machine, p.cluster)
-	rec := httptest.NewRecorder()
-	New(Config{Machine: p.machine, Cluster: p.cluster, Gatherer: reg}).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/metrics", nil))
-	for _, want := range []string{
-		`bursar_cluster_members{status="dead"} 1`, `bursar_cluster_members{status="live"} 1`, `bursar_cluster_members{status="removed"} 0`,
-		"bursar_raft_leader 1", "bursar_raft_has_leader 1", "bursar_raft_term 1", `bursar_node_boot{node="n1"} 1`, `bursar_node_session{node="n1"} 1`,
-	} {
-		if !strings.Contains(rec.Body.String(), want+"\n") {
-			t.Errorf("/metrics has no %s:\n%s", want, rec.Body)
-		}
-	}
 }

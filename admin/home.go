@@ -130,10 +130,6 @@ func (a *api) readHome(ctx context.Context, account string, find func(*fsm.View)
 	return index, h, out, nil
 }
 
-func wirePlace(e *fsm.Entity) client.KeyPlace {
-	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}
-}
-
 // mergeAllowances returns each budget of the lists once, the shared ones last.
 func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
 	var own, shared []client.Allowance

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,16 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
-
-const eachMember = `{"subject":"member","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`
-
-func decoded[T any](t *testing.T, body []byte) (out T) {
-	t.Helper()
-	if err := json.Unmarshal(body, &out); err != nil {
-		t.Fatalf("%v: %s", err, body)
-	}
-	return out
-}
 
 // summary writes budgets as "of name remaining/limit", and without a limit if none is shown.
 func summary(all []client.Allowance) string {

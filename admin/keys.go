@@ -1,13 +1,10 @@
 package admin
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/oklog/ulid/v2"
 
@@ -39,24 +36,6 @@ func (a *api) keyRoutes() {
 	handle(a, route{method: http.MethodPost, path: one + "/hand-over", id: "hand-over-key", tag: "keys",
 		summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", reach: ofAccount, needs: "key:write", at: "path.id"}, a.handOverKey)
 }
-
-// newSecret makes the secret of an API key.
-func newSecret() (secret string, digest [32]byte) {
-	var b [32]byte
-	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
-	secret = access.NewSecret(b)
-	digest, _ = access.Digest([]byte(secret))
-	return secret, digest
-}
-
-func newSeed() (s access.Seed) {
-	rand.Read(s[:])
-	return s
-}
-
-// expiryOf converts a key's expiry for the state machine, in which 0 is never. Some programs send
-// the beginning of 1970 for a date that they lack. It is in the past, and must not become never.
-func expiryOf(t time.Time) int64 { return cmp.Or(t.UnixMilli(), 1) }
 
 type createKeyInput struct {
 	Account string `path:"account"`
@@ -133,11 +112,6 @@ func (a *api) listKeys(ctx context.Context, in *listKeysInput) (*answer[client.L
 		return x
 	})
 	return &answer[client.List[client.Key]]{Index: index, Body: page}, failed
-}
-
-type keyInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
 }
 
 func (a *api) getKey(_ context.Context, in *keyInput) (*answer[client.Key], error) {
@@ -292,21 +266,4 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 		x.LastUsedAt = momentOrNull(last[0].Event.At)
 	}
 	return x, err
-}
-
-func wireBudget(b *fsm.Assignment) client.Budget {
-	return client.Budget{
-		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wireCadence(b.Cadence),
-		Enforcement: string(b.Enforcement), AlertThresholds: orNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
-	}
-}
-
-func domainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
-	for _, b := range budgets {
-		out = append(out, domainAssignment("", "", &client.Assignment{
-			Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, LowBalance: b.LowBalance,
-			Models: b.Models, Default: b.Default,
-		}))
-	}
-	return out
 }

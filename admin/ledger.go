@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // maxLedgerReads bounds the reads of the store for one page. Each looks at a bounded number of
@@ -73,20 +74,6 @@ func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 	var err error
 	f.From, f.To, err = span(in.From, in.To)
 	return f, err
-}
-
-// span converts two optional times to the store's [from, to). An open end is zero.
-func span(from, to time.Time) (fromMS, toMS int64, err error) {
-	if !from.IsZero() {
-		fromMS = from.UnixMilli()
-	}
-	if !to.IsZero() {
-		toMS = to.UnixMilli()
-	}
-	if !from.IsZero() && !to.IsZero() && !to.After(from) {
-		return 0, 0, invalidField("to", "must be after from")
-	}
-	return fromMS, toMS, nil
 }
 
 func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, error) {
@@ -220,4 +207,15 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 	}
 	wireBill(&w, e)
 	return w
+}
+
+// wireTerms converts the terms of a line's usd for the wire.
+func wireTerms(terms []price.Term) []client.PriceTerm {
+	out := make([]client.PriceTerm, len(terms))
+	for i, t := range terms {
+		out[i] = client.PriceTerm{
+			Usage: t.Usage.String(), Field: t.Field.String(), Quantity: t.Quantity, Decimals: int(t.Decimals), Price: t.Price.String(),
+		}
+	}
+	return out
 }

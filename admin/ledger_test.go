@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 func TestLedgerLineIsTheContractsShape(t *testing.T) {
@@ -120,5 +122,21 @@ func TestStreamTypeFollowsAccept(t *testing.T) {
 		if got := streamType(accept); got != want {
 			t.Errorf("streamType(%q) = %q, want %q", accept, got, want)
 		}
+	}
+}
+
+func TestLineSaysWhatItsCostIsMadeOf(t *testing.T) {
+	line := wireLine(&fsm.Line{Seq: 1, Settled: 7, Event: fsm.Event{ID: "e", Tier: price.Batch, Pricing: &fsm.Pricing{
+		Version: 3, Model: "gpt-*", Unpriced: true,
+		Terms: []price.Term{{Usage: price.CachedTokens, Field: 2, Quantity: 800, Price: price.Decimal{Coef: 125, Scale: 8}}},
+	}}}, &lineNames{})
+	got := mustJSON(t, []any{line.PriceVersion, line.PriceModel, line.PriceTerms, line.ServiceTier, line.Unpriced, line.SettledAt})
+	const want = `[3,"gpt-*",[{"usage":"cached_tokens","field":"cache_read_input_token_cost","quantity":800,"decimals":0,"price":"0.00000125"}],"batch",true,"1970-01-01T00:00:00.007Z"]`
+	if string(got) != want {
+		t.Errorf("%s, want\n%s", got, want)
+	}
+	line = wireLine(&fsm.Line{Event: fsm.Event{Pricing: &fsm.Pricing{Unpriced: true}}}, &lineNames{})
+	if line.PriceVersion != nil || !line.Unpriced || line.ServiceTier != "standard" || line.PriceTerms == nil {
+		t.Errorf("%+v", line)
 	}
 }

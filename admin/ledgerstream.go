@@ -13,16 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// The content types of the ledger.
-const (
-	typeJSON   = "application/json"
-	typeNDJSON = "application/x-ndjson"
-	typeCSV    = "text/csv"
-)
-
-// streamPage is how many lines a stream holds in memory at once.
-const streamPage = 500
-
 // lineWriter writes ledger lines in one format.
 type lineWriter interface {
 	write(*client.LedgerLine) error

@@ -30,19 +30,6 @@ func (a *api) loginRoutes() {
 		summary: "End a login and the keys that it has made, on every node when the call returns", reach: ofAny, needs: anyMember}, a.deleteLogin)
 }
 
-// loginToken recognises a login's token for the control plane. It opens one account, with the member's roles.
-func loginToken(v *fsm.View, secret string) (who identity, ok bool) {
-	l := access.Of(v).LoginByControl(TokenDigest(secret), now())
-	if l == nil {
-		return who, false
-	}
-	s := people.Of(v)
-	who = personAs(v, s.Person(s.Member(l.Account, l.Member).Person), fsm.Forever, l.Factors) // a sign-out has deleted the login
-	who.rights = slices.DeleteFunc(who.rights, func(r *people.Rights) bool { return r.Account != l.Account })
-	who.login, who.shut = l, nil
-	return who, len(who.rights) > 0
-}
-
 type loginRequestInput struct {
 	Code string `path:"code"`
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
@@ -232,4 +233,14 @@ func (a *api) changeMember(ctx context.Context, account, id string, c people.Com
 		out.Body.Roles = []client.HeldRole{}
 	}
 	return out, err
+}
+
+// activeKeys counts a member's own keys that work.
+func activeKeys(v *fsm.View, m *people.Member) (n int) {
+	for k := range access.Of(v).Owned(m.Account, m.ID) {
+		if k.Status(now()) == access.Active {
+			n++
+		}
+	}
+	return n
 }

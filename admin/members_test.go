@@ -1,12 +1,22 @@
 package admin
 
 import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/mail"
 )
 
 // Somebody who may read a part of an account sees that part in every list, without saying which.
@@ -216,5 +226,119 @@ func TestNobodyGetsPastHisPartByADetour(t *testing.T) {
 		if r.status != 403 {
 			t.Errorf("%s: %d %s", what, r.status, r.body)
 		}
+	}
+}
+
+func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	var called atomic.Bool
+	go func() {
+		if c, err := l.Accept(); err == nil {
+			called.Store(true)
+			l.Close()
+			c.Close()
+		}
+	}()
+	sender, err := mail.New("smtp://"+l.Addr().String(), "bursar@acme.test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	a := &api{outside: Outside{Mail: sender}, log: slog.New(slog.DiscardHandler)}
+	if a.mailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
+		t.Error("the mail server was not tried, so the caller gets the link")
+	}
+}
+
+func TestTakingTheLastVisibleRoleSucceeds(t *testing.T) {
+	f := newFront(t)
+	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
+	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
+	admin := f.browser()
+	admin.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("ada@acme.test", "project_admin", "search"), goodPassword))
+	id := f.must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`).json["id"]
+	if r := admin.must(0, "PUT", fmt.Sprintf("/v1/accounts/acme/members/%s/roles", id), `{"roles":[]}`); r.json["email"] != "bob@acme.test" || len(r.json["roles"].([]any)) != 0 {
+		t.Errorf("%s", r.body)
+	}
+}
+
+func TestMeIsTheTokenThatAsks(t *testing.T) {
+	p := newPlane(t)
+	me := p.call(p.token(fsm.RoleAuditor, "acme"), "GET", "/v1/me", "").json["token"].(map[string]any)
+	if me["role"] != "auditor" || me["account"] != "acme" || me["token"] != nil {
+		t.Errorf("an auditor of acme is told %v", me)
+	}
+}
+
+func TestMeSaysWhereTheGatewayIs(t *testing.T) {
+	p := newPlane(t)
+	for _, c := range []struct{ configured, host, want string }{
+		{"", "node-1:7080", ""},
+		{"https://ai.example.com/llm", "node-1:7080", "https://ai.example.com/llm"},
+		{"http://10.0.0.1:9060", "localhost:7080", "http://10.0.0.1:9060"},
+		{"http://0.0.0.0:9060", "node-1:7080", "http://node-1:9060"},
+		{"http://[::]:9060", "bursar.example.com", "http://bursar.example.com:9060"},
+		{"http://[::]:9060", "[::1]:7080", "http://[::1]:9060"},
+	} {
+		config := p.config()
+		config.Outside.GatewayURL = c.configured
+		r, w := httptest.NewRequest(http.MethodGet, "http://"+c.host+"/v1/me", nil), httptest.NewRecorder()
+		r.Header.Set("Authorization", "Bearer "+p.root)
+		New(config).ServeHTTP(w, r)
+		var me client.Me
+		if err := json.Unmarshal(w.Body.Bytes(), &me); err != nil || me.GatewayURL != c.want || !me.Operator {
+			t.Errorf("gateway at %q, asked at %s: %s, want %q", c.configured, c.host, w.Body, c.want)
+		}
+	}
+}
+
+func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	p.apply(fsm.PutAccount{ID: "globex"})
+	for _, tok := range []fsm.Token{{ID: "tok_admin", Role: fsm.RoleAdmin}, {ID: "tok_auditor", Role: fsm.RoleAuditor, Account: "acme"}, {ID: "tok_globex", Role: fsm.RoleAdmin, Account: "globex"}} {
+		_, tok.Digest = NewToken()
+		p.apply(fsm.PutToken{Token: tok})
+	}
+	const path = `"path":["acme","team-a","alice"]`
+	for body, want := range map[string]string{
+		`{"token":"tok_admin","action":"key:write","entity":"alice"}`: `{"allowed":true,"decided_by":"role","place":{"ok":true,` + path + `},
+			"role":{"ok":true,"needs":"key:write","at":"alice","held":[{"role":"admin","entity":"acme"}],"given_by":["root","admin"]}}`,
+		`{"token":"tok_auditor","action":"key:write","entity":"alice"}`: `{"allowed":false,"decided_by":"role","place":{"ok":true,` + path + `},
+			"role":{"ok":false,"needs":"key:write","at":"alice","held":[{"role":"auditor","entity":"acme"}],"given_by":["root","admin"]}}`,
+		`{"token":"tok_globex","action":"key:read","entity":"alice"}`: `{"allowed":false,"decided_by":"place","place":{"ok":false,` + path + `},
+			"role":{"ok":true,"needs":"key:read","at":"alice","held":[{"role":"admin","entity":"acme"}],"given_by":["root","admin","auditor"]}}`,
+	} {
+		sameJSON(t, p.must("POST", "/v1/accounts/acme/explain", body), want)
+	}
+	if r := p.call(p.root, "POST", "/v1/accounts/acme/explain", `{"token":"tok_admin","action":"fly","entity":"alice"}`); r.field() != "action" {
+		t.Errorf("%s", r.body)
+	}
+}
+
+func TestTokensAreListedWithoutSecrets(t *testing.T) {
+	p := newPlane(t)
+	made := p.must("POST", "/v1/tokens", `{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}`)
+	if !strings.HasPrefix(made.json["token"].(string), "bt_") || !strings.HasPrefix(made.json["id"].(string), "tok_") {
+		t.Errorf("POST: %s", made.body)
+	}
+	list := p.must("GET", "/v1/tokens?account=acme", "")
+	if got := list.items("name"); !slices.Equal(got, []string{"gateway"}) {
+		t.Errorf("acme's tokens: %v", got)
+	}
+	sameJSON(t, list, `{"items":[{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}],"next":null}`)
+	bound := p.token(fsm.RoleAuditor, "acme")
+	for _, x := range p.call(bound, "GET", "/v1/tokens", "").items("account") {
+		if x != "acme" {
+			t.Errorf("acme's auditor sees a token of %s", x)
+		}
+	}
+	if r := p.call(bound, "GET", "/v1/tokens?account=globex", ""); r.status != 404 {
+		t.Errorf("tokens of another account: %d, want 404", r.status)
 	}
 }

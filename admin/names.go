@@ -17,8 +17,6 @@ import (
 func (a *api) nameRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/names", id: "list-names", tag: "entities", reads: true,
 		summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", reach: ofAccount, needs: anyMember}, a.listNames)
-	handle(a, route{method: http.MethodPost, path: "/v1/invitations/inspect", id: "inspect-invitation", tag: "signing in", reads: true,
-		summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", reach: ofNobody}, a.inspectInvitation)
 }
 
 type listNamesInput struct {
@@ -150,51 +148,26 @@ func (n *namer) token(id string) client.Name {
 	return client.Name{Kind: "token", Name: cmp.Or(t.Name, id)}
 }
 
-// knowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
-// tokens are not for tenants.
-func (i *identity) knowsToken(t *fsm.Token, account string) bool {
-	return t.Account == account || i.token != nil && i.bound() == ""
-}
-
-// entityName returns an entity's name, or its id if it has none. The root has the account's.
-func entityName(v *fsm.View, account, id string) string {
-	if x := v.Account(account); x != nil && id == account {
-		return cmp.Or(x.Name, id)
-	}
-	if e := v.Entity(account, id); e != nil {
-		return cmp.Or(e.Name, id)
-	}
-	return id
-}
-
-type inspectInvitationInput struct{ Body client.InvitationQuery }
-
-func (a *api) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*answer[client.InvitationDetails], error) {
-	var out answer[client.InvitationDetails]
-	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
-		s, digest := people.Of(v), TokenDigest(in.Body.Token)
-		if p := s.Resetting(digest, now()); p != nil {
-			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: moment(p.Reset.ExpiresAt)}
-			return nil
-		}
-		m := s.Invited(digest)
-		if m == nil || m.Invitation.ExpiresAt <= now() {
-			return notFound("the invitation has expired, was already used, or does not exist; ask for another")
-		}
-		p := s.Person(m.Person)
-		out.Body = client.InvitationDetails{
-			Email: p.Email, Name: p.Name, Account: entityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: moment(m.Invitation.ExpiresAt),
-		}
-		if by := s.Member(m.Account, m.Invitation.By); by != nil {
-			out.Body.InvitedBy = cmp.Or(s.Person(by.Person).Name, s.Person(by.Person).Email)
-		}
-		for _, g := range m.Grants {
-			if role := s.Role(m.Account, g.Role); role != nil {
-				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: entityName(v, m.Account, g.Entity)})
+// topsOfEnded maps each of the ids that was a child key, and has ended, to the key at its top. Logins and runs end
+// all the time, and the ledger and refusals still name them. It reads the store, so call it outside a view.
+func (a *api) topsOfEnded(account string, ids []string) (map[string]string, error) {
+	var unknown []string
+	a.machine.View(func(v *fsm.View) {
+		for _, id := range ids {
+			if strings.HasPrefix(id, "key_") && v.Entity(account, id) == nil {
+				unknown = append(unknown, id)
 			}
 		}
-		return nil
 	})
-	return &out, err
+	tops := map[string]string{}
+	for _, id := range unknown {
+		above, err := access.GoneAbove(a.machine, account, id)
+		if err != nil {
+			return nil, err
+		}
+		if len(above) > 0 {
+			tops[id] = above[len(above)-1]
+		}
+	}
+	return tops, nil
 }

@@ -18,11 +18,6 @@ import (
 // Programs get tokens by OAuth 2.0, at the control plane and at every gateway, which hands these requests to a
 // node. They are public clients, so a client_id only names one. Errors have the form of RFC 6749.
 const (
-	oauthMetadataPath = "/.well-known/oauth-authorization-server"
-	oauthDevicePath   = "/v1/oauth/device"
-	oauthTokenPath    = "/v1/oauth/token"
-	oauthRevokePath   = "/v1/oauth/revoke"
-
 	grantDevice  = "urn:ietf:params:oauth:grant-type:device_code"
 	grantRefresh = "refresh_token"
 	grantJWT     = "urn:ietf:params:oauth:grant-type:jwt-bearer"
@@ -30,19 +25,12 @@ const (
 	maxOAuthBody = 26 << 10 // bytes; it may have a trusted token
 )
 
-func isOAuth(path string) bool {
-	return path == oauthMetadataPath || path == oauthDevicePath || path == oauthTokenPath || path == oauthRevokePath
-}
-
 // oauthRequest is a request to one of those paths.
 type oauthRequest struct {
 	*http.Request
 	params url.Values
 	within string // the only account that its gateway serves; empty: all
 }
-
-// withinKey is the context key of oauthRequest.within.
-type withinKey struct{}
 
 // oauthError is an error response (RFC 6749, 5.2).
 type oauthError struct {
@@ -174,17 +162,6 @@ func (a *api) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
 		return nil, badGrant(http.StatusUnauthorized, "the token is refused: "+id.Detail)
 	}
 	return tokenResponse{AccessToken: token, TokenType: "Bearer", ExpiresIn: max(1, int64(time.Until(id.ExpiresAt)/time.Second))}, nil
-}
-
-// identifyToken verifies a trusted token, as long as this node may decide by its replica.
-func (a *api) identifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
-	if a.tokens == nil {
-		return &client.TokenIdentity{Code: client.CodeKeyUnknown, Detail: "this node accepts no trusted tokens"}, nil
-	}
-	if err := a.ready(); err != nil {
-		return nil, err
-	}
-	return a.tokens.Identify(ctx, []byte(token), within)
 }
 
 // proposeFor commits a command for a program that has no identity but what the command shows.

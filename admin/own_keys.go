@@ -46,16 +46,6 @@ func misplaced(v *fsm.View, k *access.Key) bool {
 	return !j.Allowed() && !s.MayOwnKeyAt(v, m.Rights(), k.Entity)
 }
 
-// wireOwner names a member, or returns nil if there is none with the id.
-func wireOwner(v *fsm.View, account, member string) *client.Owner {
-	m := people.Of(v).Member(account, member)
-	if m == nil {
-		return nil
-	}
-	p := people.Of(v).Person(m.Person)
-	return &client.Owner{ID: m.ID, Name: p.Name, Email: p.Email}
-}
-
 // allowBudgetsOfNew refuses a budget with which a key would have more than a default for keys gives it,
 // unless the caller may write budgets there. A key's own budget replaces the default of the same kind.
 func (a *api) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
@@ -102,14 +92,4 @@ func ownerStatus(v *fsm.View, k *access.Key) string {
 		return ""
 	}
 	return string(top.OwnerStatus)
-}
-
-// activeKeys counts a member's own keys that work.
-func activeKeys(v *fsm.View, m *people.Member) (n int) {
-	for k := range access.Of(v).Owned(m.Account, m.ID) {
-		if k.Status(now()) == access.Active {
-			n++
-		}
-	}
-	return n
 }

@@ -11,15 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// member makes ada@acme.test the member mem_test, and returns her token with a role at search.
-func (w *walk) member(role string) string {
-	w.apply(people.Body(people.Invite{
-		By: people.Cluster, Account: "acme", Member: "mem_test", Person: people.Person{ID: "per_ada", Email: "ada@acme.test", Name: "Ada"},
-		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
-	}))
-	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: "search"}}})
-}
-
 func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
 	w := newWalk(t)
 	ada := w.member(people.Ordinary)

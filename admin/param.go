@@ -5,10 +5,12 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 // maxParamBytes bounds a query parameter. The longest that we use is a list of ids.
@@ -96,4 +98,39 @@ func bodySchema(op *huma.Operation) *huma.Schema {
 // takesBody reports whether requests of op may carry a body at all.
 func takesBody(op *huma.Operation) bool {
 	return op.Method == http.MethodPut || op.Method == http.MethodPost || op.RequestBody != nil
+}
+
+type accountInput struct {
+	Account string `path:"account"`
+}
+
+type keyInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+}
+
+type idInput struct {
+	ID string `path:"id"`
+}
+
+// span converts two optional times to the store's [from, to). An open end is zero.
+func span(from, to time.Time) (fromMS, toMS int64, err error) {
+	if !from.IsZero() {
+		fromMS = from.UnixMilli()
+	}
+	if !to.IsZero() {
+		toMS = to.UnixMilli()
+	}
+	if !from.IsZero() && !to.IsZero() && !to.After(from) {
+		return 0, 0, invalidField("to", "must be after from")
+	}
+	return fromMS, toMS, nil
+}
+
+// nameMatcher returns whether an id or a name has a text in it, in any case.
+func nameMatcher(search string) func(id, name string) bool {
+	lower := strings.ToLower(strings.TrimSpace(search))
+	return func(id, name string) bool {
+		return lower == "" || fold.Contains(id, lower) || fold.Contains(name, lower)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -67,33 +66,5 @@ func TestACountIsCheckedAndOneIsNone(t *testing.T) {
 	}
 	if r := put(`{"every":"month","count":1}`); !strings.Contains(string(r.body), p.assignment("team-a", "tokens").ID) {
 		t.Errorf("one month is not the monthly budget: %s", r.body)
-	}
-}
-
-func TestARaiseWithAnIDIsMadeOnce(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	raises := "/v1/accounts/acme/assignments/" + p.assignment("team-a", "tokens").ID + "/raises"
-	limit := func() string { return p.must("GET", "/v1/accounts/acme/balances?entity=team-a", "").items("limit")[0] }
-	const body = `{"id":"ticket-7","amount":500,"reason":"launch"}`
-	first := p.must("POST", raises, body)
-	if again := p.must("POST", raises, body); string(again.body) != string(first.body) || first.json["id"] != "ticket-7" || limit() != "10500" {
-		t.Errorf("first %s, again %s, limit %s", first.body, again.body, limit())
-	}
-	until := time.Now().AddDate(1, 0, 0).UTC().Format(time.RFC3339)
-	for _, other := range []string{`"amount":501,"reason":"launch"`, `"amount":500`, `"amount":500,"reason":"launch","until":"` + until + `"`} {
-		if r := p.call(p.root, "POST", raises, `{"id":"ticket-7",`+other+`}`); r.status != 409 {
-			t.Errorf("%s: %d %s", other, r.status, r.body)
-		}
-	}
-	p.must("DELETE", raises+"/ticket-7", "")
-	if late := p.must("POST", raises, body); string(late.body) != string(first.body) || limit() != "10000" {
-		t.Errorf("after its end: %s, limit %s", late.body, limit())
-	}
-	if r := p.call(p.root, "POST", raises, `{"id":"a/b\u0000","amount":1}`); r.field() != "id" {
-		t.Errorf("a bad id: %d %s", r.status, r.body)
-	}
-	if p.must("POST", raises, string(p.must("POST", raises, `{"amount":1}`).body)); limit() != "10002" {
-		t.Errorf("a response that is sent back makes another raise, but the limit is %s", limit())
 	}
 }

@@ -1,11 +1,16 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestAPolicyIsAnsweredAsStoredAndCanBeSentBack(t *testing.T) {
@@ -106,5 +111,95 @@ func TestRefusalsShowWhyAndWhere(t *testing.T) {
 	}
 	if got := p.must("GET", "/v1/accounts/acme/refusals?limit=1", "").items("code"); len(got) != 1 {
 		t.Errorf("%v", got)
+	}
+}
+
+func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
+	w := newWalk(t)
+	search, zebra := holding(people.ProjectAdmin, "search"), holding(people.ProjectAdmin, "zebra")
+	key := "keys/" + w.must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).json["id"].(string)
+	for i, c := range []struct {
+		who, method, path, body string
+		want                    int
+	}{
+		{zebra, "PUT", "policies/draft", `{"concurrent":1}`, 200},
+		{w.root, "PUT", "policies/draft", `{"concurrent":2}`, 200},
+		{search, "GET", "policies/draft", "", 403},
+		{search, "PUT", "policies/draft", `{}`, 403},
+		{search, "PUT", "policies/draft/bindings", `{"entities":["search"]}`, 403},
+		{search, "POST", "keys", `{"name":"x","entity":"search","policies":["draft"]}`, 403},
+		{search, "PUT", key, `{"policies":["draft"]}`, 403},
+		{search, "DELETE", "policies/draft", "", 403},
+		{zebra, "DELETE", "policies/draft", "", 204},
+
+		// Every project may use a policy of the account. None makes it its own that way.
+		{w.root, "PUT", "policies/common", `{"concurrent":1}`, 200},
+		{search, "PUT", "policies/common", `{}`, 403},
+		{search, "PUT", "policies/common/bindings", `{"entities":["search"]}`, 200},
+		{search, "POST", "keys", `{"name":"x","entity":"search","policies":["common"]}`, 200},
+		{search, "PUT", key, `{"policies":["common"]}`, 200},
+		{search, "PUT", "policies/common", `{}`, 403},
+		{zebra, "GET", "policies/common", "", 200},
+
+		{zebra, "PUT", "policies/zebra-policy", `{}`, 200}, // the account has bound it to his project alone
+
+		// Unpriced calls pass the budgets above, so only the account allows them.
+		{search, "PUT", "policies/lax", `{"allow_unpriced":true}`, 403},
+		{search, "PUT", "policies/strict", `{"refuse_unpriced_tools":true}`, 200},
+		{w.root, "PUT", "policies/lax", `{"allow_unpriced":true}`, 200},
+		{search, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 403},
+		{search, "PUT", key, `{"policies":["lax"]}`, 403},
+		{w.root, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 200},
+	} {
+		wantStatus(t, fmt.Sprint(i, " ", c.method, " ", c.path), w.call(c.who, c.method, "/v1/accounts/acme/"+c.path, c.body), c.want)
+	}
+}
+
+func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
+	w := newWalk(t)
+	admin := holding(people.ProjectAdmin, "search")
+	w.must("PUT", "/v1/accounts/acme/policies/all", `{"default":true}`)
+	w.call(admin, "PUT", "/v1/accounts/acme/policies/own", `{}`)
+	w.must("POST", "/v1/accounts/acme/members", `{"email":"one@acme.test","roles":[{"role":"member","entity":"search"}]}`)
+	w.must("POST", "/v1/accounts/acme/members", `{"email":"two@acme.test","roles":[{"role":"member","entity":"search"},{"role":"member","entity":"zebra"}]}`)
+	var policies client.List[client.Policy]
+	var members client.List[client.Member]
+	decode(t, w.call(admin, "GET", "/v1/accounts/acme/policies", ""), &policies)
+	decode(t, w.call(admin, "GET", "/v1/accounts/acme/members", ""), &members)
+	got := map[string]bool{}
+	for _, p := range policies.Items {
+		got[p.ID] = p.ReadOnly
+	}
+	for _, m := range members.Items {
+		got[m.Email] = m.ReadOnly
+	}
+	if diff := cmp.Diff(map[string]bool{"all": true, "own": false, "one@acme.test": false, "two@acme.test": true}, got); diff != "" {
+		t.Errorf("read_only (-want +got)\n%s", diff)
+	}
+}
+
+func TestBindingsThatTheCallerCannotReadStay(t *testing.T) {
+	w := newWalk(t)
+	const path = "/v1/accounts/acme/policies/common/bindings"
+	w.must("PUT", "/v1/accounts/acme/policies/common", `{}`)
+	w.must("PUT", path, fmt.Sprintf(`{"entities":["eng","alice"],"keys":[%q]}`, w.victims["keys"]))
+	sameJSON(t, w.call(holding(people.ProjectAdmin, "search"), "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
+	sameJSON(t, w.must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.victims["keys"]))
+}
+
+func TestWrongFallbacksAreRefusedByTheirField(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	for list, field := range map[string]string{
+		`{"from":"","to":"b"}`:                        "fallbacks[0].from",
+		`{"from":"a","to":"b*"}`:                      "fallbacks[0].to",
+		`{"from":"a","to":"b\n"}`:                     "fallbacks[0].to",
+		`{"from":"a","to":"A"}`:                       "fallbacks[0].to",
+		`{"from":"a","to":"b"},{"from":"A","to":"c"}`: "fallbacks[1].from",
+		strings.Repeat(`{"from":"a","to":"b"},`, 16) + `{"from":"a","to":"b"}`: "fallbacks",
+	} {
+		if r := p.call(p.root, "PUT", "/v1/accounts/acme/policies/p", `{"fallbacks":[`+list+`]}`); r.status != 400 || r.field() != field {
+			t.Errorf("%s: %d %s", list, r.status, r.body)
+		}
 	}
 }

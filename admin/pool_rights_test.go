@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -100,33 +101,6 @@ func TestAKeyThatATrustHasPlacedMakesNobodyALead(t *testing.T) {
 	}
 }
 
-func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
-	w := newWalk(t)
-	made := w.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"search"}`).json
-	top, ask := made["id"].(string), w.holders(t)
-	ofKey := decoded[client.ChildKey](t, ask(made["secret"].(string), "POST", "keys", "").Body)
-	mine, other := newVerifiedToken("one", nil), newVerifiedToken("another", nil)
-	secrets := map[string]string{}
-	for id, token := range map[string]*verifiedToken{"key_mine": mine, "key_other": other} {
-		secret, digest := newSecret()
-		secrets[id] = secret
-		w.apply(access.Body(access.MakeChild{ID: id, Name: id, Digest: digest, Trusted: &access.TrustedParent{
-			Account: "acme", Key: top, Until: time.Now().Add(time.Hour).UnixMilli(), Token: token.fingerprint,
-		}}))
-	}
-	grandchild := decoded[client.ChildKey](t, ask(secrets["key_mine"], "POST", "keys", "").Body)
-	w.machine.View(func(v *fsm.View) {
-		byKey := keyAs(v, access.Of(v).Key("acme", top))
-		byToken := byKey
-		byToken.trusted = mine
-		for id, want := range map[string]bool{"key_mine": true, grandchild.ID: true, "key_other": false, ofKey.ID: false} {
-			if k := access.Of(v).Key("acme", id); byToken.manages(v, k) != want || !byKey.manages(v, k) {
-				t.Errorf("%s: the token manages it: %t, want %t; the key: %t", id, byToken.manages(v, k), want, byKey.manages(v, k))
-			}
-		}
-	})
-}
-
 func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
 	w := newWalk(t)
 	lead := w.holderOf(people.ProjectAdmin, "search")
@@ -146,4 +120,47 @@ func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
 	wantStatus(t, "less than is reserved", w.call(lead, "PUT", allBudgets, lowered(19)), 403)
 	wantStatus(t, "what is reserved", w.call(lead, "PUT", allBudgets, lowered(20)), 200)
 	w.must("DELETE", allBudgets+"/"+alice.ID, "")
+}
+
+func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	p.must("PUT", "/v1/capabilities", sellCredits)
+	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
+	view := p.must("POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["entity:read","assignment:read","assignment:write"],"capabilities":["credits"]}`).json["token"].(string)
+	for _, step := range []struct {
+		budget string
+		status int
+	}{
+		{`"entity":"alice","capability":"credits","limit":60,"cadence":"month"`, 200},
+		{`"entity":"bob","capability":"credits","limit":41,"cadence":"month","mode":"cap"`, 409},
+		{`"entity":"bob","capability":"credits","limit":41,"cadence":{"every":"month","timezone":"Asia/Tokyo"}`, 409},
+		{`"entity":"bob","capability":"credits","limit":null,"cadence":"month"`, 400},
+		{`"entity":"bob","capability":"credits","limit":1,"cadence":"day","mode":"allocated"`, 403},
+		{`"entity":"bob","capability":"usd","limit":1,"cadence":"month"`, 403},
+		{`"entity":"bob","capability":"credits","limit":15,"cadence":"month"`, 200},
+	} {
+		if r := p.call(view, "PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[{%s}]}`, step.budget)); r.status != step.status {
+			t.Errorf("%s: %d %s, want %d", step.budget, r.status, r.body, step.status)
+		}
+	}
+	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated":25`) {
+		t.Errorf("the pool: %s", r.body)
+	}
+	others := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"credits","limit":500,"cadence":"month"},
+		{"entity":"team-a","capability":"usd","limit":500,"cadence":"month"},{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
+	for i, a := range decoded[client.Assignments](t, others.body).Assignments { // above the view, hidden from it, and its pool
+		if r, want := p.call(view, "PUT", "/v1/accounts/acme/assignments/"+a.ID+"/guarantee", `{"guarantee_allocations":true}`), []int{403, 404, 200}[i]; r.status != want {
+			t.Errorf("a guarantee for %s of %s: %d %s, want %d", a.Capability, a.Entity, r.status, r.body, want)
+		}
+	}
+	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated_used":0`) {
+		t.Errorf("the pool with its guarantee: %s", r.body)
+	}
+	if r := p.must("GET", "/v1/audit?action=assignment.put", ""); strings.Count(string(r.body), `"guarantee_allocations":true`) != 1 {
+		t.Errorf("the audit trail: %s", r.body)
+	}
+	if r := p.call(view, "GET", "/v1/capabilities", ""); !slices.Equal(r.items("id"), []string{"credits"}) {
+		t.Errorf("capabilities: %s", r.body)
+	}
 }

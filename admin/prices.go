@@ -232,14 +232,3 @@ func wirePrices(v fsm.PriceVersion, entries []price.Entry) client.Prices {
 		Prices: price.AppendJSON(nil, entries),
 	}
 }
-
-// wireTerms converts the terms of a line's usd for the wire.
-func wireTerms(terms []price.Term) []client.PriceTerm {
-	out := make([]client.PriceTerm, len(terms))
-	for i, t := range terms {
-		out[i] = client.PriceTerm{
-			Usage: t.Usage.String(), Field: t.Field.String(), Quantity: t.Quantity, Decimals: int(t.Decimals), Price: t.Price.String(),
-		}
-	}
-	return out
-}

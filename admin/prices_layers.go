@@ -25,22 +25,6 @@ func (a *api) priceLayerRoutes() {
 		summary: "Remove a model's override; the imported or built-in prices apply again", reach: ofAll}, a.deletePriceOverride)
 }
 
-// priceTime returns the present time for the price book. A change is effective from the cluster's
-// time on, which may be ahead of this node's.
-func priceTime(v *fsm.View) int64 { return max(now(), v.Now()) }
-
-// bookAt returns all layers of the price book at a time, or now if that is 0.
-func (a *api) bookAt(at int64) (*price.Book, error) {
-	var edition fsm.PriceEdition
-	a.machine.View(func(v *fsm.View) {
-		if at == 0 {
-			at = priceTime(v)
-		}
-		edition = v.PriceEditionAt(at)
-	})
-	return a.machine.Book(edition)
-}
-
 // priceOf returns the entry that prices a model, or nil.
 func priceOf(book *price.Book, model string) *price.Model {
 	m, _ := price.Lookup(book, &price.Call[string]{Model: model})

@@ -69,15 +69,6 @@ func TestPricesAreAnsweredAsStored(t *testing.T) {
 	}
 }
 
-func mustJSON(t *testing.T, v any) []byte {
-	t.Helper()
-	b, err := json.Marshal(v)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
 func TestMalformedPricesAreRefusedByModelAndField(t *testing.T) {
 	p := newPlane(t)
 	p.must("PUT", "/v1/prices", onePrice)
@@ -155,21 +146,5 @@ func TestPricesAreForAllAccountsTogether(t *testing.T) {
 				t.Errorf("%s of %q: %v is %d", tc.role, tc.account, write[:2], r.status)
 			}
 		}
-	}
-}
-
-func TestLineSaysWhatItsCostIsMadeOf(t *testing.T) {
-	line := wireLine(&fsm.Line{Seq: 1, Settled: 7, Event: fsm.Event{ID: "e", Tier: price.Batch, Pricing: &fsm.Pricing{
-		Version: 3, Model: "gpt-*", Unpriced: true,
-		Terms: []price.Term{{Usage: price.CachedTokens, Field: 2, Quantity: 800, Price: price.Decimal{Coef: 125, Scale: 8}}},
-	}}}, &lineNames{})
-	got := mustJSON(t, []any{line.PriceVersion, line.PriceModel, line.PriceTerms, line.ServiceTier, line.Unpriced, line.SettledAt})
-	const want = `[3,"gpt-*",[{"usage":"cached_tokens","field":"cache_read_input_token_cost","quantity":800,"decimals":0,"price":"0.00000125"}],"batch",true,"1970-01-01T00:00:00.007Z"]`
-	if string(got) != want {
-		t.Errorf("%s, want\n%s", got, want)
-	}
-	line = wireLine(&fsm.Line{Event: fsm.Event{Pricing: &fsm.Pricing{Unpriced: true}}}, &lineNames{})
-	if line.PriceVersion != nil || !line.Unpriced || line.ServiceTier != "standard" || line.PriceTerms == nil {
-		t.Errorf("%+v", line)
 	}
 }

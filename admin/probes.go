@@ -2,21 +2,10 @@ package admin
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
-
-// isProbe reports whether a path must be answered however busy the node is.
-func isProbe(path string) bool {
-	return path == "/healthz" || path == "/readyz" || path == "/metrics"
-}
-
-// isOpen reports whether a path is answered without a token.
-func isOpen(path string) bool {
-	return isProbe(path) || path == documentPath || isOAuth(path) || strings.HasPrefix(path, consolePath)
-}
 
 // probeRoutes serves load balancers and monitoring. These paths need no token and say nothing about
 // accounts.

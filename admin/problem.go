@@ -224,3 +224,14 @@ func problemOfRejection(e *fsm.Error) *problem {
 	p.cause = e
 	return p
 }
+
+// goneAgain is the problem of a write that took effect, and that somebody else undid before it
+// could be read back.
+func goneAgain(kind, id string) error {
+	return conflict("%s %q was written, and deleted by another request since", kind, id)
+}
+
+func noEntity(account, id string) error { return notFound("no entity %q in account %q", id, account) }
+
+// noAccount is the problem of an account that does not exist, or that the caller does not cover.
+func noAccount(id string) error { return notFound("no account %q", id) }

@@ -65,10 +65,6 @@ func describeProvider(registry huma.Registry) {
 	}
 }
 
-type idInput struct {
-	ID string `path:"id"`
-}
-
 type putProviderInput struct {
 	ID   string `path:"id"`
 	Body client.Provider
@@ -78,14 +74,6 @@ type putAccountProviderInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 	Body    client.Provider
-}
-
-// mayBeNone is mustHaveAccount, but the empty account stands for the whole cluster.
-func mayBeNone(v *fsm.View, account string) error {
-	if account == "" {
-		return nil
-	}
-	return mustHaveAccount(v, account)
 }
 
 func (a *api) listProviders(account string) (*answer[client.List[client.Provider]], error) {

@@ -165,9 +165,3 @@ func sender(r *http.Request) (ip, agent string) {
 	}
 	return ip, cut(r.UserAgent(), fsm.MaxAgentBytes)
 }
-
-// note puts on the audit trail, in the caller's name, what changes nothing: an export, or a secret that
-// is shown. Call it before the answer begins. If it returns an error, the caller must get nothing.
-func (a *api) note(ctx context.Context, n fsm.Note) error {
-	return a.propose(asActor(ctx, whoAsks(ctx).actor), n)
-}

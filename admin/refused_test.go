@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -59,35 +58,15 @@ func TestRefusedWritesAreCountedAndWrittenSlowly(t *testing.T) {
 	})
 }
 
-func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
-	p, began := newPlane(t), time.Now()
-	p.must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
-	auditor, other := p.token(fsm.RoleAuditor, "acme"), p.token(fsm.RoleAdmin, "globex")
-	p.callWith(auditor, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"x","type":"team"}]}`, map[string]string{"User-Agent": "terraform/" + strings.Repeat("1", 300)})
-	p.call(other, "POST", "/v1/accounts/acme/freeze", "")
-	p.call(other, "DELETE", "/v1/accounts/globex/keys/key_none", "") // a slip
-	p.call(auditor, "GET", "/v1/tokens", "")                         // a read
-	p.call("bt_nobody", "POST", "/v1/accounts/acme/freeze", "")      // nobody knows who that was
-
-	r := p.must("GET", "/v1/audit?outcome=refused", "")
-	if got := strings.Join(r.items("action"), " "); got != "account.freeze entity.put" {
-		t.Fatalf("refused: %s\n%s", got, r.body)
-	}
-	if got := strings.Join(r.items("account"), " "); got != "globex acme" {
-		t.Errorf("on the trails of %s; the one of another account must not learn who tried", got)
-	}
-	if got := r.items("reason")[1]; got != "forbidden: role auditor may not change anything" {
-		t.Errorf("reason %q", got)
-	}
-	if agent := r.items("agent")[1]; len(agent) != fsm.MaxAgentBytes || !strings.HasPrefix(agent, "terraform/") {
-		t.Errorf("agent %q", agent)
-	}
-	for range 2 * maxRefusedAtOnce { // the trail cannot be filled
-		if r := p.call(auditor, "POST", "/v1/accounts/acme/freeze", ""); r.status != http.StatusForbidden {
-			t.Fatal(r.status)
+// Somebody who finds a key may try to revoke it by its secret. Nothing is ever taken off the trail.
+func TestARefusedWritePutsNoSecretOnTheTrail(t *testing.T) {
+	key, _ := newSecret()
+	token, _ := NewToken()
+	for _, secret := range []string{key, token} {
+		s := denials{writing: true} // so that the refusal waits
+		s.add(fsm.Actor{}, fsm.Note{Target: secret, Reason: mayNot("key:write", secret).Error()})
+		if n := s.waiting[0].note; strings.Contains(n.Target+n.Reason, secret[3:]) {
+			t.Errorf("target %q, reason %q", n.Target, n.Reason)
 		}
-	}
-	if n := len(p.must("GET", "/v1/audit?outcome=refused&limit=1000", "").items("seq")); n > maxRefusedAtOnce+1+int(time.Since(began)/refusedPause) {
-		t.Errorf("%d entries for %d refused writes", n, 2*maxRefusedAtOnce)
 	}
 }

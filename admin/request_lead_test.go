@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -11,34 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
-
-// colleague invites a member to an entity, and returns their id and that of their budget from the default "each".
-func (w *walk) colleague(name, entity string) (member, budget string) {
-	email := name + "@acme.test"
-	member = w.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).json["id"].(string)
-	w.apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, TokenDigest(name), access.Seed{name[0]})))
-	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
-	w.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
-	w.machine.View(func(v *fsm.View) {
-		if all := v.BudgetsOf("acme", sp); len(all) > 0 {
-			budget = all[0].ID
-		}
-	})
-	return member, budget
-}
-
-// spent records a call of a member, some days ago.
-func (w *walk) spent(email, model string, usd int64, daysAgo int) {
-	at, id := time.Now().AddDate(0, 0, -daysAgo).UnixMilli(), fmt.Sprint(email, model, usd, daysAgo)
-	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: id, Hash: TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
-	}}}}})
-}
 
 func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 	w := newWalk(t)
@@ -160,48 +133,5 @@ func TestATeamHasMembersWhoseKeysAreItsOwn(t *testing.T) {
 	ada := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "ranking"}}})
 	for entity, want := range map[string]int{"ranking": 200, "crawl": 403, "search": 403} {
 		wantStatus(t, "a key for "+entity, w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity)), want)
-	}
-}
-
-func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
-	const dollar = 1_000_000_000
-	w := newWalk(t)
-	bob, _ := w.colleague("bob", "search")
-	w.colleague("steady", "search")
-	w.colleague("new", "search")
-	for day := 1; day <= 4; day++ {
-		w.spent("bob@acme.test", "small", 5*dollar, 2*day)
-		w.spent("steady@acme.test", "small", 40*dollar, day)
-	}
-	w.spent("bob@acme.test", "small", 4*dollar, 0)
-	w.spent("bob@acme.test", "large", 26*dollar, 0)
-	w.spent("steady@acme.test", "large", 100*dollar, 0)
-	w.spent("new@acme.test", "large", 500*dollar, 0)
-	proposed := 0
-	for range 2 {
-		err := Spikes{Machine: w.machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), now(), func(_ context.Context, b fsm.Body) error {
-			proposed++
-			w.apply(b)
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	alerts := decoded[client.List[client.Alert]](t, w.must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").body).Items
-	if len(alerts) != 1 || proposed != 1 || alerts[0].Target != bob {
-		t.Fatalf("%d proposed: %+v", proposed, alerts)
-	}
-	if got, want := decoded[client.Spike](t, alerts[0].Details), (client.Spike{Who: "bob", Model: "large", Spent: 30 * dollar, Usual: 5 * dollar}); got != want {
-		t.Errorf("%+v, want %+v", got, want)
-	}
-}
-
-func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
-	c := decoded[client.List[client.Channel]](t, w.must("GET", "/v1/accounts/acme/channels", "").body).Items[0]
-	if c.Status != "active" || !strings.Contains(c.Failing, "--smtp-url") || !c.ToConcerned {
-		t.Errorf("%+v", c)
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
@@ -183,36 +182,4 @@ func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []held)
 		all = append(all, p)
 	}
 	return all
-}
-
-// memberOrKeyName returns what people call a member or a key, or "".
-func memberOrKeyName(v *fsm.View, account, id string) string {
-	if owner := wireOwner(v, account, id); owner != nil {
-		return nameOf(owner)
-	}
-	k := access.Of(v).Key(account, id)
-	if k == nil {
-		return ""
-	}
-	if owner := wireOwner(v, account, k.Member); owner != nil {
-		return nameOf(owner) + " (" + k.Name + ")"
-	}
-	return k.Name
-}
-
-// limitToLead returns what a member's lead approves: d, if the default's approval limit covers it. The raise ends with
-// the period. An approval is applied only at the limit at which it was requested, so two cannot share what is left.
-func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) (request.Decide, error) {
-	if d.To != request.Approved {
-		return d, nil
-	}
-	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
-		format := func(n int64) string {
-			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
-		}
-		return d, forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
-	}
-	_, end := v.AssignmentByNum(x.Number).Cadence.Period(now())
-	d.Until = min(cmp.Or(d.Until, x.Until), end)
-	return d, nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
@@ -171,72 +170,6 @@ type requestInput struct {
 	ID      string `path:"id"`
 }
 
-type approveRequestInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-	Body    client.Approval
-}
-
-func (a *api) approveRequest(ctx context.Context, in *approveRequestInput) (*answer[client.Request], error) {
-	d := request.Decide{To: request.Approved, Raise: raiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
-	if in.Body.Until != nil {
-		d.Until = in.Body.Until.UnixMilli()
-	}
-	return a.decideRequest(ctx, in.Account, in.ID, d)
-}
-
-type denyRequestInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-	Body    client.Denied
-}
-
-func (a *api) denyRequest(ctx context.Context, in *denyRequestInput) (*answer[client.Request], error) {
-	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Denied, Answer: in.Body.Reason})
-}
-
-func (a *api) withdrawRequest(ctx context.Context, in *requestInput) (*answer[client.Request], error) {
-	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
-}
-
-// decideRequest ends a pending request. An approver decides it, or its requester withdraws it.
-func (a *api) decideRequest(ctx context.Context, account, id string, d request.Decide) (*answer[client.Request], error) {
-	var x *request.Request
-	if _, err := a.view(func(v *fsm.View) error {
-		x = request.Of(v).Request(account, id)
-		return mustHaveAccount(v, account)
-	}); err != nil {
-		return nil, err
-	}
-	who := whoAsks(ctx)
-	var err error
-	switch {
-	case x != nil && x.AskedBy(who.actor.ID) && who.is(who.actor.ID): // the command says what he may do with his own
-		*who.judged = true
-	case x == nil || who.key != nil || d.To == request.Withdrawn && who.token == nil:
-		return nil, notFound("no request %q in account %q", id, account)
-	default:
-		var lead bool
-		a.machine.View(func(v *fsm.View) {
-			if authority := request.AuthorityOf(v, who.in(account), x); authority.UpTo > 0 {
-				d, err = limitToLead(v, x, d, authority.UpTo)
-				lead, *who.judged = true, true
-			}
-		})
-		if !lead {
-			err = a.allow(ctx, account, people.RequestApprove, x.Entity)
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	d.Account, d.ID, d.By = account, id, who.actor.ID
-	if err := a.propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
-		return nil, err
-	}
-	return a.readRequest(ctx, account, id)
-}
-
 func (a *api) readRequest(ctx context.Context, account, id string) (*answer[client.Request], error) {
 	var out answer[client.Request]
 	var err error
@@ -257,29 +190,5 @@ func wireRequest(x *request.Request) client.Request {
 		Capability: x.Capability, Limit: x.Limit, State: string(x.StatusAt(now())), By: &client.Actor{Type: x.ByType, ID: x.By},
 		DecidedBy: x.DecidedBy, DecidedAt: momentOrNull(x.DecidedAt), Answer: x.Answer, Raise: x.Raise, CreatedAt: momentOrNull(x.CreatedAt),
 		ByCall: x.ByCall, Call: (*client.RefusedCall)(x.Call),
-	}
-}
-
-// apiKey recognises an API key. It opens only the routes that say so: those to ask for more, and
-// those of holder.go.
-func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
-	digest, ok := access.KeyDigest([]byte(secret))
-	if !ok {
-		return who, false
-	}
-	key := access.Of(v).Presented(&digest, now())
-	if key == nil {
-		return who, false
-	}
-	who = keyAs(v, key)
-	who.digest = digest
-	return who, true
-}
-
-// keyAs returns a key as a caller.
-func keyAs(v *fsm.View, key *access.Key) identity {
-	return identity{
-		key: key, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
-		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
 	}
 }

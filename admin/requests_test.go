@@ -10,8 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-const requests = "/v1/accounts/acme/requests"
-
 func TestARequestIsApprovedBySomebodyElseAndMakesARaise(t *testing.T) {
 	p := newPlane(t)
 	p.company()

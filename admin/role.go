@@ -2,10 +2,10 @@ package admin
 
 import (
 	"context"
+	"net/http"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -24,116 +24,6 @@ const (
 	// ofNobody: it is how one becomes a caller.
 	ofNobody
 )
-
-// identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
-// some accounts: a person, or anything else that an entry of credentials recognises.
-type identity struct {
-	token   *fsm.Token       // the access token; nil: another caller
-	rights  []*people.Rights // of another caller, one for each account that he reaches
-	person  *people.Person   // who is signed in, or whose personal token it is; may be nil
-	session *people.Session  // by which he is signed in; may be nil
-	own     *people.Token    // the personal token that asks; may be nil
-	login   *access.Login    // whose token for the control plane asks; may be nil
-	trusted *verifiedToken   // the trusted token that acts as key; may be nil
-	key     *access.Key      // that asks for itself; nil: another caller
-	digest  [32]byte         // of the secret that the key has shown
-	shut    []string         // accounts of the person that take another way to sign in
-	screen  *screen          // of an embedded view, or of a key that pays in credits; may be nil
-
-	actor   fsm.Actor
-	account string // in the request's path
-	target  string // the id in the request's path
-	request string // its id in the logs
-	stale   bool   // the caller accepts what this node knows by itself
-	judged  *bool  // the caller's rights to what the request changes have been judged
-}
-
-// in returns what the caller may use in an account, or nil. To somebody without rights, the account does
-// not exist.
-func (i *identity) in(account string) *people.Rights {
-	if i.token != nil {
-		return people.TokenRights(i.token, account, now())
-	}
-	at := slices.IndexFunc(i.rights, func(r *people.Rights) bool { return r.Account == account })
-	if at < 0 {
-		return nil
-	}
-	return i.rights[at]
-}
-
-// is reports whether the caller is a member himself, and not a view that he has made for others.
-func (i *identity) is(member string) bool {
-	return i.actor.ID == member && i.actor.Type != fsm.ActorEmbed
-}
-
-// by returns the caller as a command about people names him. Applying the command judges him.
-func (i *identity) by(account string) people.By {
-	*i.judged = true
-	if r := i.in(account); r != nil && r.Within == "" {
-		return people.By{ID: r.ID, Only: r.Only}
-	} else if r != nil { // these commands know no part of an account, so an embedded view may do none of them
-		return people.By{ID: r.ID, Only: []people.Permission{}}
-	}
-	return people.By{ID: i.actor.ID}
-}
-
-// bound returns the only account that the caller reaches; empty: there are others.
-func (i *identity) bound() string {
-	switch {
-	case i.token != nil:
-		return i.token.Account
-	case len(i.rights) == 1:
-		return i.rights[0].Account
-	}
-	return ""
-}
-
-// actingIn returns a context in which a person proposes changes as the member of an account that he is.
-// The guard does it where the path has the account.
-func actingIn(ctx context.Context, account string) context.Context {
-	who := whoAsks(ctx)
-	if r := who.in(account); r != nil && who.token == nil {
-		who.actor.ID, who.actor.Basis = r.ID, r.Basis
-		return context.WithValue(ctx, identityKey{}, who)
-	}
-	return ctx
-}
-
-// accounts returns the accounts that the caller reaches, by id. It is not for a token of all accounts.
-func (i *identity) accounts() (all []string) {
-	if i.token != nil {
-		return []string{i.token.Account}
-	}
-	for _, r := range i.rights {
-		all = append(all, r.Account)
-	}
-	slices.Sort(all)
-	return all
-}
-
-// confined returns the refusal of a token that is for one job, which is not the control plane; else nil.
-func (i *identity) confined() error {
-	switch {
-	case i.token == nil:
-	case i.token.Role == fsm.RoleService:
-		return errServiceToken
-	case i.token.Role == fsm.RoleBackup:
-		return errBackupToken
-	}
-	return nil
-}
-
-// power orders the roles of access tokens. A token can make and revoke only tokens whose power is not
-// greater than its own.
-func power(r fsm.Role) int {
-	switch r {
-	case fsm.RoleRoot, fsm.RoleBackup: // a backup holds everything
-		return 2
-	case fsm.RoleAdmin:
-		return 1
-	}
-	return 0
-}
 
 // admit refuses a caller who may not use a route for any part of the account in the path. It checks an
 // access token's role before the account, so a 403 says nothing about which accounts exist.
@@ -206,9 +96,6 @@ var (
 	errBackupToken  = forbidden("a backup token only takes backups")
 )
 
-// noAccount is the problem of an account that does not exist, or that the caller does not cover.
-func noAccount(id string) error { return notFound("no account %q", id) }
-
 // within limits a route's filter by account to what the caller covers and may read there.
 func (a *api) within(ctx context.Context, account string, needs people.Permission) (string, error) {
 	who := whoAsks(ctx)
@@ -224,4 +111,15 @@ func (a *api) within(ctx context.Context, account string, needs people.Permissio
 		return "", noAccount(account)
 	}
 	return account, a.allow(ctx, account, needs, account)
+}
+
+// signInOtherwise is the problem of a person whose account takes another way to sign in.
+func signInOtherwise(require people.Require, account string) error {
+	switch require {
+	case people.RequireOIDC:
+		return newProblem(http.StatusForbidden, codeForbidden, "account %q requires SSO; see GET /v1/me", account)
+	case people.RequireSecondFactor:
+		return newProblem(http.StatusForbidden, codeSecondFactor, "account %q requires 2FA; enable it (POST /v1/me/totp), or sign in with a passkey", account)
+	}
+	return newProblem(http.StatusForbidden, codeForbidden, "account %q requires another sign-in method: its SSO if you joined through that, otherwise your password or a passkey", account)
 }

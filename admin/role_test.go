@@ -1,11 +1,8 @@
 package admin
 
 import (
-	"fmt"
-	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/oklog/ulid/v2"
 
@@ -409,103 +406,23 @@ func TestMatrixCoversTheContract(t *testing.T) {
 	}
 }
 
-func TestAuthorizationHeaderIsReadStrictly(t *testing.T) {
+func TestABackupTokenCanDoNothingElse(t *testing.T) {
 	p := newPlane(t)
-	for _, c := range []struct {
-		header string
-		want   int
-	}{
-		{"Bearer " + p.root, 200},
-		{"bearer " + p.root, 200},
-		{"", 401},
-		{p.root, 401},
-		{"Basic " + p.root, 401},
-		{"Bearer", 401},
-		{"Bearer ", 401},
-		{"Bearer " + p.root + "x", 401},
-		{"Bearer " + p.root[:len(p.root)-1], 401},
-		{"Bearer " + strings.Repeat("x", 5000), 401},
-	} {
-		r := p.callWith("", "GET", "/v1/accounts", "", map[string]string{"Authorization": c.header})
-		if r.status != c.want {
-			t.Errorf("%q: %d, want %d", c.header, r.status, c.want)
+	token := p.must("POST", "/v1/tokens", `{"name":"nightly","role":"backup"}`).json["token"].(string)
+	opens := map[string]int{"POST /v1/cluster/backup": 200, "POST /v1/cluster/backup/report": 204,
+		"POST /v1/cluster/backup/state": 200, "GET /v1/cluster/backup/segment?ledger=acme&through=1": 404}
+	fill := strings.NewReplacer("{account}", "acme", "{", "", "}", "")
+	for _, c := range append(roleMatrix[:len(roleMatrix):len(roleMatrix)], roleCase{method: "POST", path: "/console/session"}, roleCase{method: "GET", path: "/v1/nothing"}) {
+		want, open := opens[c.method+" "+c.path]
+		if !open {
+			want = 403
 		}
+		wantStatus(t, c.method+" "+c.path, p.call(token, c.method, fill.Replace(c.path), c.body), want)
 	}
-}
-
-func TestExpiredTokenIsRefused(t *testing.T) {
-	p := newPlane(t)
-	// If a busy machine answers only after the end, a token that lasts longer tries again.
-	for lasts := 200 * time.Millisecond; ; lasts *= 2 {
-		secret, digest := NewToken()
-		soon := time.Now().Add(lasts).Truncate(time.Millisecond)
-		token := fsm.Token{ID: fmt.Sprint("tok_", lasts.Milliseconds()), Name: "brief", Role: fsm.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}
-		_, err := p.cluster.Propose(t.Context(), fsm.Actor{Type: "node", ID: "n1"}, fsm.PutToken{Token: token})
-		r := p.call(secret, "GET", "/v1/accounts", "")
-		if !time.Now().Before(soon) {
-			continue
-		}
-		if err != nil || r.status != 200 {
-			t.Fatalf("before it expires: %v, %d %s", err, r.status, r.body)
-		}
-		time.Sleep(time.Until(soon) + time.Millisecond)
-		if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 401 {
-			t.Errorf("after it expired: %d, want 401", r.status)
-		}
-		return
+	if r := p.call(p.root, "POST", "/v1/tokens", `{"name":"x","role":"backup","account":"acme"}`); r.field() != "account" {
+		t.Errorf("a backup token of one account: %d %s", r.status, r.body)
 	}
-}
-
-func TestRevokedTokenIsRefusedAtOnce(t *testing.T) {
-	p := newPlane(t)
-	made := p.must("POST", "/v1/tokens", `{"name":"ci","role":"auditor"}`)
-	secret, id := made.json["token"].(string), made.json["id"].(string)
-	if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 200 {
-		t.Fatalf("new token: %d %s", r.status, r.body)
-	}
-	if r := p.must("DELETE", "/v1/tokens/"+id, ""); r.status != 204 || len(r.body) != 0 {
-		t.Errorf("DELETE: %d %q, want 204 and no body", r.status, r.body)
-	}
-	if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 401 {
-		t.Errorf("revoked token: %d, want 401", r.status)
-	}
-	if r := p.call(p.root, "DELETE", "/v1/tokens/"+id, ""); r.status != 404 {
-		t.Errorf("deleting it again: %d, want 404", r.status)
-	}
-}
-
-// A node that was cut off still has the token; what it learns at the barrier counts.
-func TestTokenRevokedDuringTheBarrierIsRefused(t *testing.T) {
-	p := newPlane(t)
-	for _, method := range []string{"GET", "PUT"} {
-		secret, digest := NewToken()
-		p.apply(fsm.PutToken{Token: fsm.Token{ID: "tok_" + method, Name: "cut off", Role: fsm.RoleAdmin, Digest: digest}})
-		arrived, revoked := make(chan struct{}), make(chan struct{})
-		p.cluster.setBarrier(func() { close(arrived); <-revoked })
-		status := make(chan int)
-		go func() { status <- p.call(secret, method, "/v1/accounts/acme", `{"name":"Evil"}`).status }()
-		<-arrived
-		p.apply(fsm.DeleteToken{ID: "tok_" + method})
-		p.cluster.setBarrier(nil)
-		close(revoked)
-		if got := <-status; got != http.StatusUnauthorized {
-			t.Errorf("%s: %d, want 401", method, got)
-		}
-	}
-}
-
-func TestSecretsLeaveNoTrace(t *testing.T) {
-	p := newPlane(t)
-	made := p.must("POST", "/v1/tokens", `{"name":"ci","role":"admin"}`)
-	secret := made.json["token"].(string)
-	p.call(secret, "GET", "/v1/accounts", "")
-	p.call(secret, "GET", "/v1/nowhere", "")
-	for name, r := range map[string]reply{"tokens": p.must("GET", "/v1/tokens", ""), "audit": p.must("GET", "/v1/audit", "")} {
-		if strings.Contains(string(r.body), secret) || strings.Contains(string(r.body), fmt.Sprintf("%x", TokenDigest(secret))) {
-			t.Errorf("the list of %s has the secret or its digest: %s", name, r.body)
-		}
-	}
-	if logs := p.logs.String(); strings.Contains(logs, secret) || strings.Contains(logs, p.root) || !strings.Contains(logs, "/v1/nowhere") {
-		t.Errorf("the log has a secret, or no access lines:\n%s", logs)
+	if fsm.Version2.Admits(fsm.PutToken{Token: fsm.Token{Role: fsm.RoleBackup}}) == nil {
+		t.Error("a cluster of version 2 takes a backup token")
 	}
 }

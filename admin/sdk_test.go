@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -12,19 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
-
-// collect reads a list to its end.
-func collect[T any](t *testing.T, list iter.Seq2[T, error]) []T {
-	t.Helper()
-	var out []T
-	for x, err := range list {
-		if err != nil {
-			t.Fatal(err)
-		}
-		out = append(out, x)
-	}
-	return out
-}
 
 // Everything the SDK can ask of the control plane is understood, and it
 // understands the answers.

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"regexp"
+
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 // secretPrefix marks an access token, so that scanners find one that leaked.
@@ -34,3 +36,20 @@ var issued = regexp.MustCompile(`\b(bk|bt|be|bs|inv)_[0-9A-Za-z_-]{43,}`)
 
 // withoutSecrets returns a text with only the prefix of each secret in it.
 func withoutSecrets(text string) string { return issued.ReplaceAllString(text, "${1}_"+hidden) }
+
+// hidden stands for the part of a URL that is a secret.
+const hidden = "…"
+
+// newSecret makes the secret of an API key.
+func newSecret() (secret string, digest [32]byte) {
+	var b [32]byte
+	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
+	secret = access.NewSecret(b)
+	digest, _ = access.Digest([]byte(secret))
+	return secret, digest
+}
+
+func newSeed() (s access.Seed) {
+	rand.Read(s[:])
+	return s
+}

@@ -3,17 +3,15 @@ package admin
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin/console"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
-
-// consolePath is where the console is served; its own routes are below it.
-const consolePath = "/console/"
 
 // sessionPath signs an access token in to the console. Its session is as a person's: the same cookie, good
 // at every node. So the page does not store the token. It ends when the token is revoked.
@@ -70,13 +68,9 @@ func (a *api) signInToken(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// isLost reports whether a browser has been sent to the node's bare address.
-func isLost(r *http.Request) bool {
-	return r.Method == http.MethodGet && r.URL.Path == "/" && strings.Contains(r.Header.Get("Accept"), "text/html")
-}
-
-// leadTo redirects to a relative address, which http.Redirect would make absolute: a proxy may have taken a prefix off.
-func leadTo(w http.ResponseWriter, place string) {
-	w.Header().Set("Location", place)
-	w.WriteHeader(http.StatusFound)
+// frames returns the sites whose pages may show an account's governance view, which the browser is told
+// with the page. What the view may show is decided by its token.
+func (a *api) frames(account string) (origins []string) {
+	a.machine.View(func(v *fsm.View) { origins = embed.Of(v).Origins(account) })
+	return origins
 }

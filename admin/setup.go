@@ -213,19 +213,3 @@ func (a *api) otherHeir(x *client.Setup) (heir string, err error) {
 	}
 	return heir, nil
 }
-
-// operates reports whether the caller reaches the cluster's own routes.
-func (i *identity) operates(v *fsm.View) bool {
-	return i.token != nil && i.token.Account == "" || i.operating(v) != nil
-}
-
-// operating returns the rights by which a signed-in person operates the cluster, or nil. Personal tokens and
-// embedded views never do.
-func (i *identity) operating(v *fsm.View) *people.Rights {
-	if (i.session != nil || i.login != nil) && i.person != nil {
-		if at := slices.IndexFunc(i.rights, people.Of(v).Operates); at >= 0 {
-			return i.rights[at]
-		}
-	}
-	return nil
-}

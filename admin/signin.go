@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -26,6 +27,8 @@ func (a *api) signInRoutes() {
 		summary: "Sign out, on every node when the call returns", reach: ofNobody}, a.signOut)
 	handle(a, route{method: http.MethodPost, path: "/v1/invitations/accept", id: "accept-invitation", tag: "signing in",
 		summary: "Accept an invitation and sign in; an invitation works once", reach: ofNobody}, a.acceptInvitation)
+	handle(a, route{method: http.MethodPost, path: "/v1/invitations/inspect", id: "inspect-invitation", tag: "signing in", reads: true,
+		summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", reach: ofNobody}, a.inspectInvitation)
 }
 
 // The same for an unknown email, a wrong password, a wrong code and a person who is suspended.
@@ -178,14 +181,6 @@ func (a *api) signOut(ctx context.Context, _ *nothing) (*done, error) {
 	return &done{Index: a.applied()}, nil
 }
 
-// sessionOf returns the session of a browser's cookie, and its person, or nil.
-func (a *api) sessionOf(b *browser) (x *people.Session, p *people.Person) {
-	if secret := b.cookie(cookieSession); secret != "" {
-		a.machine.View(func(v *fsm.View) { x, p = people.Of(v).SignedIn(TokenDigest(secret), now()) })
-	}
-	return x, p
-}
-
 type acceptInvitationInput struct{ Body client.Acceptance }
 
 // acceptInvitation makes somebody a member. There are three ways: his session, the password that he has, or
@@ -260,4 +255,36 @@ func (a *api) hash(ctx context.Context, q *password.Queue, f func()) error {
 		return newProblem(http.StatusTooManyRequests, codeOverloaded, "%v; retry in a moment", err)
 	}
 	return err
+}
+
+type inspectInvitationInput struct{ Body client.InvitationQuery }
+
+func (a *api) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*answer[client.InvitationDetails], error) {
+	var out answer[client.InvitationDetails]
+	var err error
+	out.Index, err = a.view(func(v *fsm.View) error {
+		s, digest := people.Of(v), TokenDigest(in.Body.Token)
+		if p := s.Resetting(digest, now()); p != nil {
+			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: moment(p.Reset.ExpiresAt)}
+			return nil
+		}
+		m := s.Invited(digest)
+		if m == nil || m.Invitation.ExpiresAt <= now() {
+			return notFound("the invitation has expired, was already used, or does not exist; ask for another")
+		}
+		p := s.Person(m.Person)
+		out.Body = client.InvitationDetails{
+			Email: p.Email, Name: p.Name, Account: entityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: moment(m.Invitation.ExpiresAt),
+		}
+		if by := s.Member(m.Account, m.Invitation.By); by != nil {
+			out.Body.InvitedBy = cmp.Or(s.Person(by.Person).Name, s.Person(by.Person).Email)
+		}
+		for _, g := range m.Grants {
+			if role := s.Role(m.Account, g.Role); role != nil {
+				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: entityName(v, m.Account, g.Entity)})
+			}
+		}
+		return nil
+	})
+	return &out, err
 }

@@ -1,132 +1,22 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/cookiejar"
 	"net/http/httptest"
-	"net/netip"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/pquerna/otp/totp"
 
-	"github.com/bursar-dev/bursar/client/outbound"
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/vault"
 )
-
-// front is a cluster of three control planes that people sign in to. They share the replicated state, and
-// nothing else.
-type front struct {
-	*plane
-	nodes   []*httptest.Server
-	configs []Config
-}
-
-func newFront(t testing.TB, adjust ...func(*Outside)) *front {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "master")
-	if err := os.WriteFile(path, vault.NewMasterKey(), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	master, err := vault.ReadMasterKey(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := &front{plane: newPlane(t)}
-	for range 3 {
-		c := f.config()
-		c.Vault = NewVault(f.machine, master)
-		c.Outside = Outside{PublicURL: "http://localhost:7080", Allow: outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}}
-		for _, f := range adjust {
-			f(&c.Outside)
-		}
-		s := httptest.NewServer(New(c))
-		t.Cleanup(s.Close)
-		f.nodes, f.configs = append(f.nodes, s), append(f.configs, c)
-	}
-	f.server = f.nodes[0]
-	return f
-}
-
-// person is a browser.
-type person struct {
-	f   *front
-	jar http.CookieJar
-}
-
-func (f *front) browser() *person {
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return &person{f, jar}
-}
-
-// do makes a request to a node, as the console's page would.
-func (p *person) do(node int, method, path, body string) reply {
-	p.f.t.Helper()
-	req, err := http.NewRequest(method, p.f.nodes[node].URL+path, strings.NewReader(body))
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	req.Header.Set("Sec-Fetch-Site", "same-origin")
-	c := http.Client{Jar: p.jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	res, err := c.Do(req)
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	defer res.Body.Close()
-	r := reply{status: res.StatusCode, header: res.Header}
-	if r.body, err = io.ReadAll(res.Body); err != nil {
-		p.f.t.Fatal(err)
-	}
-	_ = json.Unmarshal(r.body, &r.json) // some answers have none
-	conforms(p.f.t, req, r)
-	return r
-}
-
-// must is do for what has to succeed.
-func (p *person) must(node int, method, path, body string) reply {
-	p.f.t.Helper()
-	r := p.do(node, method, path, body)
-	if r.status >= 300 {
-		p.f.t.Fatalf("%s %s: %d %s", method, path, r.status, r.body)
-	}
-	return r
-}
-
-const goodPassword = "correct horse battery staple"
-
-func credentialsOf(email, password, code string) string {
-	b, _ := json.Marshal(map[string]string{"email": email, "password": password, "code": code})
-	return string(b)
-}
-
-// invite makes somebody a member of acme and returns the secret of the invitation.
-func (f *front) invite(email, role, entity string) string {
-	f.t.Helper()
-	r := f.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":"Somebody","roles":[{"role":%q,"entity":%q}]}`, email, role, entity))
-	link, _ := r.json["invitation"].(map[string]any)["link"].(string)
-	return link[strings.LastIndexByte(link, '/')+1:]
-}
-
-// join invites an owner of acme, who accepts in a new browser.
-func (f *front) join(email string) *person {
-	f.t.Helper()
-	p := f.browser()
-	p.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, f.invite(email, "owner", "acme"), goodPassword))
-	return p
-}
 
 func TestAnInvitationIsAcceptedOnceAndSignsIn(t *testing.T) {
 	f := newFront(t)
@@ -505,5 +395,35 @@ func TestOnlyTheLinkOfAResetSetsTheNextPassword(t *testing.T) {
 	accept := fmt.Sprintf(`{"token":%q,"name":"Mallory","password":%q}`, link[strings.LastIndexByte(link, '/')+1:], goodPassword+"!")
 	if r := f.browser().do(0, "POST", "/v1/invitations/accept", accept); r.status != 409 {
 		t.Errorf("%d %s", r.status, r.body)
+	}
+}
+
+func TestAnInvitationSaysWhatItIsForAndTheActorOfASignInHasAName(t *testing.T) {
+	f := newFront(t)
+	ada := f.join("ada@acme.test")
+	link := ada.must(0, "POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).json["invitation"].(map[string]any)["link"].(string)
+	query := client.InvitationQuery{Token: link[strings.LastIndexByte(link, '/')+1:]}
+	got, err := query.Inspect(t.Context(), []string{f.nodes[1].URL})
+	want := client.InvitationDetails{Email: "bob@acme.test", Account: got.Account, InvitedBy: "Ada", Roles: []client.InvitedRole{{Role: "Auditor", Entity: got.Account}}, ExpiresAt: got.ExpiresAt}
+	if diff := cmp.Diff(want, got); err != nil || diff != "" || !strings.EqualFold(got.Account, "acme") {
+		t.Errorf("%v, account %q (-want +got)\n%s", err, got.Account, diff)
+	}
+	f.browser().must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, query.Token, goodPassword))
+	if r := f.browser().do(0, "POST", "/v1/invitations/inspect", fmt.Sprintf(`{"token":%q}`, query.Token)); r.status != 404 {
+		t.Errorf("a used invitation: %d %s", r.status, r.body)
+	}
+
+	sdk, err := client.NewAdmin([]string{f.server.URL}, f.root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sdk.Close()
+	person := ada.must(0, "GET", "/v1/me", "").json["person"].(map[string]any)["id"].(string)
+	names, err := sdk.Names(t.Context(), "acme", person)
+	if diff := cmp.Diff([]client.Name{{ID: person, Kind: "member", Name: "Ada", Email: "ada@acme.test"}}, names); err != nil || diff != "" {
+		t.Errorf("%v (-want +got)\n%s", err, diff)
+	}
+	if h, err := sdk.Health(t.Context()); err != nil || !h.Leader || h.Nodes != 2 {
+		t.Errorf("health: %+v, %v", h, err)
 	}
 }

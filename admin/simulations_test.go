@@ -1,10 +1,6 @@
 package admin
 
-import (
-	"testing"
-
-	"github.com/bursar-dev/bursar/fsm"
-)
+import "testing"
 
 func TestASimulationSaysWhoWouldHaveBeenRefused(t *testing.T) {
 	p := newPlane(t)
@@ -33,29 +29,5 @@ func TestASimulationSaysWhoWouldHaveBeenRefused(t *testing.T) {
 		if r := p.call(p.root, "POST", "/v1/accounts/acme/simulations", body); r.status != 400 || r.field() != field {
 			t.Errorf("%s: %d %s", body, r.status, r.body)
 		}
-	}
-}
-
-func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.apply(fsm.PutAccount{ID: "globex"})
-	for _, tok := range []fsm.Token{{ID: "tok_admin", Role: fsm.RoleAdmin}, {ID: "tok_auditor", Role: fsm.RoleAuditor, Account: "acme"}, {ID: "tok_globex", Role: fsm.RoleAdmin, Account: "globex"}} {
-		_, tok.Digest = NewToken()
-		p.apply(fsm.PutToken{Token: tok})
-	}
-	const path = `"path":["acme","team-a","alice"]`
-	for body, want := range map[string]string{
-		`{"token":"tok_admin","action":"key:write","entity":"alice"}`: `{"allowed":true,"decided_by":"role","place":{"ok":true,` + path + `},
-			"role":{"ok":true,"needs":"key:write","at":"alice","held":[{"role":"admin","entity":"acme"}],"given_by":["root","admin"]}}`,
-		`{"token":"tok_auditor","action":"key:write","entity":"alice"}`: `{"allowed":false,"decided_by":"role","place":{"ok":true,` + path + `},
-			"role":{"ok":false,"needs":"key:write","at":"alice","held":[{"role":"auditor","entity":"acme"}],"given_by":["root","admin"]}}`,
-		`{"token":"tok_globex","action":"key:read","entity":"alice"}`: `{"allowed":false,"decided_by":"place","place":{"ok":false,` + path + `},
-			"role":{"ok":true,"needs":"key:read","at":"alice","held":[{"role":"admin","entity":"acme"}],"given_by":["root","admin","auditor"]}}`,
-	} {
-		sameJSON(t, p.must("POST", "/v1/accounts/acme/explain", body), want)
-	}
-	if r := p.call(p.root, "POST", "/v1/accounts/acme/explain", `{"token":"tok_admin","action":"fly","entity":"alice"}`); r.field() != "action" {
-		t.Errorf("%s", r.body)
 	}
 }

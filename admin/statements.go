@@ -432,11 +432,3 @@ func (a *api) wireStatement(s *fsm.Statement) client.Statement {
 	addCharges(&w, s)
 	return w
 }
-
-func amountsOf(usage []fsm.Quantity) map[string]int64 {
-	out := make(map[string]int64, len(usage))
-	for _, q := range usage {
-		out[q.Capability] = q.Amount
-	}
-	return out
-}

@@ -18,22 +18,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// used records that alice used a request and so many nano-dollars of a model at a time.
-func (p *plane) used(id, at, model string, usd int64) {
-	p.t.Helper()
-	t, err := time.Parse(time.RFC3339, at)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	e := fsm.Event{
-		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"}, Model: model,
-		Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}, {Capability: fsm.CapUSD, Amount: usd}},
-		At:    t.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
-	}
-	copy(e.Hash[:], id)
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
-}
-
 const statementsPath = "/v1/accounts/acme/statements"
 
 func totalOf(t *testing.T, statement map[string]any, capability string) map[string]any {

@@ -3,8 +3,16 @@ package admin
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
+)
+
+// The content types of responses.
+const (
+	typeJSON   = "application/json"
+	typeNDJSON = "application/x-ndjson"
+	typeCSV    = "text/csv"
 )
 
 // streamPages answers with a long list, page by page, for as long as the reader takes it. open returns the
@@ -51,4 +59,31 @@ type watchedWriter struct {
 func (x *watchedWriter) Write(b []byte) (int, error) {
 	x.begun = true
 	return x.w.Write(b)
+}
+
+// streamPage is how many lines a stream holds in memory at once.
+const streamPage = 500
+
+// maxPiece is the number of bytes that make one piece of a long answer.
+const maxPiece = 1 << 20
+
+// pacedWriter allows each piece of a long answer as much time as a short answer has in all. A
+// caller that stops reading is cut off, and the node releases what it keeps for it.
+type pacedWriter struct {
+	w     http.ResponseWriter
+	rc    *http.ResponseController
+	begun bool // something was written
+}
+
+// Write implements io.Writer.
+func (p *pacedWriter) Write(b []byte) (n int, err error) {
+	p.begun = true
+	for piece := range slices.Chunk(b, maxPiece) {
+		p.rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // only recorders in tests do not support it
+		sent, err := p.w.Write(piece)
+		if n += sent; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
 }

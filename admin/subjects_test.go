@@ -99,33 +99,3 @@ func TestSubjectsAreRankedExactlyInBoundedMemory(t *testing.T) {
 		}
 	}
 }
-
-func TestWrongFallbacksAreRefusedByTheirField(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	for list, field := range map[string]string{
-		`{"from":"","to":"b"}`:                        "fallbacks[0].from",
-		`{"from":"a","to":"b*"}`:                      "fallbacks[0].to",
-		`{"from":"a","to":"b\n"}`:                     "fallbacks[0].to",
-		`{"from":"a","to":"A"}`:                       "fallbacks[0].to",
-		`{"from":"a","to":"b"},{"from":"A","to":"c"}`: "fallbacks[1].from",
-		strings.Repeat(`{"from":"a","to":"b"},`, 16) + `{"from":"a","to":"b"}`: "fallbacks",
-	} {
-		if r := p.call(p.root, "PUT", "/v1/accounts/acme/policies/p", `{"fallbacks":[`+list+`]}`); r.status != 400 || r.field() != field {
-			t.Errorf("%s: %d %s", list, r.status, r.body)
-		}
-	}
-}
-
-func TestSubjectDetectionStaysAsItWasSet(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	for _, step := range []struct {
-		body string
-		want any
-	}{{`{"detect_subjects":false}`, false}, {`{"name":"Acme"}`, false}, {`{"detect_subjects":true}`, nil}} {
-		if r := p.must("PUT", "/v1/accounts/acme", step.body); r.json["detect_subjects"] != step.want || r.json["name"] != "Acme" {
-			t.Errorf("after %s: %s", step.body, r.body)
-		}
-	}
-}

@@ -250,3 +250,16 @@ func listPart[T any](ctx context.Context, a *api, account string, needs people.P
 	}
 	return items, next, nil
 }
+
+// accountsSeen returns the ids of the accounts that the caller reaches and a search finds, ascending.
+func (a *api) accountsSeen(ctx context.Context, search string) []string {
+	who, named := whoAsks(ctx), nameMatcher(search)
+	if who.token != nil && who.bound() == "" {
+		return a.machine.AccountIDs(func(x *fsm.Account) bool { return named(x.ID, x.Name) })
+	}
+	ids := who.accounts()
+	a.machine.View(func(v *fsm.View) {
+		ids = slices.DeleteFunc(ids, func(id string) bool { return v.Account(id) == nil || !named(id, v.Account(id).Name) })
+	})
+	return ids
+}

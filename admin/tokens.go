@@ -170,3 +170,10 @@ func (a *api) findToken(account, id string) (*fsm.Token, error) {
 		after = next
 	}
 }
+
+func wireToken(x *fsm.Token) client.Token {
+	return client.Token{
+		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: orNull(x.Account),
+		ExpiresAt: momentOrNull(x.ExpiresAt), CreatedAt: momentOrNull(x.CreatedAt),
+	}
+}

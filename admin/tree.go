@@ -50,16 +50,6 @@ func (in *getTreeInput) parse() (*treeQuery, error) {
 	return q, q.continueAfter(in.After)
 }
 
-func setOf(items []string) map[string]bool {
-	set := make(map[string]bool, len(items))
-	for _, s := range items {
-		if s != "" {
-			set[s] = true
-		}
-	}
-	return set
-}
-
 func (a *api) getTree(ctx context.Context, in *getTreeInput) (*answer[client.List[client.TreeRow]], error) {
 	q, err := in.parse()
 	if err != nil {

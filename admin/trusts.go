@@ -2,14 +2,12 @@ package admin
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"net/http"
 
 	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
@@ -152,29 +150,4 @@ func wireTrust(v *fsm.View, x *trust.Trust) client.Trust {
 	keys, _ := jwt.ParseKeys(set) // none, if there is no set yet
 	out.SigningKeys = keys.IDs()
 	return out
-}
-
-// trustedKey is the context key of the trusted token that a gateway's request presents, once it is verified.
-type trustedKey struct{}
-
-// verifiedToken is a trusted token that a node has accepted.
-type verifiedToken struct {
-	*client.TokenIdentity
-	fingerprint string // tells it from other tokens that act as the same key
-}
-
-func newVerifiedToken(token string, id *client.TokenIdentity) *verifiedToken {
-	digest := TokenDigest(token)
-	return &verifiedToken{id, hex.EncodeToString(digest[:16])}
-}
-
-// trustedToken returns the key that a verified token acts as, as a caller.
-func trustedToken(v *fsm.View, id *verifiedToken) (who identity, ok bool) {
-	key := access.Of(v).Key(id.Account, id.Key)
-	if key == nil || key.Status(now()) != access.Active {
-		return who, false
-	}
-	who = keyAs(v, key)
-	who.trusted = id
-	return who, true
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"testing"
 	"time"
 
@@ -35,13 +34,6 @@ func TestSpansCoverATimeWithTheLongestBuckets(t *testing.T) {
 		if diff := cmp.Diff(c.want, usageSpans(at(c.from), at(c.to), c.zone), cmp.AllowUnexported(usageSpan{})); diff != "" {
 			t.Errorf("%s to %s in %s (-want +got)\n%s", c.from, c.to, c.zone, diff)
 		}
-	}
-}
-
-func decode(t *testing.T, r reply, into any) {
-	t.Helper()
-	if err := json.Unmarshal(r.body, into); err != nil {
-		t.Fatalf("%s: %v", r.body, err)
 	}
 }
 

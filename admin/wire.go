@@ -1,14 +1,11 @@
 package admin
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/embed"
-	"github.com/bursar-dev/bursar/fsm/gateway"
-	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // This file converts between the types of the state machine and those of the wire.
@@ -49,45 +46,6 @@ func orNone[T any](s []T) []T {
 	return s
 }
 
-func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
-	out := client.Account{
-		ID: x.ID, Name: x.Name, Timezone: x.Zone(), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
-		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
-	}
-	if require := people.Of(v).Requires(x.ID); require != people.RequireNothing {
-		out.SignIn = &client.SignInRule{Require: string(require)}
-	}
-	if gateway.Of(v).Settings(x.ID).NoDetection {
-		out.DetectSubjects = new(false)
-	}
-	if subjects := x.Pseudonyms.Covered(); len(subjects) > 0 {
-		out.Pseudonymize = &subjects
-	}
-	if origins := embed.Of(v).Origins(x.ID); len(origins) > 0 {
-		out.EmbedOrigins = &origins
-	}
-	return out
-}
-
-func wireEntityType(x *fsm.EntityType) client.EntityType {
-	return client.EntityType{ID: x.ID, Name: x.Name, Parents: orNone(x.Parents)}
-}
-
-func wireCapability(x *fsm.Capability) client.Capability {
-	return client.Capability{ID: x.ID, Unit: x.Unit, Decimals: int(x.Decimals), Builtin: x.Builtin, FromCost: wireDerivation(x.FromCost)}
-}
-
-func wireEntity(x *fsm.Entity) client.Entity {
-	e := client.Entity{
-		ID: x.ID, Type: x.Type, Parent: orNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
-		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
-	}
-	if e.Metadata == nil {
-		e.Metadata = map[string]string{}
-	}
-	return e
-}
-
 func wireCadence(x fsm.Cadence) client.Cadence {
 	c := client.Cadence{Every: string(x.Every), Count: int(x.Count), Timezone: x.Timezone}
 	if c.Timezone == "" {
@@ -108,58 +66,24 @@ func domainCadence(x client.Cadence) fsm.Cadence {
 	return c
 }
 
-func wireAssignment(x *fsm.Assignment) client.Assignment {
-	return client.Assignment{
-		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
-		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
-		Scope: orNone(x.Scope), AlertThresholds: orNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
-		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
-		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+// expiryOf converts a key's expiry for the state machine, in which 0 is never. Some programs send
+// the beginning of 1970 for a date that they lack. It is in the past, and must not become never.
+func expiryOf(t time.Time) int64 { return cmp.Or(t.UnixMilli(), 1) }
+
+func amountsOf(usage []fsm.Quantity) map[string]int64 {
+	out := make(map[string]int64, len(usage))
+	for _, q := range usage {
+		out[q.Capability] = q.Amount
 	}
+	return out
 }
 
-func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
-	if !x.Carries() {
-		return nil
+func setOf(items []string) map[string]bool {
+	set := make(map[string]bool, len(items))
+	for _, s := range items {
+		if s != "" {
+			set[s] = true
+		}
 	}
-	return &client.CarryOver{Max: x.CarryMax, Debt: x.CarryDebt}
-}
-
-// domainAssignment fills in the fields that a caller may leave out.
-func domainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
-	d := fsm.Assignment{
-		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: domainCadence(x.Cadence),
-		Unlimited: x.Limit == nil, Enforcement: fsm.Enforcement(x.Enforcement), Mode: fsm.Mode(x.Mode),
-		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
-		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, Guarantee: x.GuaranteeAllocations, LowBalance: x.LowBalance,
-		Thresholds: slices.Compact(slices.Sorted(slices.Values(x.AlertThresholds))),
-	}
-	if x.Limit != nil {
-		d.Limit = *x.Limit
-	}
-	if c := x.CarryOver; c != nil {
-		d.CarryMax, d.CarryDebt = c.Max, c.Debt
-	}
-	if d.Enforcement == "" {
-		d.Enforcement = fsm.Hard
-	}
-	if d.Mode == "" {
-		d.Mode = fsm.Cap
-	}
-	return d
-}
-
-// wireLimit is a limit on the wire: null when there is none.
-func wireLimit(limit int64, unlimited bool) *int64 {
-	if unlimited {
-		return nil
-	}
-	return &limit
-}
-
-func wireToken(x *fsm.Token) client.Token {
-	return client.Token{
-		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: orNull(x.Account),
-		ExpiresAt: momentOrNull(x.ExpiresAt), CreatedAt: momentOrNull(x.CreatedAt),
-	}
+	return set
 }

@@ -1,0 +1,74 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func wireAssignment(x *fsm.Assignment) client.Assignment {
+	return client.Assignment{
+		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
+		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
+		Scope: orNone(x.Scope), AlertThresholds: orNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
+		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
+		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+	}
+}
+
+func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
+	if !x.Carries() {
+		return nil
+	}
+	return &client.CarryOver{Max: x.CarryMax, Debt: x.CarryDebt}
+}
+
+// domainAssignment fills in the fields that a caller may leave out.
+func domainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
+	d := fsm.Assignment{
+		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: domainCadence(x.Cadence),
+		Unlimited: x.Limit == nil, Enforcement: fsm.Enforcement(x.Enforcement), Mode: fsm.Mode(x.Mode),
+		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
+		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, Guarantee: x.GuaranteeAllocations, LowBalance: x.LowBalance,
+		Thresholds: slices.Compact(slices.Sorted(slices.Values(x.AlertThresholds))),
+	}
+	if x.Limit != nil {
+		d.Limit = *x.Limit
+	}
+	if c := x.CarryOver; c != nil {
+		d.CarryMax, d.CarryDebt = c.Max, c.Debt
+	}
+	if d.Enforcement == "" {
+		d.Enforcement = fsm.Hard
+	}
+	if d.Mode == "" {
+		d.Mode = fsm.Cap
+	}
+	return d
+}
+
+// wireLimit is a limit on the wire: null when there is none.
+func wireLimit(limit int64, unlimited bool) *int64 {
+	if unlimited {
+		return nil
+	}
+	return &limit
+}
+
+func wireBudget(b *fsm.Assignment) client.Budget {
+	return client.Budget{
+		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wireCadence(b.Cadence),
+		Enforcement: string(b.Enforcement), AlertThresholds: orNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
+	}
+}
+
+func domainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
+	for _, b := range budgets {
+		out = append(out, domainAssignment("", "", &client.Assignment{
+			Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, LowBalance: b.LowBalance,
+			Models: b.Models, Default: b.Default,
+		}))
+	}
+	return out
+}

@@ -1,0 +1,176 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// identityKey is the context key of the caller's identity.
+type identityKey struct{}
+
+// whoAsks returns the caller's identity, which the guard has checked.
+func whoAsks(ctx context.Context) identity { return ctx.Value(identityKey{}).(identity) }
+
+// manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
+// token has only the children that it has made, and theirs.
+func (i *identity) manages(v *fsm.View, k *access.Key) bool {
+	if i.trusted == nil || v.Version() < fsm.Version6 { // until then a child does not say who has made it
+		return access.Of(v).Descends(k, i.key.ID)
+	}
+	for at := range access.Of(v).Lineage(k) {
+		if at.Parent == i.key.ID {
+			return at.ByToken == i.trusted.fingerprint
+		}
+	}
+	return false
+}
+
+// knowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
+// tokens are not for tenants.
+func (i *identity) knowsToken(t *fsm.Token, account string) bool {
+	return t.Account == account || i.token != nil && i.bound() == ""
+}
+
+// identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
+// some accounts: a person, or anything else that an entry of credentials recognises.
+type identity struct {
+	token   *fsm.Token       // the access token; nil: another caller
+	rights  []*people.Rights // of another caller, one for each account that he reaches
+	person  *people.Person   // who is signed in, or whose personal token it is; may be nil
+	session *people.Session  // by which he is signed in; may be nil
+	own     *people.Token    // the personal token that asks; may be nil
+	login   *access.Login    // whose token for the control plane asks; may be nil
+	trusted *verifiedToken   // the trusted token that acts as key; may be nil
+	key     *access.Key      // that asks for itself; nil: another caller
+	digest  [32]byte         // of the secret that the key has shown
+	shut    []string         // accounts of the person that take another way to sign in
+	screen  *screen          // of an embedded view, or of a key that pays in credits; may be nil
+
+	actor   fsm.Actor
+	account string // in the request's path
+	target  string // the id in the request's path
+	request string // its id in the logs
+	stale   bool   // the caller accepts what this node knows by itself
+	judged  *bool  // the caller's rights to what the request changes have been judged
+}
+
+// in returns what the caller may use in an account, or nil. To somebody without rights, the account does
+// not exist.
+func (i *identity) in(account string) *people.Rights {
+	if i.token != nil {
+		return people.TokenRights(i.token, account, now())
+	}
+	at := slices.IndexFunc(i.rights, func(r *people.Rights) bool { return r.Account == account })
+	if at < 0 {
+		return nil
+	}
+	return i.rights[at]
+}
+
+// is reports whether the caller is a member himself, and not a view that he has made for others.
+func (i *identity) is(member string) bool {
+	return i.actor.ID == member && i.actor.Type != fsm.ActorEmbed
+}
+
+// by returns the caller as a command about people names him. Applying the command judges him.
+func (i *identity) by(account string) people.By {
+	*i.judged = true
+	if r := i.in(account); r != nil && r.Within == "" {
+		return people.By{ID: r.ID, Only: r.Only}
+	} else if r != nil { // these commands know no part of an account, so an embedded view may do none of them
+		return people.By{ID: r.ID, Only: []people.Permission{}}
+	}
+	return people.By{ID: i.actor.ID}
+}
+
+// bound returns the only account that the caller reaches; empty: there are others.
+func (i *identity) bound() string {
+	switch {
+	case i.token != nil:
+		return i.token.Account
+	case len(i.rights) == 1:
+		return i.rights[0].Account
+	}
+	return ""
+}
+
+// accounts returns the accounts that the caller reaches, by id. It is not for a token of all accounts.
+func (i *identity) accounts() (all []string) {
+	if i.token != nil {
+		return []string{i.token.Account}
+	}
+	for _, r := range i.rights {
+		all = append(all, r.Account)
+	}
+	slices.Sort(all)
+	return all
+}
+
+// confined returns the refusal of a token that is for one job, which is not the control plane; else nil.
+func (i *identity) confined() error {
+	switch {
+	case i.token == nil:
+	case i.token.Role == fsm.RoleService:
+		return errServiceToken
+	case i.token.Role == fsm.RoleBackup:
+		return errBackupToken
+	}
+	return nil
+}
+
+// operates reports whether the caller reaches the cluster's own routes.
+func (i *identity) operates(v *fsm.View) bool {
+	return i.token != nil && i.token.Account == "" || i.operating(v) != nil
+}
+
+// operating returns the rights by which a signed-in person operates the cluster, or nil. Personal tokens and
+// embedded views never do.
+func (i *identity) operating(v *fsm.View) *people.Rights {
+	if (i.session != nil || i.login != nil) && i.person != nil {
+		if at := slices.IndexFunc(i.rights, people.Of(v).Operates); at >= 0 {
+			return i.rights[at]
+		}
+	}
+	return nil
+}
+
+// actingIn returns a context in which a person proposes changes as the member of an account that he is.
+// The guard does it where the path has the account.
+func actingIn(ctx context.Context, account string) context.Context {
+	who := whoAsks(ctx)
+	if r := who.in(account); r != nil && who.token == nil {
+		who.actor.ID, who.actor.Basis = r.ID, r.Basis
+		return context.WithValue(ctx, identityKey{}, who)
+	}
+	return ctx
+}
+
+// as returns a context in which p proposes changes about himself.
+func as(ctx context.Context, p *people.Person) context.Context {
+	ctx = asActor(ctx, fsm.Actor{Type: "member", ID: p.ID, Name: personName(p), IP: browserOf(ctx).ip()})
+	who := whoAsks(ctx)
+	who.person = p
+	return context.WithValue(ctx, identityKey{}, who)
+}
+
+// asActor returns a context in which an actor proposes changes that the handler has judged.
+func asActor(ctx context.Context, actor fsm.Actor) context.Context {
+	judged := true
+	return context.WithValue(ctx, identityKey{}, identity{actor: actor, judged: &judged})
+}
+
+// power orders the roles of access tokens. A token can make and revoke only tokens whose power is not
+// greater than its own.
+func power(r fsm.Role) int {
+	switch r {
+	case fsm.RoleRoot, fsm.RoleBackup: // a backup holds everything
+		return 2
+	case fsm.RoleAdmin:
+		return 1
+	}
+	return 0
+}

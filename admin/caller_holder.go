@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/policy"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// admitHolder refuses everything but an active API key or a trusted token of an account that the gateway serves,
+// from an address that the key's policies allow. It returns the request with what the routes must know.
+func (a *api) admitHolder(r *http.Request, within string, in *client.HolderRequest) (_ *http.Request, err error) {
+	if isOAuth(r.URL.Path) {
+		return r.WithContext(context.WithValue(r.Context(), withinKey{}, within)), nil
+	}
+	recognise := func(v *fsm.View) (identity, bool) { return apiKey(v, in.Key) }
+	if _, isKey := access.KeyDigest([]byte(in.Key)); !isKey && strings.Count(in.Key, ".") == 2 {
+		id, err := a.identifyToken(r.Context(), in.Key, within)
+		if err != nil {
+			return nil, err
+		}
+		if id.Code != client.CodeOK {
+			return nil, newProblem(http.StatusUnauthorized, codeUnauthed, "this token is refused: %s", id.Detail)
+		}
+		token := newVerifiedToken(in.Key, id)
+		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, token)), func(v *fsm.View) (identity, bool) { return trustedToken(v, token) }
+	}
+	var policies []*access.Policy
+	a.machine.View(func(v *fsm.View) {
+		who, ok := recognise(v)
+		if !ok || within != "" && within != who.key.Account {
+			err = newProblem(http.StatusUnauthorized, codeUnauthed, "send an active API key, as Authorization: Bearer bk_…; this one is missing, unknown, expired, disabled or revoked")
+			return
+		}
+		for p := range access.Of(v).Enforced(v, who.key.Account, who.key.ID) {
+			policies = append(policies, p)
+		}
+	})
+	ip, _ := netip.ParseAddr(in.IP) // the zero address passes no list of allowed ones
+	facts := policy.Facts{IP: ip.Unmap().WithZone("")}
+	for _, p := range policies {
+		if verdict := policy.Compile(&access.Policy{IPs: p.IPs}).Judge(&facts); verdict != policy.Passes {
+			return nil, forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))
+		}
+	}
+	return r, err
+}
+
+// recorded keeps a response in memory.
+type recorded struct {
+	header http.Header
+	status int
+	body   bytes.Buffer
+}
+
+func (w *recorded) Header() http.Header { return w.header }
+
+func (w *recorded) WriteHeader(status int) { w.status = status }
+
+func (w *recorded) Write(b []byte) (int, error) { return w.body.Write(b) }
+
+// withinKey is the context key of oauthRequest.within.
+type withinKey struct{}
+
+// identifyToken verifies a trusted token, as long as this node may decide by its replica.
+func (a *api) identifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
+	if a.tokens == nil {
+		return &client.TokenIdentity{Code: client.CodeKeyUnknown, Detail: "this node accepts no trusted tokens"}, nil
+	}
+	if err := a.ready(); err != nil {
+		return nil, err
+	}
+	return a.tokens.Identify(ctx, []byte(token), within)
+}
+
+// trustedKey is the context key of the trusted token that a gateway's request presents, once it is verified.
+type trustedKey struct{}
+
+// verifiedToken is a trusted token that a node has accepted.
+type verifiedToken struct {
+	*client.TokenIdentity
+	fingerprint string // tells it from other tokens that act as the same key
+}
+
+func newVerifiedToken(token string, id *client.TokenIdentity) *verifiedToken {
+	digest := TokenDigest(token)
+	return &verifiedToken{id, hex.EncodeToString(digest[:16])}
+}
+
+// trustedToken returns the key that a verified token acts as, as a caller.
+func trustedToken(v *fsm.View, id *verifiedToken) (who identity, ok bool) {
+	key := access.Of(v).Key(id.Account, id.Key)
+	if key == nil || key.Status(now()) != access.Active {
+		return who, false
+	}
+	who = keyAs(v, key)
+	who.trusted = id
+	return who, true
+}

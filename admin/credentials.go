@@ -1,0 +1,200 @@
+package admin
+
+import (
+	"crypto/subtle"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// credentials recognise the secrets that callers send as bearer tokens. A new kind of caller is a line
+// here, and gets its rights as people.Rights: those of whoever made the secret, narrowed.
+var credentials = []func(v *fsm.View, secret string) (who identity, ok bool){
+	clusterToken,
+	personalToken,
+	loginToken,
+	embedToken,
+	apiKey,
+}
+
+var errUnknownToken = newProblem(http.StatusUnauthorized, codeUnauthed, "the token is not known, or has expired or been revoked")
+
+// identify finds the caller by the token in a request, or else by its cookie. A caller without either
+// learns no more than 401.
+func (a *api) identify(r *http.Request) (who identity, err error) {
+	header, found := r.Header.Get("Authorization"), false
+	if id, ok := r.Context().Value(trustedKey{}).(*verifiedToken); ok {
+		a.machine.View(func(v *fsm.View) { who, found = trustedToken(v, id) })
+	} else if header == "" {
+		who, found, err = a.signedIn(r)
+	} else {
+		scheme, secret, ok := strings.Cut(header, " ")
+		if !ok || !strings.EqualFold(scheme, "Bearer") || len(header) > maxAuthorizationBytes {
+			return who, newProblem(http.StatusUnauthorized, codeUnauthed, "the Authorization header must be: Bearer <token>")
+		}
+		a.machine.View(func(v *fsm.View) {
+			for _, recognise := range credentials {
+				if who, found = recognise(v, strings.TrimSpace(secret)); found {
+					return
+				}
+			}
+		})
+	}
+	switch {
+	case err != nil:
+		return identity{}, err
+	case !found && header == "":
+		return identity{}, newProblem(http.StatusUnauthorized, codeUnauthed, "sign in, or send the header Authorization: Bearer <token>")
+	case !found:
+		return identity{}, errUnknownToken
+	}
+	who.actor.IP, who.actor.Agent = sender(r)
+	who.account, who.target = r.PathValue("account"), r.PathValue("id")
+	who.judged = new(bool)
+	return who, nil
+}
+
+// clusterToken recognises an access token of the cluster.
+func clusterToken(v *fsm.View, secret string) (who identity, ok bool) {
+	return byDigest(v, TokenDigest(secret))
+}
+
+func byDigest(v *fsm.View, digest [32]byte) (who identity, ok bool) {
+	// The token is found by its digest, which a caller cannot steer, so timing gives nothing away. The
+	// constant-time comparison keeps that true without this argument.
+	t := v.TokenByDigest(digest)
+	if t == nil || subtle.ConstantTimeCompare(t.Digest[:], digest[:]) != 1 {
+		return who, false
+	}
+	return byToken(v, t)
+}
+
+// byToken returns an access token as a caller, unless it is nil, has expired, or its maker has lost the right to it.
+func byToken(v *fsm.View, t *fsm.Token) (who identity, ok bool) {
+	if people.Of(v).Backed(v, t) == nil || t.ExpiresAt != 0 && t.ExpiresAt <= now() {
+		return who, false
+	}
+	found := *t
+	return identity{token: &found, actor: fsm.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}}, true
+}
+
+// personalToken recognises a person's own token. It opens one account, for what it names.
+func personalToken(v *fsm.View, secret string) (who identity, ok bool) {
+	t, person := people.Of(v).TokenOf(TokenDigest(secret), now())
+	if t == nil {
+		return who, false
+	}
+	who = personAs(v, person, t.CreatedAt, t.Factors)
+	who.rights = slices.DeleteFunc(who.rights, func(r *people.Rights) bool { return r.Account != t.Account })
+	who.own, who.shut = t, nil
+	for _, r := range who.rights {
+		r.Only = append([]people.Permission{}, t.Permissions...)
+	}
+	return who, len(who.rights) > 0
+}
+
+// personAs returns a person as a caller who signed in at a time, with these factors.
+func personAs(v *fsm.View, p *people.Person, since int64, factors []string) identity {
+	who := identity{person: p, actor: fsm.Actor{Type: "member", ID: p.ID, Name: personName(p)}}
+	for _, m := range people.Of(v).Memberships(p.ID, since) {
+		if v.Account(m.Account) == nil {
+			continue // it is being purged
+		}
+		if in := people.VouchedIn(factors); in != "" && in != m.Account {
+			continue // an identity provider does not learn which other accounts the person has
+		}
+		if !people.Of(v).OpensTo(m, factors) {
+			who.shut = append(who.shut, m.Account)
+			continue
+		}
+		who.rights = append(who.rights, m.Rights())
+	}
+	return who
+}
+
+// loginToken recognises a login's token for the control plane. It opens one account, with the member's roles.
+func loginToken(v *fsm.View, secret string) (who identity, ok bool) {
+	l := access.Of(v).LoginByControl(TokenDigest(secret), now())
+	if l == nil {
+		return who, false
+	}
+	s := people.Of(v)
+	who = personAs(v, s.Person(s.Member(l.Account, l.Member).Person), fsm.Forever, l.Factors) // a sign-out has deleted the login
+	who.rights = slices.DeleteFunc(who.rights, func(r *people.Rights) bool { return r.Account != l.Account })
+	who.login, who.shut = l, nil
+	return who, len(who.rights) > 0
+}
+
+// embedToken recognises the token of an embedded view.
+func embedToken(v *fsm.View, secret string) (who identity, ok bool) {
+	token := embed.Of(v).Token(TokenDigest(secret))
+	if token == nil {
+		return who, false
+	}
+	rights := token.Rights(v, now())
+	if rights == nil {
+		return who, false
+	}
+	return identity{rights: []*people.Rights{rights}, screen: screenOf(token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
+}
+
+// apiKey recognises an API key. It opens only the routes that say so: those to ask for more, and
+// those of holder.go.
+func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
+	digest, ok := access.KeyDigest([]byte(secret))
+	if !ok {
+		return who, false
+	}
+	key := access.Of(v).Presented(&digest, now())
+	if key == nil {
+		return who, false
+	}
+	who = keyAs(v, key)
+	who.digest = digest
+	return who, true
+}
+
+// keyAs returns a key as a caller.
+func keyAs(v *fsm.View, key *access.Key) identity {
+	return identity{
+		key: key, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
+		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
+	}
+}
+
+// signedIn finds the caller by the cookie of a session, which may be that of an access token. Another site
+// can make a browser send the cookie, so a request that changes something must come from our own.
+func (a *api) signedIn(r *http.Request) (who identity, ok bool, err error) {
+	session, person := a.sessionOf(a.browser(nil, r))
+	if session == nil {
+		return who, false, nil
+	}
+	if err := a.sameSite(r); err != nil {
+		return who, false, err
+	}
+	a.machine.View(func(v *fsm.View) {
+		if session.Token != "" {
+			who, ok = byToken(v, v.Token(session.Token))
+			return
+		}
+		who = personAs(v, person, session.CreatedAt, session.Factors)
+		who.session, ok = session, len(who.rights)+len(who.shut) > 0
+	})
+	return who, ok, nil
+}
+
+// sessionOf returns the session of a browser's cookie, and its person, or nil.
+func (a *api) sessionOf(b *browser) (x *people.Session, p *people.Person) {
+	if secret := b.cookie(cookieSession); secret != "" {
+		a.machine.View(func(v *fsm.View) { x, p = people.Of(v).SignedIn(TokenDigest(secret), now()) })
+	}
+	return x, p
+}
+
+// maxAuthorizationBytes bounds the Authorization header. A longer one is ignored.
+const maxAuthorizationBytes = 1 << 10

@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"net/http"
+	"reflect"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// newDocument returns the OpenAPI document without its operations.
+func newDocument() *huma.OpenAPI {
+	c := huma.DefaultConfig("Bursar control plane", "v1").OpenAPI
+	c.Info.Description = "Configure budgets and read the ledger, on any node. Paths and fields call budgets assignments. Amounts are integers in a capability's smallest unit."
+	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
+		"token": {Type: "http", Scheme: "bearer", Description: "an access token (bt_…); see /v1/tokens"},
+	}
+	return c
+}
+
+const documentPath = "/openapi.json"
+
+// describePlain documents a route without a token that is not registered as the others are.
+func (a *api) describePlain(path, id, summary, contentType string) {
+	a.openapi.AddOperation(&huma.Operation{
+		Method: http.MethodGet, Path: path, OperationID: id, Summary: summary, Tags: []string{"node"}, Security: withoutToken,
+		Parameters: pathParameters(path),
+		Responses: map[string]*huma.Response{"200": {
+			Description: http.StatusText(http.StatusOK),
+			Content:     map[string]*huma.MediaType{contentType: {}},
+		}},
+	})
+}
+
+// withoutToken is what the document says of a route that needs none.
+var withoutToken = []map[string][]string{{}}
+
+func pathParameters(path string) (all []*huma.Param) {
+	for part := range strings.SplitSeq(path, "/") {
+		if name, ok := strings.CutPrefix(part, "{"); ok {
+			all = append(all, &huma.Param{Name: strings.TrimSuffix(name, "}"), In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeString}})
+		}
+	}
+	return all
+}
+
+// describeCadence documents the two forms in which a cadence may be sent.
+func describeCadence(registry huma.Registry) {
+	ref := registry.Schema(reflect.TypeFor[client.Cadence](), true, "")
+	s := registry.SchemaFromRef(ref.Ref)
+	object := *s
+	*s = huma.Schema{
+		Description: "when the budget resets; a bare string means that period in UTC",
+		OneOf: []*huma.Schema{
+			{Type: huma.TypeString, Enum: object.Properties["every"].Enum},
+			&object,
+		},
+	}
+}
+
+// schemaOf returns a reference to the schema of a wire type.
+func schemaOf[T any](a *api) *huma.Schema {
+	return a.openapi.Components.Schemas.Schema(reflect.TypeFor[T](), true, "")
+}

@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/request"
+)
+
+type approveRequestInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Body    client.Approval
+}
+
+func (a *api) approveRequest(ctx context.Context, in *approveRequestInput) (*answer[client.Request], error) {
+	d := request.Decide{To: request.Approved, Raise: raiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
+	if in.Body.Until != nil {
+		d.Until = in.Body.Until.UnixMilli()
+	}
+	return a.decideRequest(ctx, in.Account, in.ID, d)
+}
+
+type denyRequestInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Body    client.Denied
+}
+
+func (a *api) denyRequest(ctx context.Context, in *denyRequestInput) (*answer[client.Request], error) {
+	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Denied, Answer: in.Body.Reason})
+}
+
+func (a *api) withdrawRequest(ctx context.Context, in *requestInput) (*answer[client.Request], error) {
+	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
+}
+
+// decideRequest ends a pending request. An approver decides it, or its requester withdraws it.
+func (a *api) decideRequest(ctx context.Context, account, id string, d request.Decide) (*answer[client.Request], error) {
+	var x *request.Request
+	if _, err := a.view(func(v *fsm.View) error {
+		x = request.Of(v).Request(account, id)
+		return mustHaveAccount(v, account)
+	}); err != nil {
+		return nil, err
+	}
+	who := whoAsks(ctx)
+	var err error
+	switch {
+	case x != nil && x.AskedBy(who.actor.ID) && who.is(who.actor.ID): // the command says what he may do with his own
+		*who.judged = true
+	case x == nil || who.key != nil || d.To == request.Withdrawn && who.token == nil:
+		return nil, notFound("no request %q in account %q", id, account)
+	default:
+		var lead bool
+		a.machine.View(func(v *fsm.View) {
+			if authority := request.AuthorityOf(v, who.in(account), x); authority.UpTo > 0 {
+				d, err = limitToLead(v, x, d, authority.UpTo)
+				lead, *who.judged = true, true
+			}
+		})
+		if !lead {
+			err = a.allow(ctx, account, people.RequestApprove, x.Entity)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.Account, d.ID, d.By = account, id, who.actor.ID
+	if err := a.propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
+		return nil, err
+	}
+	return a.readRequest(ctx, account, id)
+}
+
+// limitToLead returns what a member's lead approves: d, if the default's approval limit covers it. The raise ends with
+// the period. An approval is applied only at the limit at which it was requested, so two cannot share what is left.
+func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) (request.Decide, error) {
+	if d.To != request.Approved {
+		return d, nil
+	}
+	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
+		format := func(n int64) string {
+			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
+		}
+		return d, forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
+	}
+	_, end := v.AssignmentByNum(x.Number).Cadence.Period(now())
+	d.Until = min(cmp.Or(d.Until, x.Until), end)
+	return d, nil
+}

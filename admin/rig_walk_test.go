@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// callerPrefix begins the tokens of callers that exist only in tests. The rest is their rights, as JSON.
+const callerPrefix = "test:"
+
+// caller returns the token of somebody with rights.
+func caller(r people.Rights) string {
+	r.ID = "mem_test"
+	text, err := json.Marshal(r)
+	if err != nil {
+		panic(err)
+	}
+	return callerPrefix + string(text)
+}
+
+// holding returns the token of somebody with one role in acme.
+func holding(role, entity string) string {
+	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: entity}}})
+}
+
+// walk is a control plane with two projects. Everything of the project "zebra" has that word in its id, and
+// "quagga" in what only its own people know: names, emails, metadata, amounts.
+type walk struct {
+	*plane
+	schemas map[string]any
+	victims map[string]string // ids of what belongs to zebra, by the part of a path before them
+}
+
+func newWalk(t *testing.T) *walk {
+	p := newPlane(t)
+	w := &walk{plane: p, victims: map[string]string{"accounts": "acme", "entities": "zebra-user", "statements": "2026-01", "nodes": "n2"}}
+	p.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"org"},{"id":"project"},{"id":"user"}]}`)
+	p.apply(fsm.PutAccount{ID: "globex"})
+	p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org"},{"id":"search","type":"project","parent":"eng"},{"id":"alice","type":"user","parent":"search"},
+		{"id":"zebra","type":"project","parent":"eng","name":"quagga"},{"id":"zebra-user","type":"user","parent":"zebra","name":"quagga","metadata":{"note":"quagga"}}]}`)
+	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra-user","capability":"tokens","limit":10000,"cadence":"month"},{"entity":"zebra","capability":"tokens","limit":10000,"cadence":"month"}]}`)
+	budget := p.assignment("zebra-user", "tokens")
+	w.victims["assignments"] = budget.ID
+	p.must("PUT", "/v1/accounts/acme/policies/zebra-policy", `{"name":"quagga","budgets":[{"capability":"usd","limit":7,"cadence":"month"}]}`)
+	p.must("PUT", "/v1/accounts/acme/policies/zebra-policy/bindings", `{"entities":["zebra"]}`)
+	w.victims["policies"] = "zebra-policy"
+	w.victims["keys"] = p.must("POST", "/v1/accounts/acme/keys", `{"name":"quagga","entity":"zebra-user"}`).json["id"].(string)
+	p.must("PUT", "/v1/accounts/acme/roles/keeper", `{"tier":"project","permissions":["key:read"]}`) // roles are the account's, and no secret
+	w.victims["roles"] = "keeper"
+	w.victims["members"] = p.must("POST", "/v1/accounts/acme/members", `{"email":"quagga@acme.test","name":"quagga","roles":[{"role":"keeper","entity":"zebra"}]}`).json["id"].(string)
+	w.victims["tokens"] = "tok_zebra"
+	p.apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: TokenDigest("zebra")}})
+	w.event("zebra-event", "quagga", "zebra-user", "zebra", "eng", "acme")
+	at := time.Now().UnixMilli()
+	p.refusals = []enforcer.NodeRefusal{{Node: 1, Refusal: enforcer.Refusal{At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}}
+	return w
+}
+
+// event records an event of the first entity of a chain.
+func (w *walk) event(id, model string, chain ...string) {
+	at := time.Now().UnixMilli()
+	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: chain[:1], Chain: chain, Model: model,
+		Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: at, ReceivedAt: at, Node: 1, Metadata: map[string]string{"model": model},
+	}}}}})
+}
+
+// member makes ada@acme.test the member mem_test, and returns her token with a role at search.
+func (w *walk) member(role string) string {
+	w.apply(people.Body(people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_test", Person: people.Person{ID: "per_ada", Email: "ada@acme.test", Name: "Ada"},
+		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+	}))
+	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: "search"}}})
+}
+
+// colleague invites a member to an entity, and returns their id and that of their budget from the default "each".
+func (w *walk) colleague(name, entity string) (member, budget string) {
+	email := name + "@acme.test"
+	member = w.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).json["id"].(string)
+	w.apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, TokenDigest(name), access.Seed{name[0]})))
+	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
+	w.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
+	w.machine.View(func(v *fsm.View) {
+		if all := v.BudgetsOf("acme", sp); len(all) > 0 {
+			budget = all[0].ID
+		}
+	})
+	return member, budget
+}
+
+// spent records a call of a member, some days ago.
+func (w *walk) spent(email, model string, usd int64, daysAgo int) {
+	at, id := time.Now().AddDate(0, 0, -daysAgo).UnixMilli(), fmt.Sprint(email, model, usd, daysAgo)
+	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		Account: "acme", ID: id, Hash: TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
+		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
+	}}}}})
+}
+
+func (w *walk) holders(t *testing.T) holders {
+	serve := Holders(w.config())
+	return func(key, method, path, body string) client.HolderResponse {
+		return serve(t.Context(), "", client.HolderRequest{Key: key, IP: "192.0.2.1", Method: method, Target: client.HolderPrefix + path, Body: []byte(body)})
+	}
+}
+
+// holders asks as a gateway for all accounts does, from 192.0.2.1.
+type holders func(key, method, path, body string) client.HolderResponse

@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// wireOwner names a member, or returns nil if there is none with the id.
+func wireOwner(v *fsm.View, account, member string) *client.Owner {
+	m := people.Of(v).Member(account, member)
+	if m == nil {
+		return nil
+	}
+	p := people.Of(v).Person(m.Person)
+	return &client.Owner{ID: m.ID, Name: p.Name, Email: p.Email}
+}
+
+func nameOf(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
+
+// memberOrKeyName returns what people call a member or a key, or "".
+func memberOrKeyName(v *fsm.View, account, id string) string {
+	if owner := wireOwner(v, account, id); owner != nil {
+		return nameOf(owner)
+	}
+	k := access.Of(v).Key(account, id)
+	if k == nil {
+		return ""
+	}
+	if owner := wireOwner(v, account, k.Member); owner != nil {
+		return nameOf(owner) + " (" + k.Name + ")"
+	}
+	return k.Name
+}
+
+// keyOwnerName returns the name of the member whose key an entity is, or "". Every member's logins spend through keys
+// of the same name, so that alone tells nobody apart. An embedded view is for outsiders, and learns none.
+func keyOwnerName(ctx context.Context, v *fsm.View, account, id string) string {
+	k := access.Of(v).Key(account, id)
+	if k == nil || whoAsks(ctx).actor.Type == fsm.ActorEmbed {
+		return ""
+	}
+	if owner := wireOwner(v, account, k.Member); owner != nil {
+		return nameOf(owner)
+	}
+	return ""
+}
+
+// entityName returns an entity's name, or its id if it has none. The root has the account's.
+func entityName(v *fsm.View, account, id string) string {
+	if x := v.Account(account); x != nil && id == account {
+		return cmp.Or(x.Name, id)
+	}
+	if e := v.Entity(account, id); e != nil {
+		return cmp.Or(e.Name, id)
+	}
+	return id
+}
+
+func wirePlace(e *fsm.Entity) client.KeyPlace {
+	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}
+}
