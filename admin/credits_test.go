@@ -68,7 +68,7 @@ func TestAnEndUserIsGrantedCreditsBeforeTheFirstCall(t *testing.T) {
 
 func TestCreditsAreGrantedAndSeenOnlyWhereARoleReaches(t *testing.T) {
 	w := newWalk(t)
-	admin := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}})
+	admin := w.holding(people.ProjectAdmin, "search")
 	for _, entity := range []string{"acme", "search"} { // nobody gives themselves credits
 		grant := "/v1/accounts/acme/assignments/" + w.creditBudget(entity) + "/credit-grants/pack"
 		wantStatus(t, "a grant to "+entity, w.call(admin, "PUT", grant, `{"amount":5}`), 403)

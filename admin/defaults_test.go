@@ -94,7 +94,7 @@ func TestAProjectsAdminHasOnlyTheDefaultsOfTheProject(t *testing.T) {
 	mine := requestsADay(`"type":"user","under":"search"`, 1)
 	w.must("PUT", path+"/imposed", requestsADay(`"subject":"end_user","under":"search"`, 1))
 	w.must("PUT", path+"/above", requestsADay(`"subject":"end_user"`, 1))
-	admin := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}})
+	admin := w.holding(people.ProjectAdmin, "search")
 	if r := w.call(admin, "PUT", path+"/mine", mine); r.status != 200 {
 		t.Fatalf("in the project: %d %s", r.status, r.body)
 	}

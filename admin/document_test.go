@@ -397,15 +397,15 @@ func TestDocumentStatesTheBoundsThatAreEnforced(t *testing.T) {
 
 // The zero value is the response with the most nils.
 func TestNoTypeOfTheDocumentEncodesANullThatItForbids(t *testing.T) {
-	registry := documented().openapi.Components.Schemas
-	for name, s := range registry.Map() {
+	registry := describedAPI().openapi.Components.Schemas
+	for name := range registry.Map() {
 		zero, _ := withoutNulls(reflect.Zero(registry.TypeFromRef("#/components/schemas/" + name)))
 		var text bytes.Buffer
 		var v any
 		if err := writeJSON(&text, zero.Interface()); err != nil || json.Unmarshal(text.Bytes(), &v) != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if found := strayNulls(registry, s, v, name); found != nil {
+		if found := strayNulls(name, v); found != nil {
 			t.Errorf("null at %v", found)
 		}
 	}

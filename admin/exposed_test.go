@@ -11,7 +11,7 @@ import (
 
 func TestTheOwnerOfAnExposedKeyIsMailed(t *testing.T) {
 	w := newWalk(t)
-	for caller, mailed := range map[string]bool{w.member(people.Ordinary): true, w.root: false} {
+	for caller, mailed := range map[string]bool{w.ada(people.Ordinary, "search"): true, w.root: false} {
 		key := w.call(caller, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search"}`).json
 		var out strings.Builder
 		MailExposed(w.machine, Outside{Mail: mail.Printer(&out)}, slog.New(slog.DiscardHandler))("acme", key["id"].(string))

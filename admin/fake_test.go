@@ -32,6 +32,7 @@ type plane struct {
 	server  *httptest.Server
 	root    string // secret of a root token
 	logs    *lockedBuffer
+	members int // made by newMember
 
 	mu       sync.Mutex
 	ready    error

@@ -13,7 +13,7 @@ import (
 
 func TestAKeyReadsItsBalanceAndManagesItsChildren(t *testing.T) {
 	w := newWalk(t)
-	ask, ada := w.holders(t), w.member(people.Ordinary)
+	ask, ada := w.holders(t), w.ada(people.Ordinary, "search")
 	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
 	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"usd","limit":4,"cadence":"month"},{"entity":"eng","capability":"usd","limit":999,"cadence":"month"}]}`)
 	top := w.call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).json["secret"].(string)

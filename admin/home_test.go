@@ -26,7 +26,7 @@ func summary(all []client.Allowance) string {
 
 func TestAMembersHomeHasWhatIsTheirsAndNoMore(t *testing.T) {
 	w := newWalk(t)
-	ada := w.member(people.Ordinary)
+	ada := w.ada(people.Ordinary, "search")
 	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
 	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"usd","limit":15,"cadence":"month"},
 		{"entity":"eng","capability":"usd","limit":999,"cadence":"month"},{"entity":"alice","capability":"usd","limit":1,"cadence":"month"}]}`)
@@ -53,7 +53,7 @@ func TestAMemberAsksForMoreOfADefaultBudget(t *testing.T) {
 	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
 	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
 	f.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
-	ada := (&walk{plane: f.plane}).member(people.Ordinary)
+	ada := f.plane.ada(people.Ordinary, "search")
 	mine := func() client.Allowance {
 		return decoded[client.Home](t, f.call(ada, "GET", "/v1/accounts/acme/me", "").body).Budgets[0]
 	}
@@ -89,7 +89,7 @@ func TestAMemberAsksForMoreOfADefaultBudget(t *testing.T) {
 
 func TestAMembersKeyDoesNotReplaceTheDefaultForKeysWithMore(t *testing.T) {
 	w := newWalk(t)
-	ada := w.member(people.Ordinary)
+	ada := w.ada(people.Ordinary, "search")
 	w.must("PUT", "/v1/accounts/acme/defaults/keys", `{"type":"key","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`)
 	for budget, want := range map[string]int{
 		`"limit":20,"cadence":"day"`: 200, `"limit":99,"cadence":"month"`: 200,
@@ -103,7 +103,7 @@ func TestAMembersKeyDoesNotReplaceTheDefaultForKeysWithMore(t *testing.T) {
 
 func TestARequestTellsAMemberNothingOfOthers(t *testing.T) {
 	w := newWalk(t)
-	ada := w.member(people.Ordinary)
+	ada := w.ada(people.Ordinary, "search")
 	for entity, shown := range map[string]bool{"alice": false, "search": true} {
 		budget := w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"`+entity+`","capability":"usd","limit":7,"cadence":"week"}]}`)
 		id := budget.json["assignments"].([]any)[0].(map[string]any)["id"]

@@ -49,11 +49,11 @@ func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
 			t.Errorf("%q: %s, want %s", query, got, want)
 		}
 	}
-	got, items := list(holding(people.ProjectAdmin, "search"), "sort_by=last_call")
-	if got != "bob cy zed" {
+	got, items := list(w.ada(people.ProjectAdmin, "search"), "sort_by=last_call")
+	if got != "bob Ada cy zed" {
 		t.Fatalf("the project's admin sees %s", got)
 	}
-	bob, cy, other := items[0], items[1], items[2]
+	bob, cy, other := items[0], items[2], items[3]
 	if *bob.Today != 3 || *bob.Month != 3 || *bob.Limit != *cy.Limit+5 || bob.Every != "day" || time.Since(*bob.LastCall) > 10*time.Minute || *cy.Month != 0 || cy.LastCall != nil {
 		t.Errorf("bob is %+v, and cy %+v", bob, cy)
 	}
@@ -76,7 +76,7 @@ func TestARoleThatOnlyApprovesSeesTheCallAndWhatTheBudgetBought(t *testing.T) {
 	w := newWalk(t)
 	w.must("PUT", "/v1/accounts/acme/roles/approver", `{"tier":"project","permissions":["request:approve"]}`)
 	w.must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(eachMember, "{", `{"approval_limits":{"usd":10},`, 1))
-	lead := w.member("approver")
+	lead := w.ada("approver", "search")
 	for name, entity := range map[string]string{"bob": "search", "zed": "zebra"} {
 		member, budget := w.colleague(name, entity)
 		w.spent(name+"@acme.test", name+"s-model", 3, 0)
@@ -128,7 +128,7 @@ func TestSpendByKeyNamesThePersonBehindEachLogin(t *testing.T) {
 	}
 	w.must("PUT", "/v1/accounts/acme/roles/mapper", `{"tier":"project","permissions":["entity:read"]}`)
 	for role, want := range map[string]string{people.ProjectAdmin: "bob", "mapper": ""} {
-		names := decoded[client.List[client.Name]](t, w.call(holding(role, "search"), "POST", "/v1/accounts/acme/names", `{"ids":["key_bob"]}`).body).Items
+		names := decoded[client.List[client.Name]](t, w.call(w.holding(role, "search"), "POST", "/v1/accounts/acme/names", `{"ids":["key_bob"]}`).body).Items
 		if len(names) != 1 || names[0].Owner != want {
 			t.Errorf("%s gets %+v, want the owner %q", role, names, want)
 		}
@@ -192,10 +192,9 @@ func TestAMemberSeesTheModelsThatTheyMayUseAtTheirProvidersPrices(t *testing.T) 
 // The console's own test opens these pages in a browser.
 func TestEveryPermissionOpensAPageWhereItCounts(t *testing.T) {
 	w := newWalk(t)
-	w.member(people.Ordinary)
 	menusOf := func(p people.Permission, tier, entity string) []string {
-		w.must("PUT", "/v1/accounts/acme/roles/one", fmt.Sprintf(`{"tier":%q,"permissions":[%q]}`, tier, p))
-		return decoded[client.Me](t, w.call(holding("one", entity), "GET", "/v1/me", "").body).Accounts[0].Menus
+		w.must("PUT", "/v1/accounts/acme/roles/at-"+tier, fmt.Sprintf(`{"tier":%q,"permissions":[%q]}`, tier, p))
+		return decoded[client.Me](t, w.call(w.ada("at-"+tier, entity), "GET", "/v1/me", "").body).Accounts[0].Menus
 	}
 	for _, p := range people.Permissions {
 		if menus := menusOf(p, "account", "acme"); len(menus) == 0 && p != "entity:read" { // it only names places for other permissions

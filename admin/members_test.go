@@ -26,7 +26,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 	w.event("mine", "gpt", "alice", "search", "eng", "acme")
 	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice"}`).json["id"].(string)
 	w.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"project_admin","entity":"search"},{"role":"member","entity":"zebra"}]}`)
-	admin := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}})
+	admin := w.holding(people.ProjectAdmin, "search")
 	for _, c := range []struct {
 		path, field string
 		want        []string
@@ -36,7 +36,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 		{"balances", "entity", []string{"alice"}},
 		{"keys", "id", []string{key}},
 		{"keys?entity=search", "id", []string{}},
-		{"members", "email", []string{"ada@acme.test"}},
+		{"members", "email", []string{"ada@acme.test", "tester1@acme.test"}}, // the second is the admin
 		{"ledger", "event_id", []string{"mine"}},
 		{"usage?group_by=entity", "events", []string{"1", "1"}}, // of alice and of search
 		{"usage", "events", []string{"1"}},
@@ -53,11 +53,11 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 			t.Errorf("%s: %d %v, want %v\n%s", c.path, r.status, got, want, r.body)
 		}
 	}
-	both := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}, {Role: people.ProjectAdmin, Entity: "zebra"}}})
+	both := w.tokenOf("acme", w.newMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"}, people.Grant{Role: people.ProjectAdmin, Entity: "zebra"}))
 	if r := w.call(both, "GET", "/v1/accounts/acme/ledger", ""); r.status != 403 || !strings.Contains(string(r.body), "name one with ?entity=: search, zebra") {
 		t.Errorf("the ledger for somebody with two projects: %d %s", r.status, r.body)
 	}
-	member := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
+	member := w.holding(people.Ordinary, "search")
 	if r := w.call(member, "GET", "/v1/accounts/acme/ledger", ""); r.status != 403 || !strings.Contains(string(r.body), "your own usage is on") {
 		t.Errorf("the ledger for a member: %d %s", r.status, r.body)
 	}
@@ -65,7 +65,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 
 func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
 	w := newWalk(t)
-	member := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
+	member := w.ada(people.Ordinary, "search")
 	theirs := w.must("POST", "/v1/accounts/acme/keys", `{"name":"shared","entity":"search"}`).json["id"].(string)
 	made := w.call(member, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"search"}`)
 	own, _ := made.json["id"].(string)
@@ -102,10 +102,7 @@ func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
 // account makes tokens or raises what was given to him.
 func TestEachTierDoesItsOwnWork(t *testing.T) {
 	w := newWalk(t)
-	as := func(role, entity string) string {
-		return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: entity}}})
-	}
-	owner, org, project := as(people.Owner, "acme"), as(people.OrgAdmin, "eng"), as(people.ProjectAdmin, "search")
+	owner, org, project := w.holding(people.Owner, "acme"), w.holding(people.OrgAdmin, "eng"), w.holding(people.ProjectAdmin, "search")
 	for _, c := range []struct {
 		who, method, path, body string
 		want                    int
@@ -151,8 +148,8 @@ func TestEachTierDoesItsOwnWork(t *testing.T) {
 
 func TestMeSaysWhatTheCallerMayDo(t *testing.T) {
 	w := newWalk(t)
-	member := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
-	sameJSON(t, w.call(member, "GET", "/v1/me", ""), `{"factors":[],"accounts":[{"account":"acme","member":null,"roles":[{"role":"member","entity":"search"}],
+	member := w.ada(people.Ordinary, "search")
+	sameJSON(t, w.call(member, "GET", "/v1/me", ""), `{"factors":[],"person":{"email":"ada@acme.test","name":"Ada"},"accounts":[{"account":"acme","member":"mem_test","roles":[{"role":"member","entity":"search"}],
 		"permissions":{"search":["request:write","key:own"]},"menus":["home","refusals","keys","requests"]}]}`)
 	if r := w.must("GET", "/v1/me", ""); r.json["token"] == nil {
 		t.Errorf("a token: %s", r.body)
@@ -207,12 +204,9 @@ func TestAnEmbeddedViewGivesNoRoles(t *testing.T) {
 // Each of these once got somebody past the limits of his part.
 func TestNobodyGetsPastHisPartByADetour(t *testing.T) {
 	w := newWalk(t)
-	as := func(role, entity string) string {
-		return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: entity}}})
-	}
 	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra","capability":"output_tokens","limit":5,"cadence":"day"}]}`)
 	budget := w.assignment("zebra", "output_tokens").ID
-	project := as(people.ProjectAdmin, "search")
+	project := w.holding(people.ProjectAdmin, "search")
 	w.call(project, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+budget+`","type":"user","parent":"search"}]}`)
 	w.must("PUT", "/v1/accounts/acme/roles/clerk", `{"name":"Clerk","tier":"account","permissions":["member:read","member:write"]}`)
 	w.must("PUT", "/v1/accounts/acme/policies/plan", `{"concurrent":3}`)
@@ -220,7 +214,7 @@ func TestNobodyGetsPastHisPartByADetour(t *testing.T) {
 	view := w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["policy:read","policy:write"]}`).json["token"].(string)
 	for what, r := range map[string]reply{
 		"an entity is named like another project's budget":  w.call(project, "DELETE", "/v1/accounts/acme/assignments/"+budget, ""),
-		"a clerk takes the token that removes owners":       w.call(as("clerk", "acme"), "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`),
+		"a clerk takes the token that removes owners":       w.call(w.holding("clerk", "acme"), "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`),
 		"a view unbinds the policy that limits its own top": w.call(view, "PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":[]}`),
 	} {
 		if r.status != 403 {

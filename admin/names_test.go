@@ -16,7 +16,7 @@ func TestEverybodyGetsTheNamesOfTheirPart(t *testing.T) {
 	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Engineering"}]}`)
 	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":9,"cadence":"day"}]}`)
 	w.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","name":"Ada","roles":[{"role":"member","entity":"search"}]}`)
-	member := holding(people.Ordinary, "search")
+	member := w.holding(people.Ordinary, "search")
 	own := w.call(member, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search"}`).json["id"].(string)
 	budget := w.assignment("eng", "usd").ID
 	body, _ := json.Marshal(client.NamesQuery{IDs: []string{
@@ -24,7 +24,7 @@ func TestEverybodyGetsTheNamesOfTheirPart(t *testing.T) {
 	}})
 	for who, c := range map[string]struct{ token, want string }{
 		"a member":        {member, "budget Engineering, entity Engineering, key laptop"},
-		"a project admin": {holding(people.ProjectAdmin, "search"), "member Ada, entity alice, budget Engineering, entity Engineering, key laptop"},
+		"a project admin": {w.holding(people.ProjectAdmin, "search"), "member Ada, entity alice, budget Engineering, entity Engineering, key laptop"},
 		"the root token":  {w.root, "member Ada, entity alice, budget quagga, budget Engineering, entity Engineering, key quagga, key laptop, member quagga, token quagga, entity quagga"},
 	} {
 		var list client.List[client.Name]

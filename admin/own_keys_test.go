@@ -13,7 +13,7 @@ import (
 
 func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
 	w := newWalk(t)
-	ada := w.member(people.Ordinary)
+	ada := w.ada(people.Ordinary, "search")
 	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ada@acme.test","type":"user","parent":"search"},
 		{"id":"u-7","type":"user","parent":"search","metadata":{"email":"Ada@acme.test"}},{"id":"intern","type":"user","parent":"u-7"},
 		{"id":"elsewhere","type":"user","parent":"zebra","metadata":{"email":"ada@acme.test"}}]}`)
@@ -30,7 +30,7 @@ func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
 
 func TestAnAdminSaysWhetherAKeyIsTheirOwn(t *testing.T) {
 	w := newWalk(t)
-	ada := w.member(people.ProjectAdmin)
+	ada := w.ada(people.ProjectAdmin, "search")
 	for own, want := range map[bool]any{true: "mem_test", false: nil} {
 		if r := w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"k","entity":"alice","own":%v}`, own)); r.status != 200 || r.json["member"] != want {
 			t.Errorf("own %v: %d %s", own, r.status, r.body)

@@ -39,7 +39,7 @@ func TestAMoveTakesTheRightsOfABinding(t *testing.T) {
 	w := newWalk(t)
 	w.must("PUT", "/v1/accounts/acme/policies/shared", `{}`)
 	w.must("PUT", "/v1/accounts/acme/policies/lenient", `{"allow_unpriced":true}`)
-	admin := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}})
+	admin := w.holding(people.ProjectAdmin, "search")
 	for _, c := range []struct {
 		entity, policy string
 		want           int

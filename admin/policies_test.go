@@ -116,7 +116,7 @@ func TestRefusalsShowWhyAndWhere(t *testing.T) {
 
 func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
 	w := newWalk(t)
-	search, zebra := holding(people.ProjectAdmin, "search"), holding(people.ProjectAdmin, "zebra")
+	search, zebra := w.holding(people.ProjectAdmin, "search"), w.holding(people.ProjectAdmin, "zebra")
 	key := "keys/" + w.must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).json["id"].(string)
 	for i, c := range []struct {
 		who, method, path, body string
@@ -157,7 +157,7 @@ func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
 
 func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
 	w := newWalk(t)
-	admin := holding(people.ProjectAdmin, "search")
+	admin := w.ada(people.ProjectAdmin, "search")
 	w.must("PUT", "/v1/accounts/acme/policies/all", `{"default":true}`)
 	w.call(admin, "PUT", "/v1/accounts/acme/policies/own", `{}`)
 	w.must("POST", "/v1/accounts/acme/members", `{"email":"one@acme.test","roles":[{"role":"member","entity":"search"}]}`)
@@ -173,7 +173,7 @@ func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
 	for _, m := range members.Items {
 		got[m.Email] = m.ReadOnly
 	}
-	if diff := cmp.Diff(map[string]bool{"all": true, "own": false, "one@acme.test": false, "two@acme.test": true}, got); diff != "" {
+	if diff := cmp.Diff(map[string]bool{"all": true, "own": false, "ada@acme.test": false, "one@acme.test": false, "two@acme.test": true}, got); diff != "" {
 		t.Errorf("read_only (-want +got)\n%s", diff)
 	}
 }
@@ -183,7 +183,7 @@ func TestBindingsThatTheCallerCannotReadStay(t *testing.T) {
 	const path = "/v1/accounts/acme/policies/common/bindings"
 	w.must("PUT", "/v1/accounts/acme/policies/common", `{}`)
 	w.must("PUT", path, fmt.Sprintf(`{"entities":["eng","alice"],"keys":[%q]}`, w.victims["keys"]))
-	sameJSON(t, w.call(holding(people.ProjectAdmin, "search"), "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
+	sameJSON(t, w.call(w.holding(people.ProjectAdmin, "search"), "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
 	sameJSON(t, w.must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.victims["keys"]))
 }
 

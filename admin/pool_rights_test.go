@@ -14,17 +14,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
-// holderOf returns the token of a member who has a role in the replicated state, too, where pools are judged.
-func (w *walk) holderOf(role, entity string) string {
-	grants := []people.Grant{{Role: role, Entity: entity}}
-	w.apply(people.Body(people.Invite{
-		By: people.Cluster, Account: "acme", Member: "mem_test", Person: people.Person{ID: "per_ada", Email: "ada@acme.test"}, Grants: grants,
-		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
-	}))
-	w.apply(people.Body(people.AcceptInvitation{Invitation: [32]byte{1}, SignIn: people.SignIn{Proof: people.Proof{Person: "per_ada"}}}))
-	return caller(people.Rights{Account: "acme", Grants: grants})
-}
-
 const allBudgets = "/v1/accounts/acme/assignments"
 
 func dollarsOf(entity string, limit int, mode string) string {
@@ -33,7 +22,7 @@ func dollarsOf(entity string, limit int, mode string) string {
 
 func TestOnlyWhoMayDivideAPoolGivesOfIt(t *testing.T) {
 	for name, author := range map[string]func(w *walk) string{
-		"a project's admin": func(w *walk) string { return w.holderOf(people.ProjectAdmin, "search") },
+		"a project's admin": func(w *walk) string { return w.ada(people.ProjectAdmin, "search") },
 		"an embedded view": func(w *walk) string {
 			view := `{"entity":"search","permissions":["entity:write","assignment:write","request:approve"],"capabilities":["usd"]}`
 			return w.must("POST", "/v1/accounts/acme/embeds", view).json["token"].(string)
@@ -66,7 +55,7 @@ func TestOnlyWhoMayDivideAPoolGivesOfIt(t *testing.T) {
 
 func TestWhoMayNotGiveOfAPoolIsNotOfferedItsRequests(t *testing.T) {
 	w := newWalk(t)
-	lead := w.holderOf(people.ProjectAdmin, "search")
+	lead := w.ada(people.ProjectAdmin, "search")
 	w.must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
 	w.must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
 	w.must("POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, w.assignment("alice", "usd").ID))
@@ -90,7 +79,7 @@ func TestAKeyThatATrustHasPlacedMakesNobodyALead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWalk(t)
-			lead := w.member(people.ProjectAdmin)
+			lead := w.ada(people.ProjectAdmin, "search")
 			w.must("PUT", "/v1/accounts/acme/defaults/each", `{"approval_limits":{"usd":10},`+eachMember[1:])
 			zed, budget := w.colleague("zed", "zebra")
 			place(w, zed)
@@ -103,7 +92,7 @@ func TestAKeyThatATrustHasPlacedMakesNobodyALead(t *testing.T) {
 
 func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
 	w := newWalk(t)
-	lead := w.holderOf(people.ProjectAdmin, "search")
+	lead := w.ada(people.ProjectAdmin, "search")
 	w.must("PUT", allBudgets, `{"assignments":[{"entity":"eng","capability":"usd","limit":100,"cadence":"never","guarantee_allocations":true},
 		{"entity":"alice","capability":"usd","limit":40,"cadence":"never","mode":"allocated"}]}`)
 	alice := w.assignment("alice", "usd")

@@ -15,7 +15,7 @@ import (
 
 func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 	w := newWalk(t)
-	lead, asker := w.member(people.ProjectAdmin), w.token(fsm.RoleAdmin, "acme")
+	lead, asker := w.ada(people.ProjectAdmin, "search"), w.token(fsm.RoleAdmin, "acme")
 	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
 	_, bob := w.colleague("bob", "search")
 	zedID, zed := w.colleague("zed", "zebra")
@@ -87,7 +87,7 @@ func TestARequestOfWaitingCallsEndsWithItsLimitOrItsWithdrawal(t *testing.T) {
 
 func TestAPersonsActivityIsForThemAndForWhoReadsAllTheirPlaces(t *testing.T) {
 	w := newWalk(t)
-	lead := w.member(people.ProjectAdmin)
+	lead := w.ada(people.ProjectAdmin, "search")
 	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
 	bob, _ := w.colleague("bob", "search")
 	zed, _ := w.colleague("zed", "zebra")
@@ -99,7 +99,7 @@ func TestAPersonsActivityIsForThemAndForWhoReadsAllTheirPlaces(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	wantStatus(t, "of another project's member", w.call(lead, "GET", "/v1/accounts/acme/members/"+zed+"/activity", ""), 404)
-	plain := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
+	plain := w.ada(people.Ordinary, "search")
 	wantStatus(t, "of a colleague", w.call(plain, "GET", "/v1/accounts/acme/members/"+bob+"/activity", ""), 404)
 	wantStatus(t, "their own", w.call(plain, "GET", "/v1/accounts/acme/members/mem_test/activity", ""), 200)
 	if found := w.must("GET", "/v1/accounts/acme/members?search=BOB@", "").items("id"); !slices.Equal(found, []string{bob}) {
@@ -128,9 +128,9 @@ func TestATeamHasMembersWhoseKeysAreItsOwn(t *testing.T) {
 	w := newWalk(t)
 	w.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
 	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ranking","type":"team","parent":"search"},{"id":"crawl","type":"team","parent":"search"}]}`)
-	w.member(people.Ordinary)
+	w.ada(people.Ordinary, "search")
 	w.must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"ranking"}]}`)
-	ada := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "ranking"}}})
+	ada := w.ada(people.Ordinary, "ranking")
 	for entity, want := range map[string]int{"ranking": 200, "crawl": 403, "search": 403} {
 		wantStatus(t, "a key for "+entity, w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity)), want)
 	}

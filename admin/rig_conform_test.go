@@ -1,67 +1,113 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/danielgtaylor/huma/v2"
 )
 
-var documented = sync.OnceValue(describedAPI)
+// openAPI is what conforms reads of the OpenAPI document.
+type openAPI struct {
+	Paths map[string]map[string]struct {
+		Permission string `json:"x-permission"`
+		Responses  map[string]struct {
+			Content map[string]struct{ Schema *schema }
+		}
+	}
+	Components struct{ Schemas map[string]*schema }
+
+	mux *http.ServeMux // finds a request's operation
+}
+
+// schema is a JSON Schema, as far as it says where null may stand.
+type schema struct {
+	Ref                  string `json:"$ref"`
+	Type                 any    // a name, or a list of names
+	AllOf, OneOf         []*schema
+	Required             []string
+	Items                *schema
+	Properties           map[string]*schema
+	AdditionalProperties *schema
+}
+
+// UnmarshalJSON also takes the schemas true and false, which say nothing of null.
+func (s *schema) UnmarshalJSON(data []byte) error {
+	if data[0] != '{' {
+		return nil
+	}
+	type object schema
+	return json.Unmarshal(data, (*object)(s))
+}
+
+var documented = sync.OnceValue(func() *openAPI {
+	doc := &openAPI{mux: http.NewServeMux()}
+	if err := json.Unmarshal(Document(), doc); err != nil {
+		panic(err)
+	}
+	for path, item := range doc.Paths {
+		for method := range item {
+			// OpenAPI cannot say that a model's name may have slashes.
+			doc.mux.Handle(strings.ToUpper(method)+" "+strings.Replace(path, "{model}", "{model...}", 1), http.NotFoundHandler())
+		}
+	}
+	return doc
+})
 
 // conforms fails a test whose response has a status or a null that the OpenAPI document does not allow.
 // Every request of a plane or a browser passes through it.
 func conforms(t testing.TB, req *http.Request, r reply) {
 	t.Helper()
-	a := documented()
-	_, pattern := a.mux.Handler(req)
+	doc := documented()
+	_, pattern := doc.mux.Handler(req)
 	method, path, _ := strings.Cut(strings.Replace(pattern, "...}", "}", 1), " ")
-	item := a.openapi.Paths[path]
-	if item == nil || r.status == http.StatusInternalServerError {
+	op := doc.Paths[path][strings.ToLower(method)]
+	if op.Permission == "" || r.status == http.StatusInternalServerError {
 		return
 	}
-	op := map[string]*huma.Operation{"GET": item.Get, "PUT": item.Put, "POST": item.Post, "PATCH": item.Patch, "DELETE": item.Delete}[method]
-	if op == nil || op.Extensions["x-permission"] == nil {
-		return
-	}
-	response := op.Responses[strconv.Itoa(r.status)]
-	if response == nil {
+	response, ok := op.Responses[strconv.Itoa(r.status)]
+	if !ok {
 		t.Errorf("%s: status %d is not in the OpenAPI document", pattern, r.status)
 		return
 	}
 	var body any
-	if media := response.Content[r.header.Get("Content-Type")]; media != nil && json.Unmarshal(r.body, &body) == nil {
-		for _, at := range strayNulls(a.openapi.Components.Schemas, media.Schema, body, "") {
+	if json.Unmarshal(r.body, &body) == nil {
+		for _, at := range response.Content[r.header.Get("Content-Type")].Schema.strayNulls(body, "") {
 			t.Errorf("%s: %s is null, which the OpenAPI document does not allow", pattern, at)
 		}
 	}
 }
 
-func strayNulls(registry huma.Registry, s *huma.Schema, v any, at string) (found []string) {
+// strayNulls returns where a value has a null that a schema of the OpenAPI document does not allow.
+func strayNulls(schema string, v any) []string {
+	return documented().Components.Schemas[schema].strayNulls(v, schema)
+}
+
+func (s *schema) strayNulls(v any, at string) (found []string) {
 	if s == nil {
 		return nil
 	}
 	if s.Ref != "" {
-		return strayNulls(registry, registry.SchemaFromRef(s.Ref), v, at)
+		return documented().Components.Schemas[path.Base(s.Ref)].strayNulls(v, at)
 	}
-	if len(s.AllOf) > 0 { // see responseSchema
+	if len(s.AllOf) > 0 { // a response that always has a secret
 		object, _ := v.(map[string]any)
 		for _, name := range s.Required {
 			if object[name] == nil {
 				found = append(found, at+"."+name)
 			}
 		}
-		return append(found, strayNulls(registry, s.AllOf[0], v, at)...)
+		return append(found, s.AllOf[0].strayNulls(v, at)...)
 	}
 	if len(s.OneOf) > 0 {
 		for _, form := range s.OneOf {
-			if found = strayNulls(registry, form, v, at); found == nil {
+			if found = form.strayNulls(v, at); found == nil {
 				break
 			}
 		}
@@ -69,24 +115,21 @@ func strayNulls(registry huma.Registry, s *huma.Schema, v any, at string) (found
 	}
 	switch v := v.(type) {
 	case nil:
-		if !s.Nullable && s.Type != "" && s.Type != typeNull {
+		types, _ := s.Type.([]any)
+		if s.Type != nil && s.Type != "null" && !slices.Contains(types, any("null")) {
 			return []string{at}
 		}
 		return nil
 	case []any:
 		for _, x := range v {
-			found = append(found, strayNulls(registry, s.Items, x, at+"[]")...)
+			found = append(found, s.Items.strayNulls(x, at+"[]")...)
 		}
 	case map[string]any:
 		for name, x := range v {
-			p := s.Properties[name]
-			if p == nil {
-				p, _ = s.AdditionalProperties.(*huma.Schema)
-			}
-			found = append(found, strayNulls(registry, p, x, at+"."+name)...)
+			found = append(found, cmp.Or(s.Properties[name], s.AdditionalProperties).strayNulls(x, at+"."+name)...)
 		}
 	}
-	if s.Type == typeNull {
+	if s.Type == "null" {
 		return []string{at + " or a part of it"}
 	}
 	return slices.Compact(found)

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
@@ -10,26 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/people"
 )
-
-// callerPrefix begins the tokens of callers that exist only in tests. The rest is their rights, as JSON.
-const callerPrefix = "test:"
-
-// caller returns the token of somebody with rights.
-func caller(r people.Rights) string {
-	r.ID = "mem_test"
-	text, err := json.Marshal(r)
-	if err != nil {
-		panic(err)
-	}
-	return callerPrefix + string(text)
-}
-
-// holding returns the token of somebody with one role in acme.
-func holding(role, entity string) string {
-	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: entity}}})
-}
 
 // walk is a control plane with two projects. Everything of the project "zebra" has that word in its id, and
 // "quagga" in what only its own people know: names, emails, metadata, amounts.
@@ -71,15 +51,6 @@ func (w *walk) event(id, model string, chain ...string) {
 		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: chain[:1], Chain: chain, Model: model,
 		Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: at, ReceivedAt: at, Node: 1, Metadata: map[string]string{"model": model},
 	}}}}})
-}
-
-// member makes ada@acme.test the member mem_test, and returns her token with a role at search.
-func (w *walk) member(role string) string {
-	w.apply(people.Body(people.Invite{
-		By: people.Cluster, Account: "acme", Member: "mem_test", Person: people.Person{ID: "per_ada", Email: "ada@acme.test", Name: "Ada"},
-		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
-	}))
-	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: "search"}}})
 }
 
 // colleague invites a member to an entity, and returns their id and that of their budget from the default "each".

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -208,11 +207,10 @@ func TestTheKeysOfLeaversAreListed(t *testing.T) {
 	d := newDirectory(t, "")
 	id := d.create("ada@acme.test")
 	d.must("POST", "/v1/accounts/acme/keys", `{"name":"hers","entity":"alice"}`)
-	rights, err := json.Marshal(people.Rights{Account: "acme", ID: id, Grants: []people.Grant{{Role: people.Owner, Entity: "acme"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r := d.call(callerPrefix+string(rights), "POST", "/v1/accounts/acme/keys", `{"name":"nightly","entity":"alice"}`); r.status != http.StatusOK {
+	d.activate(id)
+	d.newMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner cannot leave
+	d.must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
+	if r := d.call(d.tokenOf("acme", id), "POST", "/v1/accounts/acme/keys", `{"name":"nightly","entity":"alice"}`); r.status != http.StatusOK {
 		t.Fatalf("%d %s", r.status, r.body)
 	}
 	if r := d.must("GET", "/v1/accounts/acme/leavers", ""); len(r.json["items"].([]any)) != 0 {

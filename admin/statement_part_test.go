@@ -34,7 +34,7 @@ func (w *walk) charge(id string, month time.Month, usd int64, chain ...string) {
 
 func TestAnOrgsPartOfAFinalStatementNeverChanges(t *testing.T) {
 	w := billedOrgs(t)
-	admin := holding(people.OrgAdmin, "eng")
+	admin := w.holding(people.OrgAdmin, "eng")
 	wantStatus(t, "its own buyer", w.call(admin, "PUT", "/v1/accounts/acme/buyers/eng", `{"name":"Acme Engineering GmbH","tax_id":"DE1"}`), 200)
 	wantStatus(t, "another org's", w.call(admin, "PUT", "/v1/accounts/acme/buyers/sales", `{"name":"x"}`), 403)
 	wantStatus(t, "the account's settings", w.call(admin, "PUT", "/v1/accounts/acme/invoice", `{}`), 403)

@@ -104,7 +104,7 @@ func TestSummariesShowOnlyWhatTheCallerMayRead(t *testing.T) {
 	if token := w.token(fsm.RoleAuditor, "other"); !slices.Equal(w.everyPage(token, accounts, "spend"), []string{"200"}) {
 		t.Errorf("a token of one account sees %v", w.everyPage(token, accounts, "id"))
 	}
-	admin := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}})
+	admin := w.holding(people.ProjectAdmin, "search")
 	if r := w.call(admin, "GET", accounts, ""); fmt.Sprint(r.items("id"), r.items("spend"), r.items("balance"), r.items("budget")) != "[acme] [<nil>] [<nil>] [<nil>]" {
 		t.Errorf("a project's admin gets the account's name alone: %s", r.body)
 	}

@@ -13,18 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func TestMain(m *testing.M) {
-	credentials = append(credentials, func(_ *fsm.View, secret string) (who identity, ok bool) {
-		text, ok := strings.CutPrefix(secret, callerPrefix)
-		var r people.Rights
-		if !ok || json.Unmarshal([]byte(text), &r) != nil {
-			return who, false
-		}
-		return identity{rights: []*people.Rights{&r}, actor: fsm.Actor{Type: "member", ID: r.ID}}, true
-	})
-	m.Run()
-}
-
 // Every operation of the OpenAPI document is called for what belongs to a project, by those who have nothing
 // to do with it. Nothing of it is told, and nothing changes. A new operation is covered as it is.
 func TestNobodyReachesWhatIsNotHis(t *testing.T) {
@@ -33,19 +21,23 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	}
 	w := newWalk(t)
 	operations := w.operations(t)
-	admin := people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}}
-	view := people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Owner, Entity: "acme"}}, Only: []people.Permission{"ledger:read", "assignment:read", "entity:read"}, Within: "search"}
+	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"sales","type":"org"}]}`)
+	admin := w.newMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"})
+	former := w.newMember("acme", people.Grant{Role: people.Owner, Entity: "acme"})
+	withoutRole := w.tokenOf("acme", former)
+	w.newMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner keeps that role
+	w.must("PUT", "/v1/accounts/acme/members/"+former+"/roles", `{"roles":[]}`)
 	everything, _ := json.Marshal(people.Permissions)
 	callers := map[string]string{
-		"another account's owner":       caller(people.Rights{Account: "globex", Grants: []people.Grant{{Role: people.Owner, Entity: "globex"}}}),
+		"another account's owner":       w.tokenOf("globex", w.newMember("globex", people.Grant{Role: people.Owner, Entity: "globex"})),
 		"another account's token":       w.token(fsm.RoleAdmin, "globex"),
-		"another project's admin":       caller(admin),
-		"another org's admin":           caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.OrgAdmin, Entity: "sales"}}}),
-		"an ordinary member":            holding(people.Ordinary, "search"),
+		"another project's admin":       w.tokenOf("acme", admin),
+		"another org's admin":           w.holding(people.OrgAdmin, "sales"),
+		"an ordinary member":            w.holding(people.Ordinary, "search"),
 		"a view that may do everything": w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":`+string(everything)+`}`).json["token"].(string),
-		"a member without a role":       caller(people.Rights{Account: "acme"}),
-		"somebody who makes budgets":    caller(people.Rights{Account: "acme", Grants: admin.Grants, Only: []people.Permission{"assignment:write", "assignment:read"}}),
-		"an embedded view":              caller(view),
+		"a member without a role":       withoutRole,
+		"somebody who makes budgets":    w.tokenOf("acme", admin, "assignment:write", "assignment:read"),
+		"an embedded view":              w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["ledger:read","assignment:read","entity:read"]}`).json["token"].(string),
 		"nobody":                        "",
 		"a stranger":                    "bt_stranger",
 	}
