@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -94,5 +96,68 @@ type api struct {
 
 	purgeAfter time.Duration
 
-	withResponses bool // see describedAPI
+	withResponses bool // see DescribeResponses
 }
+
+// newAPI returns an API without routes.
+func newAPI(c Config) *api {
+	a := &api{
+		cluster: c.Cluster,
+		machine: c.Machine,
+		outside: c.Outside,
+		vault:   c.Vault,
+		tokens:  c.Tokens,
+		ready:   c.Ready,
+		node:    c.NodeName,
+		log:     cmp.Or(c.Logger, slog.Default()),
+		mux:     http.NewServeMux(),
+		openapi: newDocument(),
+		streams: make(chan struct{}, maxStreams),
+
+		purgeAfter: c.PurgeAfter, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, fared: c.Providers,
+		backups:    make(chan struct{}, maxBackups),
+		verifies:   make(chan struct{}, maxVerifications),
+		drafts:     make(chan struct{}, maxDrafts),
+		reports:    report.NewReader(c.Machine, c.Engine),
+		statements: make(chan struct{}, maxStatements),
+		known:      password.NewQueue(c.Checks), unknown: password.NewQueue(c.Checks),
+	}
+	if origin, err := url.Parse(c.Outside.PublicURL); err == nil && origin.Host != "" {
+		_ = a.cross.AddTrustedOrigin(origin.Scheme + "://" + origin.Host) // it has both, so it is an origin
+	}
+	if c.Cluster != nil {
+		a.denied = denials{node: a.node, propose: c.Cluster.Propose, log: a.log}
+	}
+	return a
+}
+
+// Handler returns what serves the registered routes.
+func (a *api) Handler() http.Handler { return a.harden(router{a.mux, a.identify}) }
+
+// Mux returns the router, for routes that Handle cannot describe. They do not pass the guard, and so must
+// authenticate their callers by themselves.
+func (a *api) Mux() *http.ServeMux { return a.mux }
+
+// Cluster returns the cluster. To propose a command in the caller's name, use API.Propose.
+func (a *api) Cluster() Cluster { return a.cluster }
+
+// Machine returns this node's replica.
+func (a *api) Machine() *fsm.Machine { return a.machine }
+
+// Outside returns how people reach the cluster, and how it reaches them.
+func (a *api) Outside() Outside { return a.outside }
+
+// Vault returns what decrypts stored secrets. It may be nil.
+func (a *api) Vault() *Vault { return a.vault }
+
+// Tokens returns what verifies trusted tokens. It may be nil.
+func (a *api) Tokens() *trusted.Verifier { return a.tokens }
+
+// Ready returns why this node may not decide now, or nil.
+func (a *api) Ready() error { return a.ready() }
+
+// NodeName returns the name of this node.
+func (a *api) NodeName() string { return a.node }
+
+// Log returns the node's logger.
+func (a *api) Log() *slog.Logger { return a.log }

@@ -114,11 +114,11 @@ func (a *api) answerAudit(ctx context.Context, account string, in *auditFilter, 
 		return nil, err
 	}
 	list := listOf(items, seqCursor(next), namedAudit(a.machine))
-	return &stream{func(w http.ResponseWriter, _ *http.Request) {
+	return newStream(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", typeJSON)
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
 		auditEncoder(w).Encode(list) // fails only if the caller has gone
-	}}, nil
+	}), nil
 }
 
 // profileOCSF is the parameter of the content type that asks for OCSF events.

@@ -68,13 +68,13 @@ func (a *api) backupSegment(ctx context.Context, in *backupSegmentInput) (*strea
 	} else if err != nil {
 		return nil, err
 	}
-	return &stream{func(w http.ResponseWriter, r *http.Request) {
+	return newStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", typeBackup)
-		if err := files.Export(r.Context(), f, &pacedWriter{w: w, rc: http.NewResponseController(w)}); err != nil {
+		if err := files.Export(r.Context(), f, newPacedWriter(w)); err != nil {
 			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
-	}}, nil
+	}), nil
 }
 
 // backup records the backup in the log, and then streams this node's state, which includes that
@@ -92,16 +92,16 @@ func (a *api) backup(ctx context.Context, write func(context.Context, io.Writer)
 		<-a.backups
 		return nil, err
 	}
-	return &stream{func(w http.ResponseWriter, r *http.Request) {
+	return newStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.backups }()
 		began := time.Now()
 		w.Header().Set("Content-Type", typeBackup)
 		w.Header().Set(headerIndex, strconv.FormatUint(a.applied(), 10))
-		index, err := write(r.Context(), pause.Writer(&pacedWriter{w: w, rc: http.NewResponseController(w)}))
+		index, err := write(r.Context(), pause.Writer(newPacedWriter(w)))
 		if err != nil {
 			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
 		a.log.Info("backup sent", "request", w.Header().Get(headerRequestID), "index", index, "took", time.Since(began))
-	}}, nil
+	}), nil
 }

@@ -162,8 +162,8 @@ func balanceOf(r *budgetRow, reserved int64, known members) client.Balance {
 		b.ResetsAt = &t
 	}
 	for _, l := range r.budget.Leases {
-		b.Leased[known.names[l.Node]] += l.Amount // a node that was removed and came back has two numbers
-		if known.doubt[l.Node] {
+		b.Leased[known.Name(l.Node)] += l.Amount // a node that was removed and came back has two numbers
+		if known.InDoubt(l.Node) {
 			b.InDoubt += l.Amount // cannot overflow: Σ leases ≤ limit ≤ 10^18
 		}
 	}

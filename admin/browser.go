@@ -59,6 +59,9 @@ func (a *api) isSecure(r *http.Request) bool {
 	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
 }
 
+// Request returns the browser's request.
+func (b *browser) Request() *http.Request { return b.r }
+
 // cookie returns a cookie's value, or "".
 func (b *browser) cookie(name string) string {
 	if b.secure {

@@ -15,26 +15,6 @@ type identityKey struct{}
 // whoAsks returns the caller's identity, which the guard has checked.
 func whoAsks(ctx context.Context) identity { return ctx.Value(identityKey{}).(identity) }
 
-// manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
-// token has only the children that it has made, and theirs.
-func (i *identity) manages(v *fsm.View, k *access.Key) bool {
-	if i.trusted == nil || v.Version() < fsm.Version6 { // until then a child does not say who has made it
-		return access.Of(v).Descends(k, i.key.ID)
-	}
-	for at := range access.Of(v).Lineage(k) {
-		if at.Parent == i.key.ID {
-			return at.ByToken == i.trusted.fingerprint
-		}
-	}
-	return false
-}
-
-// knowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
-// tokens are not for tenants.
-func (i *identity) knowsToken(t *fsm.Token, account string) bool {
-	return t.Account == account || i.token != nil && i.bound() == ""
-}
-
 // identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
 // some accounts: a person, or anything else that an entry of credentials recognises.
 type identity struct {
@@ -58,9 +38,49 @@ type identity struct {
 	judged  *bool  // the caller's rights to what the request changes have been judged
 }
 
+// Token returns the caller's access token of the cluster; nil: another caller.
+func (i identity) Token() *fsm.Token { return i.token }
+
+// Person returns who is signed in, or whose token asks; it may be nil.
+func (i identity) Person() *people.Person { return i.person }
+
+// Session returns the session by which the person is signed in; it may be nil.
+func (i identity) Session() *people.Session { return i.session }
+
+// PersonalToken returns the personal token that asks; it may be nil.
+func (i identity) PersonalToken() *people.Token { return i.own }
+
+// Login returns the login whose token asks; it may be nil.
+func (i identity) Login() *access.Login { return i.login }
+
+// Key returns the API key that asks for itself; nil: another caller.
+func (i identity) Key() *access.Key { return i.key }
+
+// KeyDigest returns the digest of the secret that the API key has shown.
+func (i identity) KeyDigest() [32]byte { return i.digest }
+
+// TrustedToken returns the trusted token that acts as the key; it may be nil.
+func (i identity) TrustedToken() *verifiedToken { return i.trusted }
+
+// Rights returns the caller's rights in each account. An access token has none here: see In.
+func (i identity) Rights() []*people.Rights { return i.rights }
+
+// Screen returns what is hidden from the caller. It may be nil, which hides nothing.
+func (i identity) Screen() *screen { return i.screen }
+
+// Actor returns the caller as the audit trail names them.
+func (i identity) Actor() fsm.Actor { return i.actor }
+
+// AcceptsStale reports whether the caller accepts what this node knows by itself.
+func (i identity) AcceptsStale() bool { return i.stale }
+
+// MarkJudged lets the handler propose a command. A handler calls it once it has checked the caller's rights by
+// itself, or if applying the command will. Without it, or a check by the kernel, api.propose panics.
+func (i identity) MarkJudged() { *i.judged = true }
+
 // in returns what the caller may use in an account, or nil. To somebody without rights, the account does
 // not exist.
-func (i *identity) in(account string) *people.Rights {
+func (i identity) in(account string) *people.Rights {
 	if i.token != nil {
 		return people.TokenRights(i.token, account, now())
 	}
@@ -72,13 +92,13 @@ func (i *identity) in(account string) *people.Rights {
 }
 
 // is reports whether the caller is a member himself, and not a view that he has made for others.
-func (i *identity) is(member string) bool {
+func (i identity) is(member string) bool {
 	return i.actor.ID == member && i.actor.Type != fsm.ActorEmbed
 }
 
 // by returns the caller as a command about people names him. Applying the command judges him.
-func (i *identity) by(account string) people.By {
-	*i.judged = true
+func (i identity) by(account string) people.By {
+	i.MarkJudged()
 	if r := i.in(account); r != nil && r.Within == "" {
 		return people.By{ID: r.ID, Only: r.Only}
 	} else if r != nil { // these commands know no part of an account, so an embedded view may do none of them
@@ -88,7 +108,7 @@ func (i *identity) by(account string) people.By {
 }
 
 // bound returns the only account that the caller reaches; empty: there are others.
-func (i *identity) bound() string {
+func (i identity) bound() string {
 	switch {
 	case i.token != nil:
 		return i.token.Account
@@ -99,7 +119,7 @@ func (i *identity) bound() string {
 }
 
 // accounts returns the accounts that the caller reaches, by id. It is not for a token of all accounts.
-func (i *identity) accounts() (all []string) {
+func (i identity) accounts() (all []string) {
 	if i.token != nil {
 		return []string{i.token.Account}
 	}
@@ -111,7 +131,7 @@ func (i *identity) accounts() (all []string) {
 }
 
 // confined returns the refusal of a token that is for one job, which is not the control plane; else nil.
-func (i *identity) confined() error {
+func (i identity) confined() error {
 	switch {
 	case i.token == nil:
 	case i.token.Role == fsm.RoleService:
@@ -123,13 +143,13 @@ func (i *identity) confined() error {
 }
 
 // operates reports whether the caller reaches the cluster's own routes.
-func (i *identity) operates(v *fsm.View) bool {
+func (i identity) operates(v *fsm.View) bool {
 	return i.token != nil && i.token.Account == "" || i.operating(v) != nil
 }
 
 // operating returns the rights by which a signed-in person operates the cluster, or nil. Personal tokens and
 // embedded views never do.
-func (i *identity) operating(v *fsm.View) *people.Rights {
+func (i identity) operating(v *fsm.View) *people.Rights {
 	if (i.session != nil || i.login != nil) && i.person != nil {
 		if at := slices.IndexFunc(i.rights, people.Of(v).Operates); at >= 0 {
 			return i.rights[at]
@@ -173,4 +193,10 @@ func power(r fsm.Role) int {
 		return 1
 	}
 	return 0
+}
+
+// knowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
+// tokens are not for tenants.
+func (i identity) knowsToken(t *fsm.Token, account string) bool {
+	return t.Account == account || i.token != nil && i.bound() == ""
 }

@@ -31,6 +31,18 @@ func (h held) due() string {
 	return fmt.Sprintf("%s%x", duePrefix, sum[:12])
 }
 
+// Whose says whose budget it is, as client.Allowance.Of does.
+func (h held) Whose() string { return h.of }
+
+// HolderName returns the name of the key, the member or the entity that has the budget.
+func (h held) HolderName() string { return h.name }
+
+// Rest returns the budget's unallocated rest, if the calls are held to that; else nil.
+func (h held) Rest() *fsm.Assignment { return h.rest }
+
+// Decimals returns the decimals of the budget's capability.
+func (h held) Decimals() int { return h.decimals }
+
 // duePrefix begins what stands for the id of such a budget.
 const duePrefix = "due_"
 

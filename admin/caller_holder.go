@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"net"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -13,6 +14,26 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
+
+// HolderHandler returns what serves the registered routes to requests that gateways hand on.
+func (a *api) HolderHandler() func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+	routes := a.Handler()
+	return func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+		w := &recorded{header: http.Header{}, status: http.StatusOK}
+		r, err := http.NewRequestWithContext(ctx, in.Method, in.Target, bytes.NewReader(in.Body))
+		if err != nil {
+			notFound("there is nothing at this path").write(w)
+		} else if r, err = a.admitHolder(r, within, &in); err != nil {
+			problemOf(err).write(w)
+		} else {
+			r.RemoteAddr = net.JoinHostPort(in.IP, "0")
+			r.Header.Set("Authorization", "Bearer "+in.Key)
+			r.Header.Set("User-Agent", in.Agent)
+			routes.ServeHTTP(w, r)
+		}
+		return client.HolderResponse{Status: w.status, Header: w.header, Body: w.body.Bytes()}
+	}
+}
 
 // admitHolder refuses everything but an active API key or a trusted token of an account that the gateway serves,
 // from an address that the key's policies allow. It returns the request with what the routes must know.
@@ -66,8 +87,15 @@ func (w *recorded) WriteHeader(status int) { w.status = status }
 
 func (w *recorded) Write(b []byte) (int, error) { return w.body.Write(b) }
 
-// withinKey is the context key of oauthRequest.within.
+// withinKey is the context key of what viaGateway returns.
 type withinKey struct{}
+
+// viaGateway reports whether a gateway has handed on an OAuth request. within is the only account that the gateway
+// serves; empty: all.
+func viaGateway(ctx context.Context) (within string, ok bool) {
+	within, ok = ctx.Value(withinKey{}).(string)
+	return within, ok
+}
 
 // identifyToken verifies a trusted token, as long as this node may decide by its replica.
 func (a *api) identifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
@@ -94,6 +122,9 @@ func newVerifiedToken(token string, id *client.TokenIdentity) *verifiedToken {
 	return &verifiedToken{id, hex.EncodeToString(digest[:16])}
 }
 
+// Fingerprint tells the token from others that act as the same key.
+func (t *verifiedToken) Fingerprint() string { return t.fingerprint }
+
 // trustedToken returns the key that a verified token acts as, as a caller.
 func trustedToken(v *fsm.View, id *verifiedToken) (who identity, ok bool) {
 	key := access.Of(v).Key(id.Account, id.Key)
@@ -103,4 +134,18 @@ func trustedToken(v *fsm.View, id *verifiedToken) (who identity, ok bool) {
 	who = keyAs(v, key)
 	who.trusted = id
 	return who, true
+}
+
+// manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
+// token has only the children that it has made, and theirs.
+func (i identity) manages(v *fsm.View, k *access.Key) bool {
+	if i.trusted == nil || v.Version() < fsm.Version6 { // until then a child does not say who has made it
+		return access.Of(v).Descends(k, i.key.ID)
+	}
+	for at := range access.Of(v).Lineage(k) {
+		if at.Parent == i.key.ID {
+			return at.ByToken == i.trusted.fingerprint
+		}
+	}
+	return false
 }

@@ -223,7 +223,13 @@ func (a *api) deleteChannel(ctx context.Context, in *keyInput) (*done, error) {
 	return &done{Index: a.applied()}, nil
 }
 
-func (a *api) rotateChannel(ctx context.Context, in *rotateKeyInput) (*answer[client.Channel], error) {
+type rotateChannelInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Body    client.Rotation
+}
+
+func (a *api) rotateChannel(ctx context.Context, in *rotateChannelInput) (*answer[client.Channel], error) {
 	c, _, err := a.channel(ctx, in.Account, in.ID, "alert:write")
 	if err != nil {
 		return nil, err

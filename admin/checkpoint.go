@@ -46,10 +46,10 @@ func handleText[I any](a *api, rt route, f func(context.Context, *I) ([]byte, er
 		if err != nil {
 			return nil, err
 		}
-		return &stream{func(w http.ResponseWriter, _ *http.Request) {
+		return newStream(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 			w.Write(text)
-		}}, nil
+		}), nil
 	})
 }
 
@@ -63,7 +63,7 @@ func (a *api) checkpoint(ctx context.Context, account string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.vault == nil || a.vault.master == nil {
+	if !a.vault.HasMasterKey() {
 		return nil, errNoSigner
 	}
 	private, err := a.vault.Open(s.Sealed, "", signerField)
@@ -101,7 +101,7 @@ func (a *api) signer(ctx context.Context) (s *sealed.Signer, err error) {
 	if a.machine.View(find); s != nil {
 		return s, nil
 	}
-	if a.vault == nil || a.vault.master == nil {
+	if !a.vault.HasMasterKey() {
 		return nil, errNoSigner
 	}
 	// The node makes the key, whoever happens to ask first.

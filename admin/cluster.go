@@ -216,8 +216,8 @@ func (a *api) addInDoubtOf(list []client.ClusterNode, account string, at int64) 
 		return nil
 	}, func(r fsm.TreeRow) {
 		for _, l := range r.Budget.Leases {
-			if known.doubt[l.Node] {
-				of := held{known.names[l.Node], r.Assignment.Capability}
+			if known.InDoubt(l.Node) {
+				of := held{known.Name(l.Node), r.Assignment.Capability}
 				sums[of] = addAmount(sums[of], l.Amount)
 			}
 		}
@@ -247,14 +247,7 @@ func (a *api) vaultRoutes() {
 }
 
 func (a *api) rotateKeyset(ctx context.Context, _ *struct{}) (*done, error) {
-	if a.vault == nil || a.vault.master == nil {
-		return nil, startedWithout("master-key-file", "this node has no master key: use a node that has one")
-	}
-	k, version, err := a.vault.open()
-	if err == nil {
-		_, err = a.newKeyset(ctx, k, version)
-	}
-	if err != nil {
+	if err := a.RotateKeyset(ctx); err != nil {
 		return nil, err
 	}
 	return &done{Index: a.applied()}, nil

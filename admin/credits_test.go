@@ -105,7 +105,7 @@ func TestAKeysBalanceSaysHowToWriteItsCredits(t *testing.T) {
 	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"credits","limit":0,"cadence":"never"}]}`)
 	w.must("PUT", "/v1/accounts/acme/assignments/"+w.assignment("search", "credits").ID+"/credit-grants/pack", `{"amount":5000}`)
 	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).json["secret"].(string)
-	all := decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items
+	all := decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items
 	if !slices.ContainsFunc(all, func(x client.Allowance) bool {
 		return x.Capability == "credits" && x.Decimals == 2 && *x.CreditRemaining == 5000
 	}) {

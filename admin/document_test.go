@@ -399,10 +399,10 @@ func TestDocumentStatesTheBoundsThatAreEnforced(t *testing.T) {
 func TestNoTypeOfTheDocumentEncodesANullThatItForbids(t *testing.T) {
 	registry := describedAPI().openapi.Components.Schemas
 	for name := range registry.Map() {
-		zero, _ := withoutNulls(reflect.Zero(registry.TypeFromRef("#/components/schemas/" + name)))
+		zero := reflect.Zero(registry.TypeFromRef("#/components/schemas/" + name))
 		var text bytes.Buffer
 		var v any
-		if err := writeJSON(&text, zero.Interface()); err != nil || json.Unmarshal(text.Bytes(), &v) != nil {
+		if err := writeBody(&text, zero.Interface(), nil); err != nil || json.Unmarshal(text.Bytes(), &v) != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if found := strayNulls(name, v); found != nil {

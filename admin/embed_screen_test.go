@@ -58,7 +58,7 @@ func TestAKeyThatPaysInCreditsLearnsNoCost(t *testing.T) {
 	w.must("PUT", "/v1/capabilities", sellCredits)
 	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":7654321,"cadence":"month"},{"entity":"search","capability":"credits","limit":9,"cadence":"month"}]}`)
 	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).json["secret"].(string)
-	if got := decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items; len(got) != 1 || got[0].Capability != "credits" {
+	if got := decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items; len(got) != 1 || got[0].Capability != "credits" {
 		t.Errorf("balance: %+v", got)
 	}
 	for capability, refused := range map[string]bool{"usd": true, "credits": false} { // a child's balance has what it has used

@@ -58,7 +58,7 @@ func (a *api) createEmbed(ctx context.Context, in *createEmbedInput) (*answer[cl
 	if err := a.mayEmbed(rights, &token); err != nil {
 		return nil, err
 	}
-	*who.judged = true
+	who.MarkJudged()
 	if err := a.propose(ctx, embed.Body(embed.Command{Make: &token})); err != nil {
 		return nil, err
 	}

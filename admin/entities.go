@@ -104,17 +104,12 @@ func (a *api) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	return a.allowBelow(ctx, put.Account, "entity:write", parents...)
 }
 
-type entityInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-}
-
-func (a *api) getEntity(_ context.Context, in *entityInput) (*answer[client.Entity], error) {
+func (a *api) getEntity(_ context.Context, in *keyInput) (*answer[client.Entity], error) {
 	return a.readEntity(in.Account, in.ID)
 }
 
-func (a *api) archive(archived bool) func(context.Context, *entityInput) (*answer[client.Entity], error) {
-	return func(ctx context.Context, in *entityInput) (*answer[client.Entity], error) {
+func (a *api) archive(archived bool) func(context.Context, *keyInput) (*answer[client.Entity], error) {
+	return func(ctx context.Context, in *keyInput) (*answer[client.Entity], error) {
 		if err := a.propose(ctx, fsm.ArchiveEntity{Account: in.Account, ID: in.ID, Archived: archived}); err != nil {
 			return nil, err
 		}

@@ -30,7 +30,7 @@ func (a *api) listChildren(ctx context.Context, in *listChildrenInput) (*answer[
 	})
 }
 
-func (a *api) getChain(ctx context.Context, in *entityInput) (*answer[client.List[client.Kin]], error) {
+func (a *api) getChain(ctx context.Context, in *keyInput) (*answer[client.List[client.Kin]], error) {
 	out, err := a.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
 		a.machine.View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, now()) })
 		return items, ""

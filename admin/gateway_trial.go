@@ -97,8 +97,7 @@ func (a *api) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Re
 	if ctx.Err() != nil {
 		p = conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
 	}
-	p.cause = err
-	return nil, p
+	return nil, p.WithCause(err)
 }
 
 // textOfReply returns the reply or the error's message in a response of either API, or "".

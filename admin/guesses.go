@@ -60,8 +60,7 @@ func (l *locks) news(key guess.Key) bool {
 // errLocked is the same for an email that nobody has.
 func errLocked(wait time.Duration) error {
 	p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many failed attempts; retry in %v", wait.Round(time.Second)+time.Second)
-	p.wait = wait
-	return p
+	return p.WithRetryAfter(wait)
 }
 
 // guess has a password looked at: it waits for a place to hash at, takes a guess from the leader, and calls

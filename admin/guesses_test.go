@@ -30,21 +30,25 @@ func TestEachSecretHasItsOwnCountOfGuesses(t *testing.T) {
 	f := newFront(t)
 	shared := f.join("ada@acme.test")
 	shared.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("eve@acme.test", "auditor", "acme"), goodPassword))
-	a, _ := build(f.config())
-	right := rightGuesses{f.cluster, map[guess.Key]bool{}}
-	a.cluster = right
-	r := httptest.NewRequest("POST", f.nodes[0].URL, nil)
+	config, right := f.config(), rightGuesses{f.cluster, map[guess.Key]bool{}}
+	config.Cluster = right
+	a := newAPI(config)
+	err := errors.New("the guard has refused the browser")
+	handle(a, route{method: "POST", path: "/guess", id: "guess", reach: ofAny, needs: anyMember}, func(ctx context.Context, _ *nothing) (*done, error) {
+		ada, then := a.personByEmail("ada@acme.test"), func(*people.Person, people.Proof) error { return nil }
+		err = errors.Join(
+			a.prove(ctx, attempt{email: "ada@acme.test", password: goodPassword}, then),
+			a.prove(ctx, attempt{email: "eve@acme.test", password: goodPassword}, then),
+			a.checkOld(ctx, ada, goodPassword),
+			a.guessCode(ctx, ada, "", &people.Proof{}),
+		)
+		return &done{}, nil
+	})
+	r := httptest.NewRequest("POST", f.nodes[0].URL+"/guess", nil)
 	for _, c := range shared.jar.Cookies(r.URL) {
 		r.AddCookie(c)
 	}
-	ctx := context.WithValue(a.inBrowser(nil, r), identityKey{}, identity{session: &people.Session{}})
-	ada, then := a.personByEmail("ada@acme.test"), func(*people.Person, people.Proof) error { return nil }
-	err := errors.Join(
-		a.prove(ctx, attempt{email: "ada@acme.test", password: goodPassword}, then),
-		a.prove(ctx, attempt{email: "eve@acme.test", password: goodPassword}, then),
-		a.checkOld(ctx, ada, goodPassword),
-		a.guessCode(ctx, ada, "", &people.Proof{}),
-	)
+	a.Handler().ServeHTTP(httptest.NewRecorder(), r)
 	if err != nil || len(right.keys) != 4 {
 		t.Errorf("%d counts for two people's sign-ins in one browser, and a session's password and code; want 4: %v", len(right.keys), err)
 	}

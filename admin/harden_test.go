@@ -155,15 +155,15 @@ func TestPanicIsAnsweredAndLogged(t *testing.T) {
 // huma panics when it cannot write an answer.
 func TestCallerWhoHangsUpIsNoFault(t *testing.T) {
 	logs := &lockedBuffer{}
-	a := &api{machine: openMachine(t), log: slog.New(slog.NewTextHandler(logs, nil))}
-	h := a.harden(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	a := newAPI(Config{Machine: openMachine(t), Logger: slog.New(slog.NewTextHandler(logs, nil))})
+	a.Mux().HandleFunc("GET /v1/accounts", func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusOK)
 		panic(fmt.Errorf("error marshaling response: %w", &net.OpError{Op: "write", Err: syscall.EPIPE}))
-	}))
+	})
 	defer func() {
 		if p := recover(); p != http.ErrAbortHandler || strings.Contains(logs.String(), "panicked") {
 			t.Errorf("panic %v, log %q, want the answer cut off and nothing said", p, logs.String())
 		}
 	}()
-	h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/accounts", nil))
+	a.Handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/accounts", nil))
 }

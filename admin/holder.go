@@ -62,7 +62,7 @@ func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[cl
 	if err := a.children.take(who.key, time.Now()); err != nil {
 		return nil, err
 	}
-	*who.judged = true // the command judges the key
+	who.MarkJudged() // the command judges the key
 	secret, digest := newSecret()
 	id := access.IDPrefix + ulid.Make().String()
 	if err := a.propose(ctx, access.Body(access.MakeChild{
@@ -124,7 +124,7 @@ func (a *api) revokeChild(ctx context.Context, in *childInput) (*done, error) {
 	if child.Login != "" {
 		return nil, forbidden("this key is a login's; its member can end the login")
 	}
-	*who.judged = true
+	who.MarkJudged()
 	return a.revokeKey(ctx, &keyInput{Account: who.key.Account, ID: in.ID})
 }
 

@@ -118,11 +118,11 @@ func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, err
 		}
 	}
 	list.Next = orNull(seqCursor(after))
-	return statingWriteOffs(&stream{func(w http.ResponseWriter, r *http.Request) {
+	return statingWriteOffs(newStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", typeJSON)
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
 		json.NewEncoder(w).Encode(list) // fails only if the caller has gone
-	}}, writtenOff), nil
+	}), writtenOff), nil
 }
 
 // streamType returns the first content type in an Accept header that a ledger stream can have, or
@@ -193,7 +193,7 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 		Seq: l.Seq, EventID: e.ID, Kind: l.Kind, Account: e.Account, Entities: orNone(e.Entities), Chain: orNone(e.Chain),
 		Key: orNull(e.Key), Member: orNull(e.Member), Model: orNull(e.Model), Usage: amountsOf(e.Usage),
 		ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
-		At: moment(e.At), ReceivedAt: moment(e.ReceivedAt), SettledAt: moment(l.Settled), Node: names.names[e.Node], NodeNumber: int(e.Node), Index: l.Index,
+		At: moment(e.At), ReceivedAt: moment(e.ReceivedAt), SettledAt: moment(l.Settled), Node: names.Name(e.Node), NodeNumber: int(e.Node), Index: l.Index,
 		Reservation: orNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
 		Correction: orNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfEvent(e),
 		Charges: names.charges(e.Charges), BodyHash: hex.EncodeToString(e.Hash[:]),

@@ -111,8 +111,8 @@ func statingWriteOffs(s *stream, all []fsm.WriteOff) *stream {
 	if len(all) > maxHeaderRanges {
 		ranges = append(ranges, "...")
 	}
-	return &stream{func(w http.ResponseWriter, r *http.Request) {
+	return newStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerWrittenOff, strings.Join(ranges, ","))
-		s.write(w, r)
-	}}
+		s.ServeHTTP(w, r)
+	})
 }

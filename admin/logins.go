@@ -100,7 +100,7 @@ func (a *api) approveLogin(ctx context.Context, in *approveLoginInput) (*done, e
 	case rights == nil:
 		return nil, noAccount(account)
 	}
-	*who.judged = true // the command judges the member
+	who.MarkJudged() // the command judges the member
 	ctx = actingIn(ctx, account)
 	approval := &access.Approval{Account: account, Member: rights.ID, Epoch: who.person.Epoch, Factors: who.session.Factors, Since: who.session.CreatedAt}
 	if approval.Key, err = a.signInKey(ctx, rights, choice.Entity); err != nil {
@@ -197,7 +197,7 @@ func (a *api) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) 
 	if a.machine.View(func(v *fsm.View) { all, err = myLogins(v, &who) }); err != nil {
 		return false, err
 	}
-	*who.judged = true
+	who.MarkJudged()
 	for _, l := range all {
 		if !chosen(l) {
 			continue

@@ -243,7 +243,7 @@ func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
 	}
 	ctx, hangUp := context.WithCancel(t.Context())
 	hangUp()
-	a := &api{outside: Outside{Mail: sender}, log: slog.New(slog.DiscardHandler)}
+	a := newAPI(Config{Outside: Outside{Mail: sender}, Logger: slog.New(slog.DiscardHandler)})
 	if a.mailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
 		t.Error("the mail server was not tried, so the caller gets the link")
 	}

@@ -56,7 +56,7 @@ func (a *api) oauth(f func(context.Context, *oauthRequest) (any, error)) http.Ha
 		var body any
 		params, err := readOAuthParams(w, r)
 		if err == nil {
-			within, _ := r.Context().Value(withinKey{}).(string)
+			within, _ := viaGateway(r.Context())
 			body, err = f(r.Context(), &oauthRequest{r, params, within})
 		}
 		status := http.StatusOK
@@ -73,7 +73,7 @@ func (a *api) oauth(f func(context.Context, *oauthRequest) (any, error)) http.Ha
 		}
 		w.Header().Set("Content-Type", typeJSON)
 		w.WriteHeader(status)
-		_ = writeJSON(w, body) // fails only if the caller has gone
+		_ = writeBody(w, body, nil) // fails only if the caller has gone
 	}
 }
 
@@ -111,7 +111,10 @@ func (r *oauthRequest) origin() string {
 	return scheme + "://" + r.Host
 }
 
-func (r *oauthRequest) fromGateway() bool { return r.Context().Value(withinKey{}) != nil }
+func (r *oauthRequest) fromGateway() bool {
+	_, ok := viaGateway(r.Context())
+	return ok
+}
 
 // oauthMetadata describes the server (RFC 8414).
 func oauthMetadata(_ context.Context, r *oauthRequest) (any, error) {

@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"encoding/json"
 	"net/http"
 	"reflect"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -17,10 +19,40 @@ func newDocument() *huma.OpenAPI {
 	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token": {Type: "http", Scheme: "bearer", Description: "an access token (bt_…); see /v1/tokens"},
 	}
+	describeCadence(c.Components.Schemas)
+	c.Components.Schemas.RegisterTypeAlias(reflect.TypeFor[json.Number](), reflect.TypeFor[float64]())
 	return c
 }
 
+// OpenAPI returns the document, for a package to add what the types of its routes cannot say.
+func (a *api) OpenAPI() *huma.OpenAPI { return a.openapi }
+
+// DescribeResponses has the routes that are registered from now on document their responses. A node needs only the
+// requests, which take half the time.
+func (a *api) DescribeResponses() { a.withResponses = true }
+
+// Document returns the document of an API that describes its responses, as JSON.
+func (a *api) Document() []byte {
+	describeCodes(a.openapi.Components.Schemas)
+	document, err := json.Marshal(a.openapi)
+	if err != nil {
+		panic("admin: the OpenAPI document cannot be encoded: " + err.Error()) // only if a route is declared wrongly
+	}
+	return document
+}
+
 const documentPath = "/openapi.json"
+
+// ServeDocument registers the last route, which serves the document. encode is called once, at the first request.
+func (a *api) ServeDocument(encode func() []byte) {
+	a.describePlain(documentPath, "get-openapi", "This document", "application/json")
+	describeNulls(a.openapi.Components.Schemas)
+	document := sync.OnceValue(encode)
+	a.mux.HandleFunc("GET "+documentPath, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Write(document())
+	})
+}
 
 // describePlain documents a route without a token that is not registered as the others are.
 func (a *api) describePlain(path, id, summary, contentType string) {

@@ -39,6 +39,12 @@ type stream struct {
 	write func(w http.ResponseWriter, r *http.Request)
 }
 
+// newStream returns a response that write writes.
+func newStream(write http.HandlerFunc) *stream { return &stream{write} }
+
+// ServeHTTP writes the response.
+func (s *stream) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.write(w, r) }
+
 func (a *api) register(rt *route, op *huma.Operation, in, out reflect.Type, f func(context.Context, any) (any, error)) {
 	input, output := a.bindInput(op, in), a.bindOutput(op, out)
 	a.openapi.AddOperation(op)
@@ -235,10 +241,16 @@ func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.V
 		return
 	}
 	w.Header().Set("Content-Type", typeJSON)
-	body, _ := withoutNulls(made.FieldByIndex(out.body))
-	if err := writeJSON(w, s.answer(body.Interface())); err != nil && r.Context().Err() == nil {
+	if err := writeBody(w, made.FieldByIndex(out.body).Interface(), s); err != nil && r.Context().Err() == nil {
 		panic(fmt.Errorf("admin: the response cannot be written: %w", err)) // harden cuts it off
 	}
+}
+
+// writeBody writes the body of a response as JSON: with no null that the document forbids, and without what a
+// screen hides. body is not nil.
+func writeBody(w io.Writer, body any, s *screen) error {
+	filled, _ := withoutNulls(reflect.ValueOf(body))
+	return writeJSON(w, s.answer(filled.Interface()))
 }
 
 func writeJSON(w io.Writer, v any) error {

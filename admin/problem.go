@@ -92,6 +92,21 @@ func (p *problem) Error() string {
 
 func (p *problem) Unwrap() error { return p.cause }
 
+// WithCause gives the problem a cause, which is logged and never sent, and returns the problem.
+func (p *problem) WithCause(err error) *problem {
+	p.cause = err
+	return p
+}
+
+// WithRetryAfter says how long the caller should wait, and returns the problem.
+func (p *problem) WithRetryAfter(wait time.Duration) *problem {
+	p.wait = wait
+	return p
+}
+
+// RetryAfter returns what WithRetryAfter has set, or 0.
+func (p *problem) RetryAfter() time.Duration { return p.wait }
+
 // headers returns the headers that the status needs.
 func (p *problem) headers() http.Header {
 	h := http.Header{}

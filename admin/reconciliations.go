@@ -41,12 +41,11 @@ type billComparison struct {
 }
 
 func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client.Reconciliation], error) {
-	select {
-	case a.drafts <- struct{}{}: // a statement costs the same kind of work
-		defer func() { <-a.drafts }()
-	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already running %d reconciliations", maxDrafts)
+	release, err := a.beginReading("reconciliations")
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	zone, index, err := a.accountZone(in.Account)
 	if err != nil {
 		return nil, err

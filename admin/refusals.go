@@ -35,7 +35,7 @@ func (a *api) listRefusals(ctx context.Context, in *listRefusalsInput) (*answer[
 		return nil, err
 	}
 	all := a.refusalsSeen(ctx, enforcer.RefusalsRequest{Account: in.Account, Entity: in.Entity, Key: in.Key, Code: enforcer.Code(in.Code), Limit: in.Limit})
-	page := listOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return wireRefusal(x, names.names[x.Node]) })
+	page := listOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return wireRefusal(x, names.Name(x.Node)) })
 	return &answer[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
 }
 

@@ -53,7 +53,7 @@ func (a *api) listRejected(ctx context.Context, account, only string, limit int)
 	defer cancel()
 	out := client.RejectedEvents{Items: []client.RejectedEvent{}, Codes: map[string]int64{}, Nodes: []client.RejectingNode{}}
 	for _, n := range a.rejected(ctx, account) {
-		node := client.RejectingNode{Node: names.names[n.Node]}
+		node := client.RejectingNode{Node: names.Name(n.Node)}
 		if !n.Silent {
 			since := moment(n.Since)
 			node.Since = &since

@@ -53,7 +53,7 @@ func (a *api) decideRequest(ctx context.Context, account, id string, d request.D
 	var err error
 	switch {
 	case x != nil && x.AskedBy(who.actor.ID) && who.is(who.actor.ID): // the command says what he may do with his own
-		*who.judged = true
+		who.MarkJudged()
 	case x == nil || who.key != nil || d.To == request.Withdrawn && who.token == nil:
 		return nil, notFound("no request %q in account %q", id, account)
 	default:
@@ -61,7 +61,8 @@ func (a *api) decideRequest(ctx context.Context, account, id string, d request.D
 		a.machine.View(func(v *fsm.View) {
 			if authority := request.AuthorityOf(v, who.in(account), x); authority.UpTo > 0 {
 				d, err = limitToLead(v, x, d, authority.UpTo)
-				lead, *who.judged = true, true
+				lead = true
+				who.MarkJudged()
 			}
 		})
 		if !lead {

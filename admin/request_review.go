@@ -32,7 +32,7 @@ func (a *api) dueBudget(ctx context.Context, account, due string) (string, error
 	}
 	h := find()
 	if h.Assignment != nil && h.ID == "" {
-		*who.judged = true
+		who.MarkJudged()
 		if err := a.propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{h.Spender()}, Called: true}); err != nil {
 			return "", err
 		}

@@ -110,7 +110,7 @@ func (a *api) askedFor(ctx context.Context, account string, x *client.Request) (
 	if err != nil {
 		return nil, err
 	}
-	*who.judged = true
+	who.MarkJudged()
 	return &found, nil
 }
 

@@ -18,7 +18,7 @@ type scimClient struct {
 
 func (d *scimClient) do(status int, method, path, body string) reply {
 	d.t.Helper()
-	r := d.callWith(d.token, method, scimPath+path, body, map[string]string{"Content-Type": "application/scim+json"})
+	r := d.callWith(d.token, method, "/scim/v2"+path, body, map[string]string{"Content-Type": "application/scim+json"})
 	if r.status != status {
 		d.t.Fatalf("%s %s %s: %d %s, want %d\n%s", method, path, body, r.status, r.body, status, d.logs)
 	}

@@ -43,7 +43,7 @@ func (rt *route) admit(v *fsm.View, who *identity, account string) error {
 	case rt.reach == ofAccount && who.in(account) == nil:
 		return noAccount(account)
 	}
-	*who.judged = true
+	who.MarkJudged()
 	return nil
 }
 

@@ -90,7 +90,7 @@ func (a *api) countReset(ctx context.Context, requests chan struct{}, keys ...gu
 	for _, key := range keys {
 		if err := a.takeGuess(ctx, key); err != nil {
 			if p := problemOf(err); p.Status == http.StatusTooManyRequests {
-				return tooManyResets(p.wait)
+				return tooManyResets(p.RetryAfter())
 			}
 			return err
 		}
@@ -101,8 +101,7 @@ func (a *api) countReset(ctx context.Context, requests chan struct{}, keys ...gu
 
 func tooManyResets(wait time.Duration) error {
 	p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many reset requests; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
-	p.wait = wait
-	return p
+	return p.WithRetryAfter(wait)
 }
 
 func (a *api) sealTicket(ctx context.Context, t resetTicket) (string, error) {

@@ -113,7 +113,7 @@ func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 }
 
 func TestResetRequestsAreLimitedByAddressAndByNode(t *testing.T) {
-	a, _ := build(newPlane(t).config())
+	a := newAPI(newPlane(t).config())
 	requests := make(chan struct{}, maxResetRequests)
 	taken := func(email func(int) string) (n int) {
 		for i := range 2 * maxResetRequests {
@@ -134,7 +134,7 @@ func TestResetRequestsAreLimitedByAddressAndByNode(t *testing.T) {
 func TestAResetLinkExpires(t *testing.T) {
 	f, _ := newMailingFront(t)
 	f.join("ada@acme.test")
-	a, _ := build(f.configs[0])
+	a := newAPI(f.configs[0])
 	p := a.personByEmail("ada@acme.test")
 	for ends, works := range map[int64]bool{now() - 1: false, now() + 600_000: true} {
 		secret, err := a.sealTicket(t.Context(), resetTicket{p.ID, p.Epoch, ends})

@@ -201,8 +201,7 @@ func (a *api) relyingParty(ctx context.Context, account, id string) (p *people.P
 // noIssuer is the problem of an identity provider that does not answer as it should.
 func noIssuer(err error) error {
 	p := newProblem(http.StatusServiceUnavailable, codeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
-	p.cause = err
-	return p
+	return p.WithCause(err)
 }
 
 // scopes returns what we ask to know. Some providers refuse a scope that they do not have.

@@ -116,7 +116,7 @@ func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
 }
 
 func TestABrowserIsSentNowhereElse(t *testing.T) {
-	a := &api{outside: Outside{PublicURL: "https://bursar.test/app"}}
+	a := newAPI(Config{Outside: Outside{PublicURL: "https://bursar.test/app"}})
 	for given, want := range map[string]string{
 		"": "https://bursar.test/app/console/", "#/acme/keys": "https://bursar.test/app/console/#/acme/keys", "/app/console/": "https://bursar.test/app/console/",
 		"https://bursar.test/app/console/": "https://bursar.test/app/console/",
@@ -129,7 +129,7 @@ func TestABrowserIsSentNowhereElse(t *testing.T) {
 }
 
 func FuzzWhatABrowserBringsBack(f *testing.F) {
-	a := &api{outside: Outside{PublicURL: "https://bursar.test"}}
+	a := newAPI(Config{Outside: Outside{PublicURL: "https://bursar.test"}})
 	ours := regexp.MustCompile(`^https://bursar\.test($|[/?#])`)
 	f.Add("", "//bursar.test?x")
 	f.Add("AAAA", "/console/")

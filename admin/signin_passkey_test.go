@@ -79,7 +79,7 @@ func TestAPasskeySignsInOnceForEachChallenge(t *testing.T) {
 
 func TestPasskeysSayThatAnIPAddressWillNotDo(t *testing.T) {
 	for _, public := range []string{"http://127.0.0.1:7080", "https://[::1]"} {
-		_, err := (&api{outside: Outside{PublicURL: public}}).passkeys()
+		_, err := newAPI(Config{Outside: Outside{PublicURL: public}}).passkeys()
 		if err == nil || problemOf(err).Status != 409 || problemOf(err).Detail[:25] != "passkeys need a host name" {
 			t.Errorf("%s: %v", public, err)
 		}

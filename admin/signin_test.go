@@ -371,7 +371,7 @@ func TestAConsoleSessionStandsForItsToken(t *testing.T) {
 // Whatever a stranger sends as a token or a cookie, he is nobody.
 func FuzzASecretThatWasNeverIssuedOpensNothing(f *testing.F) {
 	p := newPlane(f)
-	a, _ := build(p.config())
+	a := newAPI(p.config())
 	f.Add("Bearer bt_x", "bursar=x")
 	f.Add("", "bursar=; bursar-device=\"; __Host-bursar=a=b")
 	f.Add("bearer  ", "bursar=bursar")
@@ -381,7 +381,7 @@ func FuzzASecretThatWasNeverIssuedOpensNothing(f *testing.F) {
 		if who, err := a.identify(r); err == nil {
 			t.Errorf("%q, %q is %+v", authorization, cookie, who)
 		}
-		a.browser(nil, r).device()
+		browserOf(a.inBrowser(nil, r)).device()
 	})
 }
 

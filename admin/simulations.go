@@ -32,12 +32,11 @@ type simulateInput struct {
 }
 
 func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.Simulated], error) {
-	select {
-	case a.drafts <- struct{}{}: // a statement costs the same kind of work
-		defer func() { <-a.drafts }()
-	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already running %d simulations", maxDrafts)
+	release, err := a.beginReading("simulations")
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	filter := fsm.LedgerFilter{OldestFirst: true} // up to its end: another machine's clock may be ahead of this one's
 	to := time.Now()
 	if in.Body.To != nil {

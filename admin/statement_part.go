@@ -86,3 +86,12 @@ func takePlace(places chan struct{}) (release func(), err error) {
 		return func() {}, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating %d statements", cap(places))
 	}
 }
+
+// beginReading takes one of the places at which statements are added up, for other work that reads as many lines.
+// work is its name in the plural. release gives the place back.
+func (a *api) beginReading(work string) (release func(), err error) {
+	if release, err = takePlace(a.drafts); err != nil {
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already running %d %s", maxDrafts, work)
+	}
+	return release, nil
+}

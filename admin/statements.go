@@ -106,11 +106,11 @@ func handleStatement[I any](a *api, rt route, places chan struct{}, f func(conte
 	}
 	op.Responses["200"] = ok
 	register(a, &rt, op, func(ctx context.Context, in *I) (*stream, error) {
-		return &stream{func(w http.ResponseWriter, r *http.Request) {
+		return newStream(func(w http.ResponseWriter, r *http.Request) {
 			if err := a.state(ctx, w, places, func(ctx context.Context) (*stated, error) { return f(ctx, in) }); err != nil {
 				a.refuse(w, r, err)
 			}
-		}}, nil
+		}), nil
 	})
 }
 
@@ -142,7 +142,7 @@ func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan stru
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set(headerIndex, strconv.FormatUint(s.index, 10))
 	wire := a.wireStatement(s.Statement)
-	paced := &pacedWriter{w: w, rc: rc}
+	paced := newPacedWriter(w)
 	out := bufio.NewWriterSize(paced, statementBuffer)
 	if err = format.write(out, &wire, zone); err == nil {
 		err = out.Flush()
@@ -150,7 +150,7 @@ func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan stru
 	switch {
 	case err == nil:
 		return nil
-	case !paced.begun:
+	case !paced.Begun():
 		h.Del("Content-Disposition")
 		return err
 	}

@@ -24,7 +24,7 @@ func (a *api) streamPages(contentType string, index uint64, open func(w io.Write
 	default:
 		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already sending %d long lists", maxStreams)
 	}
-	return &stream{func(w http.ResponseWriter, r *http.Request) {
+	return newStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.streams }()
 		w.Header().Set("Content-Type", contentType)
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
@@ -46,7 +46,7 @@ func (a *api) streamPages(contentType string, index uint64, open func(w io.Write
 				panic(http.ErrAbortHandler)
 			}
 		}
-	}}, nil
+	}), nil
 }
 
 // watchedWriter notes whether anything was written.
@@ -74,6 +74,14 @@ type pacedWriter struct {
 	rc    *http.ResponseController
 	begun bool // something was written
 }
+
+// newPacedWriter returns a paced writer of a response's body.
+func newPacedWriter(w http.ResponseWriter) *pacedWriter {
+	return &pacedWriter{w: w, rc: http.NewResponseController(w)}
+}
+
+// Begun reports whether anything was written.
+func (p *pacedWriter) Begun() bool { return p.begun }
 
 // Write implements io.Writer.
 func (p *pacedWriter) Write(b []byte) (n int, err error) {

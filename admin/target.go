@@ -54,7 +54,7 @@ func (a *api) judge(who *identity, rt *route, r *http.Request, body []byte) erro
 			return mayNot(rt.needs, id)
 		}
 	}
-	*who.judged = true
+	who.MarkJudged()
 	return nil
 }
 
@@ -158,7 +158,7 @@ func fieldsIn(body []byte, path []string) (out []string) {
 // what a route's declaration cannot name.
 func (a *api) allow(ctx context.Context, account string, needs people.Permission, entities ...string) error {
 	who := whoAsks(ctx)
-	*who.judged = true
+	who.MarkJudged()
 	if who.token != nil { // the guard has judged its role
 		return nil
 	}

@@ -29,6 +29,9 @@ func NewVault(machine *fsm.Machine, master *vault.MasterKey) *Vault {
 
 var errNoMasterKey = errors.New("the cluster has encrypted secrets, and this node has no master key: give it the file that the other nodes have")
 
+// HasMasterKey reports whether this node can encrypt secrets. v may be nil.
+func (v *Vault) HasMasterKey() bool { return v != nil && v.master != nil }
+
 // Check returns why this node cannot read the cluster's secrets, or nil. A cluster without secrets can
 // always be read.
 func (v *Vault) Check() error {
@@ -80,7 +83,7 @@ func (v *Vault) Open(secret []byte, account, field string) (string, error) {
 
 // seal encrypts a secret for the log. The first secret of a cluster makes its keyset.
 func (a *api) seal(ctx context.Context, secret, account, field string) ([]byte, error) {
-	if a.vault == nil || a.vault.master == nil {
+	if !a.vault.HasMasterKey() {
 		return nil, startedWithout("master-key-file",
 			"this node has no master key to encrypt the secret with: start it with --master-key-file, or use a node that has one")
 	}
@@ -121,4 +124,16 @@ func (a *api) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 		}
 	}
 	return k, err
+}
+
+// RotateKeyset gives the cluster another key to encrypt secrets with. Stored secrets stay readable.
+func (a *api) RotateKeyset(ctx context.Context) error {
+	if !a.vault.HasMasterKey() {
+		return startedWithout("master-key-file", "this node has no master key: use a node that has one")
+	}
+	k, version, err := a.vault.open()
+	if err == nil {
+		_, err = a.newKeyset(ctx, k, version)
+	}
+	return err
 }

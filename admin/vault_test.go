@@ -43,11 +43,10 @@ func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &api{
-		cluster: behind{p.cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, machine: p.machine, vault: NewVault(p.machine, master),
-	}
-	judged := true
-	secret, err := a.seal(context.WithValue(t.Context(), identityKey{}, identity{token: &fsm.Token{ID: "t"}, judged: &judged}), "sk-1", "acme", "field")
+	a := newAPI(Config{
+		Cluster: behind{p.cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, Machine: p.machine, Vault: NewVault(p.machine, master),
+	})
+	secret, err := a.seal(asActor(t.Context(), fsm.Actor{}), "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,9 +66,8 @@ func TestARestoredClusterReadsItsSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := newPlane(t)
-	a := &api{cluster: p.cluster, machine: p.machine, vault: NewVault(p.machine, master)}
-	judged := true
-	ctx := context.WithValue(t.Context(), identityKey{}, identity{token: &fsm.Token{ID: "t"}, judged: &judged})
+	a := newAPI(Config{Cluster: p.cluster, Machine: p.machine, Vault: NewVault(p.machine, master)})
+	ctx := asActor(t.Context(), fsm.Actor{})
 	secret, err := a.seal(ctx, "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +77,7 @@ func TestARestoredClusterReadsItsSecrets(t *testing.T) {
 	if text, err := v.Open(secret, "acme", "field"); err != nil || text != "sk-1" {
 		t.Errorf("read %q, %v", text, err)
 	}
-	a.vault = v
+	a = newAPI(Config{Cluster: p.cluster, Machine: p.machine, Vault: v})
 	if secret, err = a.seal(ctx, "sk-2", "acme", "field"); err != nil {
 		t.Fatal(err)
 	}

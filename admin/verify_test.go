@@ -37,7 +37,7 @@ func TestVerifyLedgerRecomputesEverything(t *testing.T) {
 func TestOneVerificationAtATime(t *testing.T) {
 	p := newPlane(t)
 	p.company()
-	a := &api{machine: p.machine, verifies: make(chan struct{}, maxVerifications)}
+	a := newAPI(p.config())
 	if _, err := a.verifyLedger(&verifyInput{Account: "acme"}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,37 @@
+package admin
+
+import (
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
+	w := newWalk(t)
+	made := w.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"search"}`).json
+	top, ask := made["id"].(string), w.holders(t)
+	ofKey := decoded[client.ChildKey](t, ask(made["secret"].(string), "POST", "keys", "").Body)
+	mine, other := newVerifiedToken("one", nil), newVerifiedToken("another", nil)
+	secrets := map[string]string{}
+	for id, token := range map[string]*verifiedToken{"key_mine": mine, "key_other": other} {
+		secret, digest := newSecret()
+		secrets[id] = secret
+		w.apply(access.Body(access.MakeChild{ID: id, Name: id, Digest: digest, Trusted: &access.TrustedParent{
+			Account: "acme", Key: top, Until: time.Now().Add(time.Hour).UnixMilli(), Token: token.fingerprint,
+		}}))
+	}
+	grandchild := decoded[client.ChildKey](t, ask(secrets["key_mine"], "POST", "keys", "").Body)
+	w.machine.View(func(v *fsm.View) {
+		byKey := keyAs(v, access.Of(v).Key("acme", top))
+		byToken := byKey
+		byToken.trusted = mine
+		for id, want := range map[string]bool{"key_mine": true, grandchild.ID: true, "key_other": false, ofKey.ID: false} {
+			if k := access.Of(v).Key("acme", id); byToken.manages(v, k) != want || !byKey.manages(v, k) {
+				t.Errorf("%s: the token manages it: %t, want %t; the key: %t", id, byToken.manages(v, k), want, byKey.manages(v, k))
+			}
+		}
+	})
+}
