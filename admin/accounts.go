@@ -15,18 +15,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) accountRoutes() {
+func (a *API) accountRoutes() {
 	const path = "/v1/accounts/{account}"
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts", id: "list-accounts", tag: "accounts",
-		summary: "List accounts", reach: ofAny, needs: anyMember}, a.listAccounts)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-account", tag: "accounts",
-		summary: "Create an account, or change its name or time zone", reach: ofAccount, needs: "account:write"}, a.putAccount)
-	handle(a, route{method: http.MethodGet, path: path, id: "get-account", tag: "accounts",
-		summary: "Get an account", reach: ofAccount, needs: anyMember}, a.getAccount)
-	handle(a, route{method: http.MethodPost, path: path + "/freeze", id: "freeze-account", tag: "accounts",
-		summary: "Freeze an account: refuse all its checks; events are still recorded", reach: ofAccount, needs: "account:write"}, a.freeze(true))
-	handle(a, route{method: http.MethodPost, path: path + "/unfreeze", id: "unfreeze-account", tag: "accounts",
-		summary: "Unfreeze an account", reach: ofAccount, needs: "account:write"}, a.freeze(false))
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Tag: "accounts",
+		Summary: "List accounts", Reach: OfAny, Needs: AnyMember}, a.listAccounts)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-account", Tag: "accounts",
+		Summary: "Create an account, or change its name or time zone", Reach: OfAccount, Needs: "account:write"}, a.putAccount)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-account", Tag: "accounts",
+		Summary: "Get an account", Reach: OfAccount, Needs: AnyMember}, a.getAccount)
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/freeze", ID: "freeze-account", Tag: "accounts",
+		Summary: "Freeze an account: refuse all its checks; events are still recorded", Reach: OfAccount, Needs: "account:write"}, a.freeze(true))
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/unfreeze", ID: "unfreeze-account", Tag: "accounts",
+		Summary: "Unfreeze an account", Reach: OfAccount, Needs: "account:write"}, a.freeze(false))
 }
 
 type listAccountsInput struct {
@@ -35,12 +35,12 @@ type listAccountsInput struct {
 	After  string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listAccounts(ctx context.Context, in *listAccountsInput) (*answer[client.List[client.Account]], error) {
+func (a *API) listAccounts(ctx context.Context, in *listAccountsInput) (*Response[client.List[client.Account]], error) {
 	if in.After != "" && !fsm.ValidID(in.After) {
-		return nil, invalidField("after", "is not a cursor of this list")
+		return nil, InvalidField("after", "is not a cursor of this list")
 	}
-	out := &answer[client.List[client.Account]]{Index: a.applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
-	ids := a.accountsSeen(ctx, in.Search)
+	out := &Response[client.List[client.Account]]{Index: a.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
+	ids := a.AccountsSeen(ctx, in.Search)
 	from, _ := slices.BinarySearch(ids, in.After+"\x00")
 	if ids = ids[from:]; len(ids) > in.Limit {
 		ids = ids[:in.Limit]
@@ -59,9 +59,9 @@ type putAccountInput struct {
 	Body    client.Account
 }
 
-func (a *api) putAccount(ctx context.Context, in *putAccountInput) (*answer[client.Account], error) {
+func (a *API) putAccount(ctx context.Context, in *putAccountInput) (*Response[client.Account], error) {
 	if in.Body.ID != "" && in.Body.ID != in.Account {
-		return nil, invalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
+		return nil, InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
 	var err error
@@ -71,11 +71,11 @@ func (a *api) putAccount(ctx context.Context, in *putAccountInput) (*answer[clie
 	if put.Name == "" {
 		old, err := a.readAccount(in.Account)
 		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil && in.Body.DetectSubjects == nil && in.Body.Pseudonymize == nil {
-			return nil, invalidField("name", "is required: the account's display name")
+			return nil, InvalidField("name", "is required: the account's display name")
 		}
 		put.Name = old.Body.Name
 	}
-	if err := a.propose(ctx, put); err != nil {
+	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	if rule := in.Body.SignIn; rule != nil {
@@ -84,37 +84,37 @@ func (a *api) putAccount(ctx context.Context, in *putAccountInput) (*answer[clie
 		}
 	}
 	if detect := in.Body.DetectSubjects; detect != nil {
-		if err := a.propose(ctx, gateway.Body(gateway.Command{PutSettings: &gateway.Settings{Account: in.Account, NoDetection: !*detect}})); err != nil {
+		if err := a.Propose(ctx, gateway.Body(gateway.Command{PutSettings: &gateway.Settings{Account: in.Account, NoDetection: !*detect}})); err != nil {
 			return nil, err
 		}
 	}
 	if origins := in.Body.EmbedOrigins; origins != nil {
-		if err := a.propose(ctx, embed.Body(embed.Command{Origins: &embed.Origins{Account: in.Account, List: *origins}})); err != nil {
+		if err := a.Propose(ctx, embed.Body(embed.Command{Origins: &embed.Origins{Account: in.Account, List: *origins}})); err != nil {
 			return nil, err
 		}
 	}
 	return a.readAccount(in.Account)
 }
 
-func (a *api) getAccount(_ context.Context, in *accountInput) (*answer[client.Account], error) {
+func (a *API) getAccount(_ context.Context, in *AccountInput) (*Response[client.Account], error) {
 	return a.readAccount(in.Account)
 }
 
-func (a *api) freeze(frozen bool) func(context.Context, *accountInput) (*answer[client.Account], error) {
-	return func(ctx context.Context, in *accountInput) (*answer[client.Account], error) {
-		if err := a.propose(ctx, fsm.FreezeAccount{ID: in.Account, Frozen: frozen}); err != nil {
+func (a *API) freeze(frozen bool) func(context.Context, *AccountInput) (*Response[client.Account], error) {
+	return func(ctx context.Context, in *AccountInput) (*Response[client.Account], error) {
+		if err := a.Propose(ctx, fsm.FreezeAccount{ID: in.Account, Frozen: frozen}); err != nil {
 			return nil, err
 		}
 		return a.readAccount(in.Account)
 	}
 }
 
-func (a *api) readAccount(id string) (*answer[client.Account], error) {
-	var out answer[client.Account]
-	index, err := a.view(func(v *fsm.View) error {
+func (a *API) readAccount(id string) (*Response[client.Account], error) {
+	var out Response[client.Account]
+	index, err := a.View(func(v *fsm.View) error {
 		x := v.Account(id)
 		if x == nil {
-			return noAccount(id)
+			return NoAccount(id)
 		}
 		out.Body = wireAccount(v, x)
 		return nil
@@ -132,7 +132,7 @@ func describeAccount(registry huma.Registry) {
 func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 	out := client.Account{
 		ID: x.ID, Name: x.Name, Timezone: x.Zone(), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
-		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+		CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
 	}
 	if require := people.Of(v).Requires(x.ID); require != people.RequireNothing {
 		out.SignIn = &client.SignInRule{Require: string(require)}
@@ -150,14 +150,14 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 }
 
 // requireSignIn sets how people have to sign in to enter an account. Nobody locks himself out.
-func (a *api) requireSignIn(ctx context.Context, account string, require people.Require) error {
+func (a *API) requireSignIn(ctx context.Context, account string, require people.Require) error {
 	set := people.RequireSignIn{Account: account, Require: require}
-	who := whoAsks(ctx)
-	if who.person != nil && who.session == nil {
-		return forbidden("sign in to change this: a personal token does not show that you would still get in")
+	who := Caller(ctx)
+	if who.Person() != nil && who.Session() == nil {
+		return Forbidden("sign in to change this: a personal token does not show that you would still get in")
 	}
-	if who.session != nil {
-		set.Factors = who.session.Factors
+	if who.Session() != nil {
+		set.Factors = who.Session().Factors
 	}
-	return a.propose(ctx, people.Body(set))
+	return a.Propose(ctx, people.Body(set))
 }

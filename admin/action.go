@@ -4,11 +4,11 @@ import "strings"
 
 // action returns what the audit trail calls the route's writes, whether they are done or refused. So one
 // filter finds both. It follows from the operation's id: put-entities is entity.put.
-func (rt *route) action() string {
-	if action, ok := irregularActions[rt.id]; ok {
+func (rt *Route) action() string {
+	if action, ok := irregularActions[rt.ID]; ok {
 		return action
 	}
-	verb, noun, _ := strings.Cut(strings.Replace(rt.id, "-my-", "-", 1), "-")
+	verb, noun, _ := strings.Cut(strings.Replace(rt.ID, "-my-", "-", 1), "-")
 	if stem, ok := strings.CutSuffix(noun, "ies"); ok {
 		noun = stem + "y"
 	}

@@ -7,10 +7,10 @@ import (
 )
 
 func TestAWriteHasOneActionWhetherItIsDoneOrRefused(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	auditor := p.token(fsm.RoleAuditor, "acme")
-	member := "/members/" + p.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).json["id"].(string)
+	p := NewPlane(t)
+	p.Company()
+	auditor := p.Token(fsm.RoleAuditor, "acme")
+	member := "/members/" + p.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).JSON["id"].(string)
 	for _, w := range []struct{ method, path, body string }{
 		{"PUT", "/entities", `{"entities":[{"id":"x","type":"team"}]}`},
 		{"PUT", "/policies/p", `{}`},
@@ -20,10 +20,10 @@ func TestAWriteHasOneActionWhetherItIsDoneOrRefused(t *testing.T) {
 		{"PUT", member + "/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`},
 		{"POST", member + "/sign-out", ""},
 	} {
-		p.call(auditor, w.method, "/v1/accounts/acme"+w.path, w.body)
-		p.must(w.method, "/v1/accounts/acme"+w.path, w.body)
-		done := p.must("GET", "/v1/audit?outcome=ok&limit=1", "").items("action")[0]
-		if len(p.must("GET", "/v1/audit?outcome=refused&action="+done, "").items("action")) != 1 {
+		p.Call(auditor, w.method, "/v1/accounts/acme"+w.path, w.body)
+		p.Must(w.method, "/v1/accounts/acme"+w.path, w.body)
+		done := p.Must("GET", "/v1/audit?outcome=ok&limit=1", "").Items("action")[0]
+		if len(p.Must("GET", "/v1/audit?outcome=refused&action="+done, "").Items("action")) != 1 {
 			t.Errorf("%s %s is %s when it is done, and something else when it is refused", w.method, w.path, done)
 		}
 	}

@@ -23,16 +23,16 @@ const (
 	activityReads  = 4  // of the ledger
 )
 
-func (a *api) activityRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/members/{id}/activity", id: "get-member-activity", tag: "members",
-		summary: "A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role",
-		reach:   ofAccount, needs: anyMember}, a.getActivity)
+func (a *API) activityRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/members/{id}/activity", ID: "get-member-activity", Tag: "members",
+		Summary: "A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role",
+		Reach:   OfAccount, Needs: AnyMember}, a.getActivity)
 	a.memberSpendRoutes()
 }
 
-func (a *api) getActivity(ctx context.Context, in *keyInput) (*answer[client.Activity], error) {
-	who := whoAsks(ctx)
-	own := who.is(in.ID)
+func (a *API) getActivity(ctx context.Context, in *ObjectInput) (*Response[client.Activity], error) {
+	who := Caller(ctx)
+	own := who.Is(in.ID)
 	if own {
 		if err := mayReadHome(&who); err != nil {
 			return nil, err
@@ -50,23 +50,23 @@ func (a *api) getActivity(ctx context.Context, in *keyInput) (*answer[client.Act
 		if own {
 			return homeOf(v, &who, in.Account)
 		}
-		return homeWith(v, m.Rights(), sees(ctx, v, in.Account, "key:read"))
+		return homeWith(v, m.Rights(), Sees(ctx, v, in.Account, "key:read"))
 	})
 	if err != nil {
 		return nil, err
 	}
 	if h == nil {
-		return nil, notFound("no member %q in account %q whose activity you may read", shown(in.ID), in.Account)
+		return nil, NotFound("no member %q in account %q whose activity you may read", Shown(in.ID), in.Account)
 	}
 	member := strings.ToLower(h.owner.Email)
-	zone, _, err := a.accountZone(in.Account)
+	zone, _, err := a.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
-	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(now())
-	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*dayMS + dayMS/2)
-	top, err := a.topUsage(ctx, &topUsageInput{
-		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: moment(from), Member: member, Limit: activityModels,
+	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(Now())
+	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*DayMS + DayMS/2)
+	top, err := a.TopUsage(ctx, &TopUsageInput{
+		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: Moment(from), Member: member, Limit: activityModels,
 	})
 	if err != nil {
 		return nil, err
@@ -76,31 +76,31 @@ func (a *api) getActivity(ctx context.Context, in *keyInput) (*answer[client.Act
 		return nil, err
 	}
 	var offer *modelOffer
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		out.Models, out.Pending = usableModels(v, in.Account, h), pendingOf(ctx, v, in.Account, slices.Concat(h.lists...))
 		offer = modelOfferOf(v, in.Account, h)
 	})
-	book, err := a.bookAt(0)
+	book, err := a.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
 	var used []string
 	for _, item := range out.Month.Items {
-		if _, isTool := modelname.Tool(orEmpty(item.ID)); item.ID != nil && !isTool {
+		if _, isTool := modelname.Tool(OrEmpty(item.ID)); item.ID != nil && !isTool {
 			used = append(used, modelname.Undated(*item.ID))
 		}
 	}
 	out.Models.Items = offer.list(book, used)
-	return &answer[client.Activity]{Index: index, Body: out}, nil
+	return &Response[client.Activity]{Index: index, Body: out}, nil
 }
 
 // seesActivity reports whether the caller may read another member's sums, which cover all of that member's places.
 func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
-	if whoAsks(ctx).actor.Type == fsm.ActorEmbed {
+	if Caller(ctx).Actor().Type == fsm.ActorEmbed {
 		return false
 	}
 	for _, needs := range []people.Permission{"member:read", "ledger:read", "assignment:read"} {
-		may := sees(ctx, v, m.Account, needs)
+		may := Sees(ctx, v, m.Account, needs)
 		if may != nil && (len(m.Grants) == 0 || slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return !may(g.Entity) })) {
 			return false
 		}
@@ -108,22 +108,22 @@ func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
 	return true
 }
 
-func (a *api) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
+func (a *API) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
 	calls := []client.RecentCall{}
 	for after, reads := uint64(0), 0; len(calls) < activityItems && reads < activityReads && (reads == 0 || after != 0); reads++ {
-		lines, next, err := a.machine.ListLedger(account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
+		lines, next, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
 		if err != nil {
 			return nil, err
 		}
 		after = next
-		a.machine.View(func(v *fsm.View) {
-			see := sees(ctx, v, account, "ledger:read")
+		a.Machine().View(func(v *fsm.View) {
+			see := Sees(ctx, v, account, "ledger:read")
 			for i := range lines {
 				e := &lines[i].Event
 				if lines[i].Corrects != 0 || !own && see != nil && !slices.ContainsFunc(e.Chain, see) {
 					continue
 				}
-				x := client.RecentCall{EventID: e.ID, At: moment(e.At), Model: e.Model, Usage: amountsOf(e.Usage)}
+				x := client.RecentCall{EventID: e.ID, At: Moment(e.At), Model: e.Model, Usage: AmountsOf(e.Usage)}
 				if k := access.Of(v).Key(account, e.Key); k != nil {
 					x.KeyName = k.Name
 				}
@@ -135,15 +135,15 @@ func (a *api) recentCalls(ctx context.Context, account, member string, own bool)
 }
 
 // refusalsOfKeys returns the latest refusals of some keys and of their child keys.
-func (a *api) refusalsOfKeys(ctx context.Context, account string, keys []*access.Key) []client.RefusedCheck {
-	all, _ := a.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: pageMax})
+func (a *API) refusalsOfKeys(ctx context.Context, account string, keys []*access.Key) []client.RefusedCheck {
+	all, _ := a.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: PageMax})
 	out := []client.RefusedCheck{}
-	a.machine.View(func(v *fsm.View) {
-		names := membersOf(v).names
+	a.Machine().View(func(v *fsm.View) {
+		names := NodesOf(v)
 		for i := range all {
 			k := access.Of(v).Key(account, all[i].Key)
 			if len(out) < activityItems && k != nil && !all[i].Observed && slices.ContainsFunc(keys, func(top *access.Key) bool { return top.ID == k.TopID() }) {
-				out = append(out, wireRefusal(&all[i], names[all[i].Node]))
+				out = append(out, WireRefusal(&all[i], names.Name(all[i].Node)))
 			}
 		}
 	})
@@ -164,7 +164,7 @@ func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
 			served[pattern] = true
 		}
 	}
-	out := client.UsableModels{Served: orNone(slices.Sorted(maps.Keys(served))), Messages: messages, Policies: []client.ModelLists{}}
+	out := client.UsableModels{Served: OrNone(slices.Sorted(maps.Keys(served))), Messages: messages, Policies: []client.ModelLists{}}
 	places, seen := slices.Clone(h.places), map[string]bool{}
 	for _, k := range h.keys {
 		places = append(places, k.Entity)
@@ -172,7 +172,7 @@ func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
 	for _, place := range places {
 		for p := range access.Of(v).Enforced(v, account, place) {
 			if !seen[p.ID] && len(p.Models.Allow)+len(p.Models.Block) > 0 {
-				out.Policies = append(out.Policies, client.ModelLists{Allow: orNone(p.Models.Allow), Block: orNone(p.Models.Block)})
+				out.Policies = append(out.Policies, client.ModelLists{Allow: OrNone(p.Models.Allow), Block: OrNone(p.Models.Block)})
 			}
 			seen[p.ID] = true
 		}

@@ -15,12 +15,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) adjustmentRoutes() {
+func (a *API) adjustmentRoutes() {
 	const path = "/v1/accounts/{account}/adjustments"
-	handle(a, route{method: http.MethodPost, path: path, id: "adjust-event", tag: "ledger",
-		summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", reach: ofAccount, needs: "ledger:correct"}, a.adjust)
-	handle(a, route{method: http.MethodPost, path: path + "/reprice", id: "reprice-events", tag: "ledger",
-		summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", reach: ofAccount, needs: "ledger:correct"}, a.repriceEvents)
+	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "adjust-event", Tag: "ledger",
+		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: OfAccount, Needs: "ledger:correct"}, a.adjust)
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
+		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: OfAccount, Needs: "ledger:correct"}, a.repriceEvents)
 }
 
 type adjustInput struct {
@@ -28,12 +28,12 @@ type adjustInput struct {
 	Body    client.Adjustment
 }
 
-func (a *api) adjust(ctx context.Context, in *adjustInput) (*answer[client.Adjustment], error) {
+func (a *API) adjust(ctx context.Context, in *adjustInput) (*Response[client.Adjustment], error) {
 	x := &in.Body
 	if x.ID == "" {
 		x.ID = "adj_" + ulid.Make().String()
 	}
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	if a.repeated(in.Account, x) {
@@ -46,7 +46,7 @@ func (a *api) adjust(ctx context.Context, in *adjustInput) (*answer[client.Adjus
 	if x.DryRun {
 		return a.adjusted(in.Account, x, c)
 	}
-	if err := a.propose(ctx, fsm.Correct{Account: in.Account, Items: []fsm.Correction{c}}); err != nil {
+	if err := a.Propose(ctx, fsm.Correct{Account: in.Account, Items: []fsm.Correction{c}}); err != nil {
 		return nil, withoutPrefix(err, "items[0].")
 	}
 	return a.adjusted(in.Account, x, c)
@@ -70,20 +70,20 @@ func withoutPrefix(err error, prefix string) error {
 // repeated reports whether an adjustment is a repricing that was made before. The state machine
 // recognizes other repeats by their content, but that of a repricing depends on when it is
 // computed.
-func (a *api) repeated(account string, x *client.Adjustment) bool {
+func (a *API) repeated(account string, x *client.Adjustment) bool {
 	if x.Kind != fsm.KindReprice || x.DryRun {
 		return false
 	}
-	line, err := a.machine.Correction(account, x.ID)
+	line, err := a.Machine().Correction(account, x.ID)
 	return err == nil && line.Kind == fsm.KindReprice && line.Event.ID == x.EventID
 }
 
 // correction converts an adjustment for the state machine.
-func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
+func (a *API) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
-			return c, invalidField("price_version", "is allowed only with reprice")
+			return c, InvalidField("price_version", "is allowed only with reprice")
 		}
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})
@@ -92,9 +92,9 @@ func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, 
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
-		return c, invalidField("usage", "is not allowed with reprice, which computes usd")
+		return c, InvalidField("usage", "is not allowed with reprice, which computes usd")
 	}
-	r, err := a.machine.RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
+	r, err := a.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {
 		return c, err
 	}
@@ -105,9 +105,9 @@ func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, 
 }
 
 // adjusted answers with what the event counts as. In a dry run, that includes the correction.
-func (a *api) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*answer[client.Adjustment], error) {
-	out := &answer[client.Adjustment]{Index: a.applied(), Body: *x}
-	_, counts, void, err := a.machine.CorrectedLine(account, x.EventID, x.EventSeq)
+func (a *API) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*Response[client.Adjustment], error) {
+	out := &Response[client.Adjustment]{Index: a.Applied(), Body: *x}
+	_, counts, void, err := a.Machine().CorrectedLine(account, x.EventID, x.EventSeq)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (a *api) adjusted(account string, x *client.Adjustment, c fsm.Correction) (
 	}
 	if !x.DryRun {
 		out.Body.CountsAs = after
-		line, err := a.machine.Correction(account, c.ID)
+		line, err := a.Machine().Correction(account, c.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +148,7 @@ type repriceInput struct {
 
 // repriceEvents reprices one page of the ledger, oldest first. It proposes all changes of the page
 // as one command, all or none.
-func (a *api) repriceEvents(ctx context.Context, in *repriceInput) (*answer[client.Repriced], error) {
+func (a *API) repriceEvents(ctx context.Context, in *repriceInput) (*Response[client.Repriced], error) {
 	q := &in.Body
 	var from, to time.Time
 	if q.From != nil {
@@ -159,21 +159,21 @@ func (a *api) repriceEvents(ctx context.Context, in *repriceInput) (*answer[clie
 	}
 	filter := fsm.LedgerFilter{Model: q.Model, OldestFirst: true}
 	var err error
-	if filter.From, filter.To, err = span(from, to); err != nil {
+	if filter.From, filter.To, err = TimeRange(from, to); err != nil {
 		return nil, err
 	}
-	after, err := seqAfter(q.After)
+	after, err := SeqAfter(q.After)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	lines, next, err := a.machine.ListLedger(in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
+	lines, next, err := a.Machine().ListLedger(in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
 	if err != nil {
 		return nil, err
 	}
-	out := &answer[client.Repriced]{Body: client.Repriced{Items: []client.RepricedEvent{}, DryRun: q.DryRun, Next: orNull(seqCursor(next))}}
+	out := &Response[client.Repriced]{Body: client.Repriced{Items: []client.RepricedEvent{}, DryRun: q.DryRun, Next: OrNull(SeqCursor(next))}}
 	var todo []fsm.Correction
 	job := ulid.Make().String()
 	for i := range lines {
@@ -189,23 +189,23 @@ func (a *api) repriceEvents(ctx context.Context, in *repriceInput) (*answer[clie
 			continue
 		}
 		out.Body.Items = append(out.Body.Items, client.RepricedEvent{EventID: r.Event, From: r.From, To: r.To})
-		todo = append(todo, r.Correction("rpr_"+job+"_"+seqCursor(lines[i].Seq), q.Reason))
+		todo = append(todo, r.Correction("rpr_"+job+"_"+SeqCursor(lines[i].Seq), q.Reason))
 	}
 	if len(todo) > 0 && !q.DryRun {
-		if err := a.propose(ctx, fsm.Correct{Account: in.Account, Items: todo}); err != nil {
+		if err := a.Propose(ctx, fsm.Correct{Account: in.Account, Items: todo}); err != nil {
 			return nil, err
 		}
 	}
-	out.Index = a.applied()
+	out.Index = a.Applied()
 	return out, nil
 }
 
 // repriceLine names the line, because its ID may have been used again. Below cluster version 6 a correction cannot, so
 // there only a line that the ID does not lead to is named, and the cluster then asks for the upgrade.
-func (a *api) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
+func (a *API) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
 	e, seq := &l.Event, l.Seq
-	if a.machine.Version() < fsm.Version6 {
-		byID, err := a.machine.EventLine(ctx, e.Account, e.ID)
+	if a.Machine().Version() < fsm.Version6 {
+		byID, err := a.Machine().EventLine(ctx, e.Account, e.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -213,7 +213,7 @@ func (a *api) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fs
 			seq = 0
 		}
 	}
-	return a.machine.RepriceLine(e.Account, e.ID, seq, version)
+	return a.Machine().RepriceLine(e.Account, e.ID, seq, version)
 }
 
 // repriceDefault is how many lines one call looks at by default.

@@ -16,9 +16,9 @@ func Deliverer(m *fsm.Machine, v *Vault, o Outside, log *slog.Logger) *deliver.D
 	return deliver.New(deliver.Config{Machine: m, Open: v.Open, Wire: namedAlert(m), Mail: o.Mail, Allow: o.Allow, PublicURL: o.PublicURL, Log: log})
 }
 
-func (a *api) alertRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/alerts", id: "list-alerts", tag: "alerts",
-		summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", reach: ofAccount, needs: "alert:read", at: "query.entity", parts: true}, a.listAlerts)
+func (a *API) alertRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/alerts", ID: "list-alerts", Tag: "alerts",
+		Summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", Reach: OfAccount, Needs: "alert:read", At: "query.entity", Parts: true}, a.listAlerts)
 }
 
 type listAlertsInput struct {
@@ -29,19 +29,19 @@ type listAlertsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listAlerts(ctx context.Context, in *listAlertsInput) (*answer[client.List[client.Alert]], error) {
+func (a *API) listAlerts(ctx context.Context, in *listAlertsInput) (*Response[client.List[client.Alert]], error) {
 	if in.Event != "" && !fsm.ValidEventPattern(in.Event) {
-		return nil, invalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
+		return nil, InvalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
 	}
-	if _, err := seqAfter(in.After); err != nil {
+	if _, err := SeqAfter(in.After); err != nil {
 		return nil, err
 	}
-	index, err := a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+	index, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if in.Entity != "" && v.Entity(in.Account, in.Entity) == nil {
-			return noEntity(in.Account, in.Entity)
+			return NoEntity(in.Account, in.Entity)
 		}
 		return nil
 	})
@@ -49,18 +49,18 @@ func (a *api) listAlerts(ctx context.Context, in *listAlertsInput) (*answer[clie
 		return nil, err
 	}
 	see := func(_ *fsm.View, x *fsm.Alert, may func(string) bool) bool { return may(x.Entity) }
-	alerts, next, err := listPart(ctx, a, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
-		seq, err := seqAfter(after)
+	alerts, next, err := ListPart(ctx, a, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
+		seq, err := SeqAfter(after)
 		if err != nil {
 			return nil, "", err
 		}
-		page, next, err := a.machine.ListAlerts(in.Account, fsm.AlertFilter{Entity: in.Entity, Event: in.Event}, seq, limit)
-		return page, seqCursor(next), err
+		page, next, err := a.Machine().ListAlerts(in.Account, fsm.AlertFilter{Entity: in.Entity, Event: in.Event}, seq, limit)
+		return page, SeqCursor(next), err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Alert]]{Index: index, Body: listOf(alerts, next, namedAlert(a.machine))}, nil
+	return &Response[client.List[client.Alert]]{Index: index, Body: ListOf(alerts, next, namedAlert(a.Machine()))}, nil
 }
 
 // namedAlert returns wireAlert with the target's name. Call the result outside any view.
@@ -75,27 +75,27 @@ func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
 			if r := request.Of(v).Request(x.Account, id); r != nil {
 				id = r.By
 			}
-			a.TargetName = memberOrKeyName(v, x.Account, id)
+			a.TargetName = MemberOrKeyName(v, x.Account, id)
 		})
 		return a
 	}
 }
 
 func wireAlert(x *fsm.Alert) client.Alert {
-	a := client.Alert{Seq: x.Seq, Event: x.Event, At: moment(x.At), Entity: x.Entity, Target: x.Target, Details: x.Details}
+	a := client.Alert{Seq: x.Seq, Event: x.Event, At: Moment(x.At), Entity: x.Entity, Target: x.Target, Details: x.Details}
 	b := x.Budget
 	if b == nil {
 		return a
 	}
-	cadence, start := wireCadence(b.Cadence), moment(b.Start)
+	cadence, start := WireCadence(b.Cadence), Moment(b.Start)
 	a.Assignment, a.Capability, a.Scope, a.Cadence, a.Enforcement = b.Assignment, b.Capability, b.Scope, &cadence, string(b.Enforcement)
 	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
-	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, momentOrNull(b.ExhaustedAt)
+	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, MomentOrNull(b.ExhaustedAt)
 	if b.End != fsm.Forever {
-		a.ResetsAt = momentOrNull(b.End)
+		a.ResetsAt = MomentOrNull(b.End)
 	}
 	if b.Threshold != 0 {
-		also := orNone(b.Also)
+		also := OrNone(b.Also)
 		a.Threshold, a.Also = b.Threshold, &also
 	}
 	return a

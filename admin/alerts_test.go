@@ -10,14 +10,14 @@ import (
 )
 
 func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
 		{"entity":"alice","capability":"usd","limit":1000,"cadence":"never","alert_thresholds":[50,80]},
 		{"entity":"carol","capability":"usd","limit":1000,"cadence":"never","alert_thresholds":[50,80]}]}`)
-	p.settle("e1", p.assignment("alice", "usd"), 900)
-	p.settle("e2", p.assignment("carol", "usd"), 500)
-	p.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"bob"}`)
+	p.Settle("e1", p.Assignment("alice", "usd"), 900)
+	p.Settle("e2", p.Assignment("carol", "usd"), 500)
+	p.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"bob"}`)
 	for query, want := range map[string][]string{
 		"":                           {"key.created bob", "budget.threshold_reached carol", "budget.threshold_reached alice"},
 		"?entity=team-a":             {"key.created bob", "budget.threshold_reached alice"},
@@ -26,8 +26,8 @@ func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
 		"?entity=acme&event=key.*":   {"key.created bob"},
 		"?entity=team-b&event=key.*": {},
 	} {
-		r := p.must("GET", "/v1/accounts/acme/alerts"+query, "")
-		events, entities := r.items("event"), r.items("entity")
+		r := p.Must("GET", "/v1/accounts/acme/alerts"+query, "")
+		events, entities := r.Items("event"), r.Items("entity")
 		got := []string{}
 		for i := range events {
 			got = append(got, events[i]+" "+entities[i])
@@ -36,20 +36,20 @@ func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
 			t.Errorf("%s: %q, want %q", query, got, want)
 		}
 	}
-	r := p.must("GET", "/v1/accounts/acme/alerts?entity=alice", "")
-	first := r.json["items"].([]any)[0].(map[string]any)
+	r := p.Must("GET", "/v1/accounts/acme/alerts?entity=alice", "")
+	first := r.JSON["items"].([]any)[0].(map[string]any)
 	for field, want := range map[string]any{"seq": 1.0, "threshold": 80.0, "also": []any{50.0}, "limit": 1000.0, "used": 900.0, "capability": "usd"} {
 		if fmt.Sprint(first[field]) != fmt.Sprint(want) {
 			t.Errorf("%s is %v, want %v", field, first[field], want)
 		}
 	}
-	if r := p.call(p.root, "GET", "/v1/accounts/acme/alerts?event=budget.lost", ""); r.status != http.StatusBadRequest || r.field() != "event" {
-		t.Errorf("an unknown event: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, "GET", "/v1/accounts/acme/alerts?event=budget.lost", ""); r.Status != http.StatusBadRequest || r.Field() != "event" {
+		t.Errorf("an unknown event: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAChannelSaysWhichFieldIsWrong(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for body, field := range map[string]string{
 		`{"type":"email"}`:                                                     "to",
 		`{"type":"email","to":["ada"]}`:                                        "to",
@@ -64,20 +64,20 @@ func TestAChannelSaysWhichFieldIsWrong(t *testing.T) {
 		`{"type":"slack","url":"https://hooks.slack.com/services/T0/B0/…"}`:    "url",
 		`{"type":"pigeon","to":["ada@acme.test"]}`:                             "type",
 	} {
-		r := p.call(p.root, "PUT", "/v1/accounts/acme/channels/x", body)
-		if r.status != http.StatusBadRequest || r.field() != field {
-			t.Errorf("%s: %d %s, want a 400 about %s", body, r.status, r.body, field)
+		r := p.Call(p.Root, "PUT", "/v1/accounts/acme/channels/x", body)
+		if r.Status != http.StatusBadRequest || r.Field() != field {
+			t.Errorf("%s: %d %s, want a 400 about %s", body, r.Status, r.Body, field)
 		}
 	}
-	if r := p.call(p.root, "PUT", "/v1/accounts/acme/channels/x", `{"type":"webhook","url":"https://example.com/"}`); r.status != http.StatusServiceUnavailable || !strings.Contains(string(r.body), "--master-key-file") || r.json["missing"] != "master-key-file" {
-		t.Errorf("without a master key: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, "PUT", "/v1/accounts/acme/channels/x", `{"type":"webhook","url":"https://example.com/"}`); r.Status != http.StatusServiceUnavailable || !strings.Contains(string(r.Body), "--master-key-file") || r.JSON["missing"] != "master-key-file" {
+		t.Errorf("without a master key: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
-	c := decoded[client.List[client.Channel]](t, w.must("GET", "/v1/accounts/acme/channels", "").body).Items[0]
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
+	c := Decoded[client.List[client.Channel]](t, w.Must("GET", "/v1/accounts/acme/channels", "").Body).Items[0]
 	if c.Status != "active" || !strings.Contains(c.Failing, "--smtp-url") || !c.ToConcerned {
 		t.Errorf("%+v", c)
 	}

@@ -9,20 +9,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// allowances reads lists of budgets at one index, with what is reserved of them. Of the shared budgets in
+// Allowances reads lists of budgets at one index, with what is reserved of them. Of the shared budgets in
 // a list it keeps those that would refuse a call before the others do.
-func (a *api) allowances(ctx context.Context, pick func(*fsm.View) [][]held) (index uint64, out [][]client.Allowance, err error) {
-	var lists [][]held
+func (a *API) Allowances(ctx context.Context, pick func(*fsm.View) [][]HeldBudget) (index uint64, out [][]client.Allowance, err error) {
+	var lists [][]HeldBudget
 	var balances []client.Balance
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
-		var known members
-		at := now()
-		a.machine.View(func(v *fsm.View) {
-			index, known, lists = v.Index(), membersOf(v), pick(v)
+		var known Nodes
+		at := Now()
+		a.Machine().View(func(v *fsm.View) {
+			index, known, lists = v.Index(), NodesOf(v), pick(v)
 			for _, h := range slices.Concat(lists...) {
 				start, end := h.Cadence.Period(at)
-				x := cmp.Or(h.rest, h.Assignment)
+				x := cmp.Or(h.Rest(), h.Assignment)
 				rows = append(rows, budgetRow{*x, cloneBudget(v.Budget(x, start)), start, end})
 			}
 		})
@@ -35,7 +35,7 @@ func (a *api) allowances(ctx context.Context, pick func(*fsm.View) [][]held) (in
 	for _, list := range lists {
 		var own, shared []client.Allowance
 		for i, h := range list {
-			if x := wireAllowance(h, &balances[i]); h.of != client.OfShared {
+			if x := wireAllowance(h, &balances[i]); h.Whose() != client.OfShared {
 				if x.CreditRemaining != nil {
 					if x.CreditGrants, err = a.ownGrants(h.Assignment); err != nil {
 						return 0, nil, err
@@ -49,7 +49,7 @@ func (a *api) allowances(ctx context.Context, pick func(*fsm.View) [][]held) (in
 		shared = slices.DeleteFunc(shared, func(s client.Allowance) bool {
 			return slices.ContainsFunc(own, func(o client.Allowance) bool { return endsFirst(&o, &s) })
 		})
-		out, balances = append(out, orNone(append(own, shared...))), balances[len(list):]
+		out, balances = append(out, OrNone(append(own, shared...))), balances[len(list):]
 	}
 	return index, out, nil
 }
@@ -60,12 +60,12 @@ func endsFirst(a, b *client.Allowance) bool {
 		(len(a.Models) == 0 || slices.Equal(a.Models, b.Models))
 }
 
-func wireAllowance(h held, b *client.Balance) client.Allowance {
+func wireAllowance(h HeldBudget, b *client.Balance) client.Allowance {
 	x := client.Allowance{
-		Name: h.name, Of: h.of, Capability: h.Capability, Decimals: h.decimals, Models: h.Models, Remaining: b.Available, ResetsAt: b.ResetsAt,
-		Soft: h.Enforcement == fsm.Soft, Assignment: h.id(), CreditBalance: b.CreditBalance,
+		Name: h.HolderName(), Of: h.Whose(), Capability: h.Capability, Decimals: h.Decimals(), Models: h.Models, Remaining: b.Available, ResetsAt: b.ResetsAt,
+		Soft: h.Enforcement == fsm.Soft, Assignment: h.Reference(), CreditBalance: b.CreditBalance,
 	}
-	if h.of != client.OfShared {
+	if h.Whose() != client.OfShared {
 		x.Limit, x.Used, x.Reserved, x.Every = b.Limit, &b.Used, &b.Reserved, b.Cadence.Period()
 	}
 	return x

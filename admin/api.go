@@ -60,31 +60,31 @@ type Config struct {
 	PurgeAfter time.Duration // for which a deleted account can be undeleted; 0: fsm.DefaultPurgeAfter
 }
 
-// api is the control plane on one node. It has no state of its own that another node would miss.
-type api struct {
-	cluster  Cluster
-	machine  *fsm.Machine
-	reserved func(ctx context.Context, budgets []fsm.BudgetKey) ([]int64, error)
-	rejected func(ctx context.Context, account string) []enforcer.NodeRejected
-	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
-	fared    func(ctx context.Context, account string) []enforcer.ProviderStats
-	outside  Outside
-	ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
-	vault    *Vault
-	tokens   *trusted.Verifier
-	ready    func() error
-	node     string
-	log      *slog.Logger
-	mux      *http.ServeMux
-	openapi  *huma.OpenAPI
-	cross    http.CrossOriginProtection
-	children childPace
-	denied   denials       // writes that were refused, on their way to the audit trail
-	streams  chan struct{} // has a place for each ledger stream in progress
-	backups  chan struct{} // the same for backups
-	verifies chan struct{} // the same for verifications
-	drafts   chan struct{} // the same for statements that are being added up
-	reports  *report.Reader
+// API is the control plane on one node. It has no state of its own that another node would miss.
+type API struct {
+	cluster       Cluster
+	machine       *fsm.Machine
+	reserved      func(ctx context.Context, budgets []fsm.BudgetKey) ([]int64, error)
+	rejected      func(ctx context.Context, account string) []enforcer.NodeRejected
+	refusals      func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+	providerStats func(ctx context.Context, account string) []enforcer.ProviderStats
+	outside       Outside
+	ask           func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
+	vault         *Vault
+	tokens        *trusted.Verifier
+	ready         func() error
+	node          string
+	log           *slog.Logger
+	mux           *http.ServeMux
+	openapi       *huma.OpenAPI
+	cross         http.CrossOriginProtection
+	children      childPace
+	denied        denials       // writes that were refused, on their way to the audit trail
+	streams       chan struct{} // has a place for each ledger stream in progress
+	backups       chan struct{} // the same for backups
+	verifies      chan struct{} // the same for verifications
+	drafts        chan struct{} // the same for statements that are being added up
+	reports       *report.Reader
 
 	statements chan struct{} // the same for statements until their last byte is sent
 
@@ -99,9 +99,9 @@ type api struct {
 	withResponses bool // see DescribeResponses
 }
 
-// newAPI returns an API without routes.
-func newAPI(c Config) *api {
-	a := &api{
+// NewAPI returns an API without routes.
+func NewAPI(c Config) *API {
+	a := &API{
 		cluster: c.Cluster,
 		machine: c.Machine,
 		outside: c.Outside,
@@ -114,7 +114,7 @@ func newAPI(c Config) *api {
 		openapi: newDocument(),
 		streams: make(chan struct{}, maxStreams),
 
-		purgeAfter: c.PurgeAfter, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, fared: c.Providers,
+		purgeAfter: c.PurgeAfter, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, providerStats: c.Providers,
 		backups:    make(chan struct{}, maxBackups),
 		verifies:   make(chan struct{}, maxVerifications),
 		drafts:     make(chan struct{}, maxDrafts),
@@ -132,32 +132,32 @@ func newAPI(c Config) *api {
 }
 
 // Handler returns what serves the registered routes.
-func (a *api) Handler() http.Handler { return a.harden(router{a.mux, a.identify}) }
+func (a *API) Handler() http.Handler { return a.harden(router{a.mux, a.Identify}) }
 
 // Mux returns the router, for routes that Handle cannot describe. They do not pass the guard, and so must
 // authenticate their callers by themselves.
-func (a *api) Mux() *http.ServeMux { return a.mux }
+func (a *API) Mux() *http.ServeMux { return a.mux }
 
 // Cluster returns the cluster. To propose a command in the caller's name, use API.Propose.
-func (a *api) Cluster() Cluster { return a.cluster }
+func (a *API) Cluster() Cluster { return a.cluster }
 
 // Machine returns this node's replica.
-func (a *api) Machine() *fsm.Machine { return a.machine }
+func (a *API) Machine() *fsm.Machine { return a.machine }
 
 // Outside returns how people reach the cluster, and how it reaches them.
-func (a *api) Outside() Outside { return a.outside }
+func (a *API) Outside() Outside { return a.outside }
 
 // Vault returns what decrypts stored secrets. It may be nil.
-func (a *api) Vault() *Vault { return a.vault }
+func (a *API) Vault() *Vault { return a.vault }
 
 // Tokens returns what verifies trusted tokens. It may be nil.
-func (a *api) Tokens() *trusted.Verifier { return a.tokens }
+func (a *API) Tokens() *trusted.Verifier { return a.tokens }
 
 // Ready returns why this node may not decide now, or nil.
-func (a *api) Ready() error { return a.ready() }
+func (a *API) Ready() error { return a.ready() }
 
 // NodeName returns the name of this node.
-func (a *api) NodeName() string { return a.node }
+func (a *API) NodeName() string { return a.node }
 
 // Log returns the node's logger.
-func (a *api) Log() *slog.Logger { return a.log }
+func (a *API) Log() *slog.Logger { return a.log }

@@ -15,10 +15,10 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-func (a *api) askRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/check", id: "ask", tag: "policies", reads: true,
-		summary: "Dry-run a check: the data plane's decision, with every budget that applies; nothing is reserved, and no rate limit counts it",
-		reach:   ofAccount, needs: "ledger:read", at: "body.entities"}, a.askCheck)
+func (a *API) askRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/check", ID: "ask", Tag: "policies", Reads: true,
+		Summary: "Dry-run a check: the data plane's decision, with every budget that applies; nothing is reserved, and no rate limit counts it",
+		Reach:   OfAccount, Needs: "ledger:read", At: "body.entities"}, a.askCheck)
 }
 
 type askInput struct {
@@ -26,8 +26,8 @@ type askInput struct {
 	Body    client.Trial
 }
 
-func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckResponse], error) {
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+func (a *API) askCheck(ctx context.Context, in *askInput) (*Response[client.CheckResponse], error) {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	call := &enforcer.Call{Account: []byte(in.Account), Model: []byte(in.Body.Model), Member: []byte(in.Body.Member)}
@@ -41,7 +41,7 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 	if in.Body.IP != "" {
 		ip, err := netip.ParseAddr(in.Body.IP)
 		if err != nil {
-			return nil, invalidField("ip", "is %q, which is not an IP address", in.Body.IP)
+			return nil, InvalidField("ip", "is %q, which is not an IP address", in.Body.IP)
 		}
 		call.IP = ip.Unmap()
 	}
@@ -51,7 +51,7 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 	for _, capability := range slices.Sorted(maps.Keys(in.Body.Usage)) {
 		amount := in.Body.Usage[capability]
 		if amount < 0 || amount > fsm.MaxAmount {
-			return nil, invalidField("usage."+capability, "is %d; give 0 to %d", amount, int64(fsm.MaxAmount))
+			return nil, InvalidField("usage."+capability, "is %d; give 0 to %d", amount, int64(fsm.MaxAmount))
 		}
 		call.Usage = append(call.Usage, enforcer.Usage{Capability: []byte(capability), Amount: amount})
 	}
@@ -60,18 +60,18 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 	}
 	d, err := a.ask(ctx, call)
 	if wrong, ok := errors.AsType[*enforcer.RequestError](err); ok {
-		return nil, invalidField(wrong.Field, "%s", wrong.Message)
+		return nil, InvalidField(wrong.Field, "%s", wrong.Message)
 	}
 	if err != nil {
 		return nil, err
 	}
 	out := wireDecision(d)
-	a.machine.View(func(v *fsm.View) { // of budgets that are not his to read he hears only if one refuses
-		if may := sees(ctx, v, in.Account, "assignment:read"); may != nil {
+	a.Machine().View(func(v *fsm.View) { // of budgets that are not his to read he hears only if one refuses
+		if may := Sees(ctx, v, in.Account, "assignment:read"); may != nil {
 			out.Chain = slices.DeleteFunc(out.Chain, func(r client.ChainRow) bool { return r.Allowed && !may(r.Entity) })
 		}
 	})
-	return &answer[client.CheckResponse]{Index: d.Index, Body: out}, nil
+	return &Response[client.CheckResponse]{Index: d.Index, Body: out}, nil
 }
 
 func wireDecision(d *enforcer.Decision) client.CheckResponse {
@@ -87,19 +87,19 @@ func wireDecision(d *enforcer.Decision) client.CheckResponse {
 	}
 	if a := d.Denied.Assignment; a != nil {
 		out.DeniedBy = &client.Denial{
-			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: orNone(a.Scope), Cadence: wireCadence(a.Cadence),
+			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: OrNone(a.Scope), Cadence: WireCadence(a.Cadence),
 			Models: a.Models, Subject: a.Subject, Default: a.Default, Unallocated: a.RestOf != 0,
 			Limit: d.Denied.Limit, Used: d.Denied.Used, Reserved: d.Denied.Reserved, Requested: d.Requested, ResetsAt: endOrNull(d.Denied.End),
-			CreditBalance: wireCreditBalance(d.Denied.Credits),
+			CreditBalance: WireCreditBalance(d.Denied.Credits),
 		}
 	}
 	for i := range d.Chain {
 		r := &d.Chain[i]
 		row := client.ChainRow{
-			Entity: r.Assignment.Entity, Type: r.EntityType, Parent: orNull(r.Parent), Capability: r.Assignment.Capability, Scope: orNone(r.Assignment.Scope),
+			Entity: r.Assignment.Entity, Type: r.EntityType, Parent: OrNull(r.Parent), Capability: r.Assignment.Capability, Scope: OrNone(r.Assignment.Scope),
 			Models: r.Assignment.Models, Subject: r.Assignment.Subject, Default: r.Assignment.Default, Unallocated: r.Assignment.RestOf != 0,
-			Cadence: wireCadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
-			PeriodStart: moment(r.Start), ResetsAt: endOrNull(r.End), Allowed: r.Allowed,
+			Cadence: WireCadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
+			PeriodStart: Moment(r.Start), ResetsAt: endOrNull(r.End), Allowed: r.Allowed,
 		}
 		if !r.Assignment.Unlimited {
 			row.Limit, row.Remaining = &r.Limit, &r.Remaining
@@ -114,5 +114,5 @@ func endOrNull(ms int64) *time.Time {
 	if ms == fsm.Forever {
 		return nil
 	}
-	return momentOrNull(ms)
+	return MomentOrNull(ms)
 }

@@ -12,18 +12,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) assignmentRoutes() {
+func (a *API) assignmentRoutes() {
 	const path = "/v1/accounts/{account}/assignments"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-assignments", tag: "assignments",
-		summary: "List an account's budgets, oldest first", reach: ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listAssignments)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-assignments", tag: "assignments",
-		summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", reach: ofAccount, needs: "assignment:write", at: "body.assignments.entity"}, a.putAssignments)
-	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-assignment", tag: "assignments",
-		summary: "Get a budget", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.getAssignment)
-	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-assignment", tag: "assignments",
-		summary: "Delete a budget; ledger lines are kept", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.deleteAssignment)
-	handle(a, route{method: http.MethodPut, path: path + "/{id}/guarantee", id: "put-guarantee", tag: "assignments",
-		summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.putGuarantee)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-assignments", Tag: "assignments",
+		Summary: "List an account's budgets, oldest first", Reach: OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listAssignments)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-assignments", Tag: "assignments",
+		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: OfAccount, Needs: "assignment:write", At: "body.assignments.entity"}, a.putAssignments)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-assignment", Tag: "assignments",
+		Summary: "Get a budget", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.getAssignment)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-assignment", Tag: "assignments",
+		Summary: "Delete a budget; ledger lines are kept", Reach: OfAccount, Needs: "assignment:write", At: "path.id"}, a.deleteAssignment)
+	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}/guarantee", ID: "put-guarantee", Tag: "assignments",
+		Summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.putGuarantee)
 }
 
 type listAssignmentsInput struct {
@@ -35,8 +35,8 @@ type listAssignmentsInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listAssignments(ctx context.Context, in *listAssignmentsInput) (*answer[client.List[client.Assignment]], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) listAssignments(ctx context.Context, in *listAssignmentsInput) (*Response[client.List[client.Assignment]], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -44,14 +44,14 @@ func (a *api) listAssignments(ctx context.Context, in *listAssignmentsInput) (*a
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Assignment]]{Index: index, Body: listOf(items, next, wireAssignment)}, nil
+	return &Response[client.List[client.Assignment]]{Index: index, Body: ListOf(items, next, wireAssignment)}, nil
 }
 
 // assignmentsSeen lists the assignments that the caller may read.
-func (a *api) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
-	return listPart(ctx, a, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
+func (a *API) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
+	return ListPart(ctx, a, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
 		func(after string, limit int) ([]fsm.Assignment, string, error) {
-			return a.machine.ListAssignments(account, filter, after, limit)
+			return a.Machine().ListAssignments(account, filter, after, limit)
 		})
 }
 
@@ -60,32 +60,32 @@ type putAssignmentsInput struct {
 	Body    client.Assignments
 }
 
-func (a *api) putAssignments(ctx context.Context, in *putAssignmentsInput) (*answer[client.Assignments], error) {
+func (a *API) putAssignments(ctx context.Context, in *putAssignmentsInput) (*Response[client.Assignments], error) {
 	put := fsm.PutAssignments{Account: in.Account, Items: make([]fsm.AssignmentPut, len(in.Body.Assignments))}
 	for i := range in.Body.Assignments {
 		x := &in.Body.Assignments[i]
 		if x.Policy != "" { // only a list that is sent back has one; writing it would make a second budget beside the policy's
-			return nil, invalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or omit the field to create a separate budget", x.Policy)
+			return nil, InvalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or omit the field to create a separate budget", x.Policy)
 		}
 		put.Items[i] = fsm.AssignmentPut{
-			Assignment: domainAssignment(in.Account, "asg_"+ulid.Make().String(), x),
+			Assignment: DomainAssignment(in.Account, "asg_"+ulid.Make().String(), x),
 			Backfill:   x.Backfill,
 		}
 	}
 	if err := a.allocateFromPools(ctx, &put); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, put); err != nil {
+	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := answer[client.Assignments]{Body: client.Assignments{Assignments: make([]client.Assignment, len(put.Items))}}
+	out := Response[client.Assignments]{Body: client.Assignments{Assignments: make([]client.Assignment, len(put.Items))}}
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			want := &put.Items[i].Assignment
 			x := findAssignment(v, want)
 			if x == nil {
-				return goneAgain("the budget of "+want.Capability+" to", want.Entity)
+				return GoneAgain("the budget of "+want.Capability+" to", want.Entity)
 			}
 			out.Body.Assignments[i] = wireAssignment(x)
 		}
@@ -109,18 +109,18 @@ type assignmentInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *api) getAssignment(_ context.Context, in *assignmentInput) (*answer[client.Assignment], error) {
-	index := a.applied()
-	x, err := a.assignment(in.Account, in.ID)
+func (a *API) getAssignment(_ context.Context, in *assignmentInput) (*Response[client.Assignment], error) {
+	index := a.Applied()
+	x, err := a.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.Assignment]{Index: index, Body: wireAssignment(&x)}, nil
+	return &Response[client.Assignment]{Index: index, Body: wireAssignment(&x)}, nil
 }
 
-func (a *api) deleteAssignment(ctx context.Context, in *assignmentInput) (*done, error) {
-	if err := a.propose(ctx, fsm.DeleteAssignment{Account: in.Account, ID: in.ID}); err != nil {
+func (a *API) deleteAssignment(ctx context.Context, in *assignmentInput) (*Done, error) {
+	if err := a.Propose(ctx, fsm.DeleteAssignment{Account: in.Account, ID: in.ID}); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }

@@ -10,10 +10,10 @@ import (
 func wireAssignment(x *fsm.Assignment) client.Assignment {
 	return client.Assignment{
 		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
-		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
-		Scope: orNone(x.Scope), AlertThresholds: orNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
+		Cadence: WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
+		Scope: OrNone(x.Scope), AlertThresholds: OrNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
 		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
-		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+		CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
 	}
 }
 
@@ -24,10 +24,10 @@ func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
 	return &client.CarryOver{Max: x.CarryMax, Debt: x.CarryDebt}
 }
 
-// domainAssignment fills in the fields that a caller may leave out.
-func domainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
+// DomainAssignment fills in the fields that a caller may leave out.
+func DomainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
 	d := fsm.Assignment{
-		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: domainCadence(x.Cadence),
+		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: DomainCadence(x.Cadence),
 		Unlimited: x.Limit == nil, Enforcement: fsm.Enforcement(x.Enforcement), Mode: fsm.Mode(x.Mode),
 		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
 		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, Guarantee: x.GuaranteeAllocations, LowBalance: x.LowBalance,
@@ -56,16 +56,16 @@ func wireLimit(limit int64, unlimited bool) *int64 {
 	return &limit
 }
 
-func wireBudget(b *fsm.Assignment) client.Budget {
+func WireBudget(b *fsm.Assignment) client.Budget {
 	return client.Budget{
-		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wireCadence(b.Cadence),
-		Enforcement: string(b.Enforcement), AlertThresholds: orNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
+		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: WireCadence(b.Cadence),
+		Enforcement: string(b.Enforcement), AlertThresholds: OrNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
 	}
 }
 
-func domainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
+func DomainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
 	for _, b := range budgets {
-		out = append(out, domainAssignment("", "", &client.Assignment{
+		out = append(out, DomainAssignment("", "", &client.Assignment{
 			Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, LowBalance: b.LowBalance,
 			Models: b.Models, Default: b.Default,
 		}))

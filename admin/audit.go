@@ -18,23 +18,23 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) auditRoutes() {
-	handleAudit(a, route{method: http.MethodGet, path: "/v1/audit", id: "list-audit", tag: "audit",
-		summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", reach: ofAny, needs: "audit:read"}, a.listAudit)
-	handle(a, route{method: http.MethodGet, path: "/v1/audit/verify", id: "verify-audit", tag: "audit",
-		summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", reach: ofAll},
-		func(context.Context, *nothing) (*answer[client.AuditVerification], error) {
-			return a.verification(a.machine.VerifyAudit)
+func (a *API) auditRoutes() {
+	handleAudit(a, Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
+		Summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: OfAny, Needs: "audit:read"}, a.listAudit)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
+		Summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", Reach: OfAll},
+		func(context.Context, *Nothing) (*Response[client.AuditVerification], error) {
+			return a.verification(a.Machine().VerifyAudit)
 		})
-	handleAudit(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/audit", id: "list-account-audit", tag: "audit",
-		summary: "An account's own audit trail, newest first; streams as /v1/audit does", reach: ofAccount, needs: "audit:read"}, a.listAccountAudit)
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/audit/verify", id: "verify-account-audit", tag: "audit",
-		summary: "Recompute the hash chain of an account's own audit trail on this node", reach: ofAccount, needs: "audit:read"},
-		func(_ context.Context, in *accountInput) (*answer[client.AuditVerification], error) {
-			if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+	handleAudit(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit", ID: "list-account-audit", Tag: "audit",
+		Summary: "An account's own audit trail, newest first; streams as /v1/audit does", Reach: OfAccount, Needs: "audit:read"}, a.listAccountAudit)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/verify", ID: "verify-account-audit", Tag: "audit",
+		Summary: "Recompute the hash chain of an account's own audit trail on this node", Reach: OfAccount, Needs: "audit:read"},
+		func(_ context.Context, in *AccountInput) (*Response[client.AuditVerification], error) {
+			if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
-			return a.verification(func() (uint64, uint64, error) { return a.machine.VerifyAccountAudit(in.Account) })
+			return a.verification(func() (uint64, uint64, error) { return a.Machine().VerifyAccountAudit(in.Account) })
 		})
 	a.checkpointRoutes()
 }
@@ -66,41 +66,41 @@ type accountAuditInput struct {
 // pageOfAudit reads a page of entries, as fsm.Machine.ListAudit.
 type pageOfAudit func(f fsm.AuditFilter, after uint64, limit int) ([]fsm.AuditEntry, uint64, error)
 
-func (a *api) listAudit(ctx context.Context, in *listAuditInput) (*stream, error) {
-	account, err := a.within(ctx, in.Account, "audit:read")
+func (a *API) listAudit(ctx context.Context, in *listAuditInput) (*Stream, error) {
+	account, err := a.AccountFilter(ctx, in.Account, "audit:read")
 	if err != nil {
 		return nil, err
 	}
-	return a.answerAudit(ctx, account, &in.auditFilter, a.machine.ListAudit)
+	return a.answerAudit(ctx, account, &in.auditFilter, a.Machine().ListAudit)
 }
 
-func (a *api) listAccountAudit(ctx context.Context, in *accountAuditInput) (*stream, error) {
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+func (a *API) listAccountAudit(ctx context.Context, in *accountAuditInput) (*Stream, error) {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	return a.answerAudit(ctx, in.Account, &in.auditFilter, a.machine.ListAccountAudit)
+	return a.answerAudit(ctx, in.Account, &in.auditFilter, a.Machine().ListAccountAudit)
 }
 
 // handleAudit registers a list that is either a page or a stream.
-func handleAudit[I any](a *api, rt route, f func(context.Context, *I) (*stream, error)) {
-	op := a.operation(&rt)
+func handleAudit[I any](a *API, rt Route, f func(context.Context, *I) (*Stream, error)) {
+	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
-		Headers:     map[string]*huma.Param{headerIndex: {Schema: &huma.Schema{Type: huma.TypeInteger, Format: "int64", Description: "log index the response was read at"}}},
+		Headers:     map[string]*huma.Param{HeaderIndex: {Schema: &huma.Schema{Type: huma.TypeInteger, Format: "int64", Description: "log index the response was read at"}}},
 		Content: map[string]*huma.MediaType{
-			typeJSON:   {Schema: schemaOf[client.List[client.AuditEntry]](a)},
-			typeNDJSON: {Schema: schemaOf[client.AuditEntry](a)},
+			TypeJSON:   {Schema: SchemaOf[client.List[client.AuditEntry]](a)},
+			TypeNDJSON: {Schema: SchemaOf[client.AuditEntry](a)},
 		},
 	}
-	register(a, &rt, op, f)
+	Register(a, &rt, op, f)
 }
 
-func (a *api) answerAudit(ctx context.Context, account string, in *auditFilter, read pageOfAudit) (*stream, error) {
-	from, to, err := span(in.From, in.To)
+func (a *API) answerAudit(ctx context.Context, account string, in *auditFilter, read pageOfAudit) (*Stream, error) {
+	from, to, err := TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
-	after, err := seqAfter(in.After)
+	after, err := SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
@@ -108,15 +108,15 @@ func (a *api) answerAudit(ctx context.Context, account string, in *auditFilter, 
 	if streamed, profile := auditStream(in.Accept); streamed {
 		return a.streamAudit(ctx, filter, after, profile, read)
 	}
-	index := a.applied()
+	index := a.Applied()
 	items, next, err := read(filter, after, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	list := listOf(items, seqCursor(next), namedAudit(a.machine))
-	return newStream(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", typeJSON)
-		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
+	list := ListOf(items, SeqCursor(next), namedAudit(a.Machine()))
+	return NewStream(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", TypeJSON)
+		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
 		auditEncoder(w).Encode(list) // fails only if the caller has gone
 	}), nil
 }
@@ -130,9 +130,9 @@ func auditStream(accept string) (streamed bool, profile string) {
 		name, params, err := mime.ParseMediaType(part)
 		switch {
 		case err != nil:
-		case name == typeNDJSON:
+		case name == TypeNDJSON:
 			return true, strings.ToLower(params["profile"])
-		case name == typeJSON, name == "application/*", name == "*/*":
+		case name == TypeJSON, name == "application/*", name == "*/*":
 			return false, ""
 		}
 	}
@@ -140,23 +140,23 @@ func auditStream(accept string) (streamed bool, profile string) {
 }
 
 // streamAudit answers with every matching entry, the one about this export included.
-func (a *api) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uint64, profile string, read pageOfAudit) (*stream, error) {
-	contentType := typeNDJSON
+func (a *API) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uint64, profile string, read pageOfAudit) (*Stream, error) {
+	contentType := TypeNDJSON
 	switch profile {
 	case "":
 	case profileOCSF:
 		contentType += "; profile=" + profileOCSF
 	default:
-		return nil, invalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
+		return nil, InvalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
 	}
-	if err := a.exported(ctx, "audit.export", filter.Account, contentType); err != nil {
+	if err := a.NoteExport(ctx, "audit.export", filter.Account, contentType); err != nil {
 		return nil, err
 	}
-	return a.streamPages(contentType, a.applied(), func(w io.Writer) func() (bool, error) {
+	return a.StreamPages(contentType, a.Applied(), func(w io.Writer) func() (bool, error) {
 		enc := auditEncoder(w)
 		return func() (bool, error) {
-			items, next, err := read(filter, after, streamPage)
-			wire := namedAudit(a.machine)
+			items, next, err := read(filter, after, StreamPage)
+			wire := namedAudit(a.Machine())
 			for i := range items {
 				if err != nil {
 					break
@@ -180,16 +180,16 @@ func auditEncoder(w io.Writer) *json.Encoder {
 	return e
 }
 
-func (a *api) verification(verify func() (entries, brokenAt uint64, err error)) (*answer[client.AuditVerification], error) {
-	index := a.applied()
+func (a *API) verification(verify func() (entries, brokenAt uint64, err error)) (*Response[client.AuditVerification], error) {
+	index := a.Applied()
 	entries, brokenAt, err := verify()
 	if err != nil {
 		return nil, err
 	}
-	out := answer[client.AuditVerification]{Index: index, Body: client.AuditVerification{Valid: brokenAt == 0, Entries: entries}}
+	out := Response[client.AuditVerification]{Index: index, Body: client.AuditVerification{Valid: brokenAt == 0, Entries: entries}}
 	if brokenAt != 0 {
 		out.Body.BrokenAt = &brokenAt
-		a.log.Error("the audit trail's hash chain is broken", "seq", brokenAt)
+		a.Log().Error("the audit trail's hash chain is broken", "seq", brokenAt)
 	}
 	return &out, nil
 }
@@ -197,8 +197,8 @@ func (a *api) verification(verify func() (entries, brokenAt uint64, err error)) 
 func wireAudit(stored *fsm.AuditEntry) client.AuditEntry {
 	x := stored.Current()
 	e := client.AuditEntry{
-		Seq: x.Seq, At: moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
-		Action: x.Action, Account: orNull(x.Account), Target: x.Target, From: x.From, To: x.To,
+		Seq: x.Seq, At: Moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
+		Action: x.Action, Account: OrNull(x.Account), Target: x.Target, From: x.From, To: x.To,
 		IP: x.Actor.IP, Agent: x.Actor.Agent, Outcome: x.Outcome(), Reason: x.Reason, Count: x.Count, Index: x.Index, Hash: hex.EncodeToString(x.Hash[:]),
 	}
 	if x.AccountSeq != 0 {

@@ -23,22 +23,22 @@ func TestTheDocumentedProgramVerifiesATrail(t *testing.T) {
 	if !ok {
 		t.Fatal("docs/audit.md has no program")
 	}
-	p := newPlane(t)
-	p.must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> & \u2028 \\ / \"\ud83d\ude00"}`)
-	p.company()
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bob","capability":"usd","limit":999999999999999999,"cadence":"day"}]}`)
-	trail := p.callWith(p.root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": typeNDJSON})
+	p := NewPlane(t)
+	p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> & \u2028 \\ / \"\ud83d\ude00"}`)
+	p.Company()
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bob","capability":"usd","limit":999999999999999999,"cadence":"day"}]}`)
+	trail := p.CallWith(p.Root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": TypeNDJSON})
 	run := func(trail []byte) (string, error) {
 		cmd := exec.Command(python, "-c", program)
 		cmd.Stdin = bytes.NewReader(trail)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	all := entriesOf(t, trail.body)
-	if out, err := run(trail.body); err != nil || !strings.HasSuffix(out, " "+*all[len(all)-1].AccountHash+"\n") {
+	all := entriesOf(t, trail.Body)
+	if out, err := run(trail.Body); err != nil || !strings.HasSuffix(out, " "+*all[len(all)-1].AccountHash+"\n") {
 		t.Errorf("%s%v", out, err)
 	}
-	if out, err := run(bytes.Replace(trail.body, []byte("Alice"), []byte("Mallory"), 1)); err == nil || !strings.Contains(out, "was changed") {
+	if out, err := run(bytes.Replace(trail.Body, []byte("Alice"), []byte("Mallory"), 1)); err == nil || !strings.Contains(out, "was changed") {
 		t.Errorf("a changed trail: %s%v", out, err)
 	}
 }

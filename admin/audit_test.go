@@ -33,15 +33,15 @@ func masterKey(t testing.TB) *vault.MasterKey {
 }
 
 // sealingNode is another node of p's cluster, with a master key, unless that is nil.
-func (p *plane) sealingNode(name string, master *vault.MasterKey) *client.Admin {
-	p.t.Helper()
-	s := httptest.NewServer(New(Config{Cluster: p.cluster, Machine: p.machine, NodeName: name, Vault: NewVault(p.machine, master)}))
-	p.t.Cleanup(s.Close)
-	a, err := client.NewAdmin([]string{s.URL}, p.root)
+func (p *Plane) sealingNode(name string, master *vault.MasterKey) *client.Admin {
+	p.T.Helper()
+	s := httptest.NewServer(New(Config{Cluster: p.Cluster, Machine: p.Machine, NodeName: name, Vault: NewVault(p.Machine, master)}))
+	p.T.Cleanup(s.Close)
+	a, err := client.NewAdmin([]string{s.URL}, p.Root)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	p.t.Cleanup(a.Close)
+	p.T.Cleanup(a.Close)
 	return a
 }
 
@@ -69,10 +69,10 @@ func inOrder(all []client.AuditEntry) iter.Seq2[client.AuditEntry, error] {
 }
 
 func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
-	p := newPlane(t)
-	p.must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
-	p.must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> \u2028 \\ \"\ud83d\ude00"}`)
-	p.company()
+	p := NewPlane(t)
+	p.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
+	p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> \u2028 \\ \"\ud83d\ude00"}`)
+	p.Company()
 	admin := p.sealingNode("n1", masterKey(t))
 	first, err := admin.AuditCheckpoint(t.Context(), "acme")
 	if err != nil {
@@ -86,11 +86,11 @@ func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
 	if err != nil || point.Account != "acme" || point.Seq == 0 {
 		t.Fatalf("%s\n%+v, %v", first, point, err)
 	}
-	p.must("POST", "/v1/accounts/acme/freeze", "")
+	p.Must("POST", "/v1/accounts/acme/freeze", "")
 
-	auditor := p.token(fsm.RoleAuditor, "acme")
-	r := p.callWith(auditor, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": "application/x-ndjson"})
-	trail := entriesOf(t, r.body)
+	auditor := p.Token(fsm.RoleAuditor, "acme")
+	r := p.CallWith(auditor, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": "application/x-ndjson"})
+	trail := entriesOf(t, r.Body)
 	last, err := client.VerifyTrail(inOrder(trail), point)
 	if err != nil || last.Action != "audit.export" || last.Actor.Name != "auditor" {
 		t.Fatalf("%+v, %v", last, err)
@@ -100,12 +100,12 @@ func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
 			t.Errorf("an entry of %s", *e.Account)
 		}
 	}
-	if v := p.call(auditor, "GET", "/v1/accounts/acme/audit/verify", ""); v.json["valid"] != true || v.json["entries"] != float64(len(trail)) {
-		t.Errorf("the node says %s of %d entries", v.body, len(trail))
+	if v := p.Call(auditor, "GET", "/v1/accounts/acme/audit/verify", ""); v.JSON["valid"] != true || v.JSON["entries"] != float64(len(trail)) {
+		t.Errorf("the node says %s of %d entries", v.Body, len(trail))
 	}
 	for _, path := range []string{"", "/verify", "/checkpoint"} {
-		if r := p.call(auditor, "GET", "/v1/accounts/globex/audit"+path, ""); r.status != http.StatusNotFound {
-			t.Errorf("another account's audit%s: %d", path, r.status)
+		if r := p.Call(auditor, "GET", "/v1/accounts/globex/audit"+path, ""); r.Status != http.StatusNotFound {
+			t.Errorf("another account's audit%s: %d", path, r.Status)
 		}
 	}
 
@@ -138,7 +138,7 @@ func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
 }
 
 func TestEveryNodeSignsWithTheSameKey(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	master := masterKey(t)
 	bare := p.sealingNode("n3", nil)
 	if _, err := bare.AuditKey(t.Context()); err == nil || !strings.Contains(err.Error(), "--master-key-file") {
@@ -160,11 +160,11 @@ func TestEveryNodeSignsWithTheSameKey(t *testing.T) {
 	if key, err := bare.AuditKey(t.Context()); key != keys[0] || err != nil {
 		t.Errorf("a node without a master key: %q, %v", key, err)
 	}
-	req, _ := http.NewRequest("GET", p.server.URL+"/v1/audit/key", nil)
+	req, _ := http.NewRequest("GET", p.Server.URL+"/v1/audit/key", nil)
 	if res, err := http.DefaultClient.Do(req); err != nil || res.StatusCode != http.StatusOK {
 		t.Errorf("without a token: %v, %v", res, err)
 	}
-	p.machine.View(func(v *fsm.View) {
+	p.Machine.View(func(v *fsm.View) {
 		if s := sealed.SignerOf(v); bytes.Contains(s.Sealed, []byte("PRIVATE")) {
 			t.Error("the private key is in the state as it is")
 		}
@@ -173,13 +173,13 @@ func TestEveryNodeSignsWithTheSameKey(t *testing.T) {
 
 // A restored cluster has another id, and has to read what the old one sealed.
 func TestARestoredClusterSignsWithTheSameKey(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	master := masterKey(t)
 	before, err := p.sealingNode("n1", master).AuditKey(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.apply(fsm.Restore{ClusterID: "second", Node: "n9"})
+	p.Apply(fsm.Restore{ClusterID: "second", Node: "n9"})
 	after := p.sealingNode("n9", master)
 	note, err := after.AuditCheckpoint(t.Context(), "acme")
 	if err != nil {
@@ -191,16 +191,16 @@ func TestARestoredClusterSignsWithTheSameKey(t *testing.T) {
 }
 
 func TestTheTrailIsExportedAsOCSF(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("POST", "/v1/accounts/acme/freeze", "")
-	p.call(p.token(fsm.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/unfreeze", "")
-	r := p.callWith(p.root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": "application/x-ndjson; profile=ocsf"})
-	if got := r.header.Get("Content-Type"); got != "application/x-ndjson; profile=ocsf" {
-		t.Fatalf("content type %q: %s", got, r.body)
+	p := NewPlane(t)
+	p.Company()
+	p.Must("POST", "/v1/accounts/acme/freeze", "")
+	p.Call(p.Token(fsm.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/unfreeze", "")
+	r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": "application/x-ndjson; profile=ocsf"})
+	if got := r.Header.Get("Content-Type"); got != "application/x-ndjson; profile=ocsf" {
+		t.Fatalf("content type %q: %s", got, r.Body)
 	}
 	classes := map[float64]int{}
-	dec := json.NewDecoder(bytes.NewReader(r.body))
+	dec := json.NewDecoder(bytes.NewReader(r.Body))
 	for dec.More() {
 		var e map[string]any
 		if err := dec.Decode(&e); err != nil {
@@ -221,37 +221,37 @@ func TestTheTrailIsExportedAsOCSF(t *testing.T) {
 	if classes[3004] != 2 || classes[6003] < 10 {
 		t.Errorf("classes %v; want a freeze and an unfreeze that was refused among the others", classes)
 	}
-	if r := p.callWith(p.root, "GET", "/v1/audit", "", map[string]string{"Accept": "application/x-ndjson; profile=cef"}); r.status != http.StatusBadRequest || r.field() != "Accept" {
-		t.Errorf("an unknown profile: %d %s", r.status, r.body)
+	if r := p.CallWith(p.Root, "GET", "/v1/audit", "", map[string]string{"Accept": "application/x-ndjson; profile=cef"}); r.Status != http.StatusBadRequest || r.Field() != "Accept" {
+		t.Errorf("an unknown profile: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAnExportIsOnTheTrailOrDoesNotHappen(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	csv := map[string]string{"Accept": "text/csv"}
-	if r := p.callWith(p.root, "GET", "/v1/accounts/acme/ledger", "", csv); r.status != http.StatusOK {
-		t.Fatalf("%d %s", r.status, r.body)
+	if r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", csv); r.Status != http.StatusOK {
+		t.Fatalf("%d %s", r.Status, r.Body)
 	}
-	r := p.must("GET", "/v1/accounts/acme/audit?action=ledger.export", "")
-	if list := r.json["items"].([]any); len(list) != 1 || list[0].(map[string]any)["to"].(map[string]any)["format"] != "text/csv" {
-		t.Errorf("%s", r.body)
+	r := p.Must("GET", "/v1/accounts/acme/audit?action=ledger.export", "")
+	if list := r.JSON["items"].([]any); len(list) != 1 || list[0].(map[string]any)["to"].(map[string]any)["format"] != "text/csv" {
+		t.Errorf("%s", r.Body)
 	}
-	p.cluster.setPropose(func() { p.cluster.setFail(errors.New("no leader")) })
-	defer p.cluster.setFail(nil)
-	if r := p.callWith(p.root, "GET", "/v1/accounts/acme/ledger", "", csv); r.status == http.StatusOK {
+	p.Cluster.SetPropose(func() { p.Cluster.SetFail(errors.New("no leader")) })
+	defer p.Cluster.SetFail(nil)
+	if r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", csv); r.Status == http.StatusOK {
 		t.Error("an export that is on no trail was sent")
 	}
 }
 
 func TestAuditNamesWhoDidWhat(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`)
-	p.apply(fsm.PutAccount{ID: "globex"})
-	r := p.must("GET", "/v1/audit?action=entity.move", "")
-	list := r.json["items"].([]any)
+	p := NewPlane(t)
+	p.Company()
+	p.Must("POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`)
+	p.Apply(fsm.PutAccount{ID: "globex"})
+	r := p.Must("GET", "/v1/audit?action=entity.move", "")
+	list := r.JSON["items"].([]any)
 	if len(list) != 1 {
-		t.Fatalf("entity.move: %s", r.body)
+		t.Fatalf("entity.move: %s", r.Body)
 	}
 	e := list[0].(map[string]any)
 	actor := e["actor"].(map[string]any)
@@ -264,17 +264,17 @@ func TestAuditNamesWhoDidWhat(t *testing.T) {
 	if len(e["hash"].(string)) != 64 {
 		t.Errorf("hash = %v", e["hash"])
 	}
-	bound := p.token(fsm.RoleAuditor, "acme")
-	for _, x := range p.call(bound, "GET", "/v1/audit", "").items("account") {
+	bound := p.Token(fsm.RoleAuditor, "acme")
+	for _, x := range p.Call(bound, "GET", "/v1/audit", "").Items("account") {
 		if x != "acme" {
 			t.Errorf("acme's auditor sees an entry of %s", x)
 		}
 	}
-	if r := p.call(bound, "GET", "/v1/audit?account=globex", ""); r.status != 404 {
-		t.Errorf("audit of another account: %d, want 404", r.status)
+	if r := p.Call(bound, "GET", "/v1/audit?account=globex", ""); r.Status != 404 {
+		t.Errorf("audit of another account: %d, want 404", r.Status)
 	}
-	v := p.must("GET", "/v1/audit/verify", "")
-	if v.json["valid"] != true || v.json["entries"].(float64) < 5 || v.json["broken_at"] != nil {
-		t.Errorf("verify: %s", v.body)
+	v := p.Must("GET", "/v1/audit/verify", "")
+	if v.JSON["valid"] != true || v.JSON["entries"].(float64) < 5 || v.JSON["broken_at"] != nil {
+		t.Errorf("verify: %s", v.Body)
 	}
 }

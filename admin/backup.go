@@ -22,28 +22,28 @@ const maxBackups = 1
 // typeBackup is the content type of a backup.
 const typeBackup = "application/octet-stream"
 
-func (a *api) backupRoutes() {
-	download(a, route{method: http.MethodPost, path: "/v1/cluster/backup", id: "backup-cluster", tag: "cluster",
-		summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", reach: ofAll, backs: true},
-		func(ctx context.Context, _ *nothing) (*stream, error) { return a.backup(ctx, a.machine.WriteBackup) })
-	download(a, route{method: http.MethodPost, path: "/v1/cluster/backup/state", id: "backup-cluster-state", tag: "cluster",
-		summary: "Download a backup without the ledger's segments, for `bursar backups run`, which copies each once", reach: ofAll, backs: true},
-		func(ctx context.Context, _ *nothing) (*stream, error) {
-			return a.backup(ctx, a.machine.WriteBackupState)
+func (a *API) backupRoutes() {
+	download(a, Route{Method: http.MethodPost, Path: "/v1/cluster/backup", ID: "backup-cluster", Tag: "cluster",
+		Summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", Reach: OfAll, Backs: true},
+		func(ctx context.Context, _ *Nothing) (*Stream, error) { return a.backup(ctx, a.Machine().WriteBackup) })
+	download(a, Route{Method: http.MethodPost, Path: "/v1/cluster/backup/state", ID: "backup-cluster-state", Tag: "cluster",
+		Summary: "Download a backup without the ledger's segments, for `bursar backups run`, which copies each once", Reach: OfAll, Backs: true},
+		func(ctx context.Context, _ *Nothing) (*Stream, error) {
+			return a.backup(ctx, a.Machine().WriteBackupState)
 		})
-	download(a, route{method: http.MethodGet, path: "/v1/cluster/backup/segment", id: "backup-segment", tag: "cluster",
-		summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", reach: ofAll, backs: true}, a.backupSegment)
+	download(a, Route{Method: http.MethodGet, Path: "/v1/cluster/backup/segment", ID: "backup-segment", Tag: "cluster",
+		Summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", Reach: OfAll, Backs: true}, a.backupSegment)
 	a.backupStatusRoutes()
 }
 
 // download registers a route whose response is a file.
-func download[I any](a *api, rt route, f func(context.Context, *I) (*stream, error)) {
-	op := a.operation(&rt)
+func download[I any](a *API, rt Route, f func(context.Context, *I) (*Stream, error)) {
+	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content:     map[string]*huma.MediaType{typeBackup: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}},
 	}
-	register(a, &rt, op, f)
+	Register(a, &rt, op, f)
 }
 
 type backupSegmentInput struct {
@@ -51,27 +51,27 @@ type backupSegmentInput struct {
 	Through uint64 `query:"through" required:"true" minimum:"1" doc:"its last line"`
 }
 
-func (a *api) backupSegment(ctx context.Context, in *backupSegmentInput) (*stream, error) {
+func (a *API) backupSegment(ctx context.Context, in *backupSegmentInput) (*Stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
-	found, _, err := a.machine.ListSegments(in.Ledger, in.Through-1, 1)
+	found, _, err := a.Machine().ListSegments(in.Ledger, in.Through-1, 1)
 	if err != nil {
 		return nil, err
 	}
 	if len(found) == 0 || found[0].File.Through != in.Through {
-		return nil, notFound("no segment ends with line %d; retention may have dropped it", in.Through)
+		return nil, NotFound("no segment ends with line %d; retention may have dropped it", in.Through)
 	}
-	files, f := a.machine.SegmentFiles(), &found[0].File
+	files, f := a.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
 		return nil, &fsm.Error{Code: fsm.CodeConflict, Message: "segment " + f.Name() + " is lost: no sound copy exists"}
 	} else if err != nil {
 		return nil, err
 	}
-	return newStream(func(w http.ResponseWriter, r *http.Request) {
+	return NewStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", typeBackup)
-		if err := files.Export(r.Context(), f, newPacedWriter(w)); err != nil {
-			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
+		if err := files.Export(r.Context(), f, NewPacedWriter(w)); err != nil {
+			a.Log().Warn("backup cut off", "request", w.Header().Get(HeaderRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
 	}), nil
@@ -79,29 +79,29 @@ func (a *api) backupSegment(ctx context.Context, in *backupSegmentInput) (*strea
 
 // backup records the backup in the log, and then streams this node's state, which includes that
 // record. If the stream breaks, it is cut off, and the reader notices that the end is missing.
-func (a *api) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*stream, error) {
+func (a *API) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*Stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
 	select {
 	case a.backups <- struct{}{}:
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already sending a backup")
+		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already sending a backup")
 	}
-	if err := a.propose(ctx, fsm.Backup{}); err != nil {
+	if err := a.Propose(ctx, fsm.Backup{}); err != nil {
 		<-a.backups
 		return nil, err
 	}
-	return newStream(func(w http.ResponseWriter, r *http.Request) {
+	return NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.backups }()
 		began := time.Now()
 		w.Header().Set("Content-Type", typeBackup)
-		w.Header().Set(headerIndex, strconv.FormatUint(a.applied(), 10))
-		index, err := write(r.Context(), pause.Writer(newPacedWriter(w)))
+		w.Header().Set(HeaderIndex, strconv.FormatUint(a.Applied(), 10))
+		index, err := write(r.Context(), pause.Writer(NewPacedWriter(w)))
 		if err != nil {
-			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
+			a.Log().Warn("backup cut off", "request", w.Header().Get(HeaderRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
-		a.log.Info("backup sent", "request", w.Header().Get(headerRequestID), "index", index, "took", time.Since(began))
+		a.Log().Info("backup sent", "request", w.Header().Get(HeaderRequestID), "index", index, "took", time.Since(began))
 	}), nil
 }

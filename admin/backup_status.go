@@ -11,38 +11,38 @@ import (
 	"github.com/bursar-dev/bursar/fsm/backup"
 )
 
-func (a *api) backupStatusRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/cluster/backup", id: "get-backup-status", tag: "cluster",
-		summary: "When a scheduled backup last succeeded, and last failed", reach: ofAll}, a.getBackupStatus)
-	handle(a, route{method: http.MethodPost, path: "/v1/cluster/backup/report", id: "report-backup", tag: "cluster",
-		summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", reach: ofAll, backs: true}, a.reportBackup)
+func (a *API) backupStatusRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster/backup", ID: "get-backup-status", Tag: "cluster",
+		Summary: "When a scheduled backup last succeeded, and last failed", Reach: OfAll}, a.getBackupStatus)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/backup/report", ID: "report-backup", Tag: "cluster",
+		Summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", Reach: OfAll, Backs: true}, a.reportBackup)
 }
 
 // mayBackUp refuses all but root and backup tokens.
 func mayBackUp(ctx context.Context) error {
-	if t := whoAsks(ctx).token; t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
-		return forbidden("a backup needs a root token, or one with the role backup")
+	if t := Caller(ctx).Token(); t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
+		return Forbidden("a backup needs a root token, or one with the role backup")
 	}
 	return nil
 }
 
 type reportBackupInput struct{ Body client.BackupReport }
 
-func (a *api) reportBackup(ctx context.Context, in *reportBackupInput) (*done, error) {
+func (a *API) reportBackup(ctx context.Context, in *reportBackupInput) (*Done, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, backup.Report(in.Body).Body()); err != nil {
+	if err := a.Propose(ctx, backup.Report(in.Body).Body()); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
-func (a *api) getBackupStatus(context.Context, *nothing) (*answer[client.BackupStatus], error) {
+func (a *API) getBackupStatus(context.Context, *Nothing) (*Response[client.BackupStatus], error) {
 	var s backup.Status
-	index, err := a.view(func(v *fsm.View) error { s = backup.Of(v); return nil })
-	return &answer[client.BackupStatus]{Index: index, Body: client.BackupStatus{
-		LastSuccessAt: momentOrNull(s.SucceededAt), Location: s.Location, Bytes: s.Bytes, LastFailureAt: momentOrNull(s.FailedAt), Error: s.Error, Failures: s.Failures,
+	index, err := a.View(func(v *fsm.View) error { s = backup.Of(v); return nil })
+	return &Response[client.BackupStatus]{Index: index, Body: client.BackupStatus{
+		LastSuccessAt: MomentOrNull(s.SucceededAt), Location: s.Location, Bytes: s.Bytes, LastFailureAt: MomentOrNull(s.FailedAt), Error: s.Error, Failures: s.Failures,
 	}}, err
 }
 

@@ -9,15 +9,15 @@ import (
 )
 
 func TestFailedBackupsAreCountedAndAlertTheOperatorsOnce(t *testing.T) {
-	f := newFront(t)
-	f.must("POST", "/v1/setup", setupOf("", "ada@initech.test"))
-	sdk, err := client.NewAdmin([]string{f.server.URL}, f.root)
+	f := NewFront(t)
+	f.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+	sdk, err := client.NewAdmin([]string{f.Server.URL}, f.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer sdk.Close()
 	reg := prometheus.NewRegistry()
-	backupMetrics(reg, f.machine)
+	backupMetrics(reg, f.Machine)
 	good, bad := client.BackupReport{Location: "/backups/one.age", Bytes: 7}, client.BackupReport{Location: "/backups", Error: "disk full"}
 	for i, step := range []struct {
 		report           client.BackupReport
@@ -35,7 +35,7 @@ func TestFailedBackupsAreCountedAndAlertTheOperatorsOnce(t *testing.T) {
 			t.Errorf("after report %d: %v, %v", i, m, err)
 		}
 		for account, want := range map[string]int{"initech": step.alerts, "acme": 0} {
-			if got := f.must("GET", "/v1/accounts/"+account+"/alerts?event=backup.failed", "").items("event"); len(got) != want {
+			if got := f.Must("GET", "/v1/accounts/"+account+"/alerts?event=backup.failed", "").Items("event"); len(got) != want {
 				t.Errorf("after report %d %s has %d alerts, want %d", i, account, len(got), want)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 )
 
 func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	sdk, err := client.NewAdmin([]string{p.server.URL}, p.root)
+	p := NewPlane(t)
+	p.Company()
+	sdk, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,13 +25,13 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	info, err := fsm.CheckBackup(bytes.NewReader(out.Bytes()))
-	if applied, _ := p.machine.Applied(); err != nil || info.Index != applied || info.Index != index {
+	if applied, _ := p.Machine.Applied(); err != nil || info.Index != applied || info.Index != index {
 		t.Fatalf("%+v, %v; want index %d, which the header says is %d", info, err, applied, index)
 	}
-	if strings.Contains(out.String(), p.root) {
+	if strings.Contains(out.String(), p.Root) {
 		t.Error("the root token is in the backup")
 	}
-	copied := openMachine(t)
+	copied := OpenMachine(t)
 	if err := copied.InstallBackup(&out); err != nil {
 		t.Fatal(err)
 	}
@@ -42,16 +42,16 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 }
 
 func TestBackupsAreSentOneAtATime(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for range 3000 { // more than the kernel buffers for a caller who does not read
-		p.apply(fsm.PutAccount{ID: "a" + strconv.Itoa(int(p.cluster.index)), Name: strings.Repeat("x", fsm.MaxNameBytes)})
+		p.Apply(fsm.PutAccount{ID: "a" + strconv.Itoa(int(p.Cluster.Index)), Name: strings.Repeat("x", fsm.MaxNameBytes)})
 	}
 	start := func() *http.Response {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, p.server.URL+"/v1/cluster/backup", nil)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, p.Server.URL+"/v1/cluster/backup", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		req.Header.Set("Authorization", "Bearer "+p.root)
+		req.Header.Set("Authorization", "Bearer "+p.Root)
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			t.Fatal(err)

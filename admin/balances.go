@@ -19,13 +19,13 @@ const (
 	reservedRetry = 100 * time.Millisecond // before the read starts again
 )
 
-func (a *api) balanceRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/balances", id: "list-balances", tag: "budgets",
-		summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
-		reach:   ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listBalances)
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/assignments/{id}/overspend", id: "get-overspend", tag: "budgets",
-		summary: "Show by how much calls exceeded their reservations and the budget's limit in this period, by cause",
-		reach:   ofAccount, needs: "ledger:read", at: "path.id"}, a.getOverspend)
+func (a *API) balanceRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/balances", ID: "list-balances", Tag: "budgets",
+		Summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
+		Reach:   OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listBalances)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/assignments/{id}/overspend", ID: "get-overspend", Tag: "budgets",
+		Summary: "Show by how much calls exceeded their reservations and the budget's limit in this period, by cause",
+		Reach:   OfAccount, Needs: "ledger:read", At: "path.id"}, a.getOverspend)
 }
 
 type listBalancesInput struct {
@@ -44,26 +44,26 @@ type budgetRow struct {
 	start, end int64
 }
 
-func (a *api) listBalances(ctx context.Context, in *listBalancesInput) (*answer[client.List[client.Balance]], error) {
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+func (a *API) listBalances(ctx context.Context, in *listBalancesInput) (*Response[client.List[client.Balance]], error) {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	index, balances, err := a.balancesOf(ctx, items)
+	index, balances, err := a.BalancesOf(ctx, items)
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Balance]]{Index: index, Body: client.List[client.Balance]{Items: balances, Next: orNull(next)}}, nil
+	return &Response[client.List[client.Balance]]{Index: index, Body: client.List[client.Balance]{Items: balances, Next: OrNull(next)}}, nil
 }
 
-// balancesOf returns the present balances of the assignments that exist, and the index at which they were read.
-func (a *api) balancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
+// BalancesOf returns the present balances of the assignments that exist, and the index at which they were read.
+func (a *API) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
-		var known members
+		var known Nodes
 		index, rows, known = a.budgetRows(items)
 		balances, err = a.balances(ctx, rows, known)
 		return err
@@ -73,10 +73,10 @@ func (a *api) balancesOf(ctx context.Context, items []fsm.Assignment) (index uin
 
 // budgetRows reads the present budgets of assignments in one view. It leaves out assignments that
 // were deleted since the list was read.
-func (a *api) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known members) {
-	at := now()
-	a.machine.View(func(v *fsm.View) {
-		index, known = v.Index(), membersOf(v)
+func (a *API) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known Nodes) {
+	at := Now()
+	a.Machine().View(func(v *fsm.View) {
+		index, known = v.Index(), NodesOf(v)
 		for i := range items {
 			if x := v.AssignmentByNum(items[i].Num); x != nil {
 				start, end := x.Cadence.Period(at)
@@ -91,11 +91,11 @@ func (a *api) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow
 // has just died counts as live until the leader notices, which takes a second. After that its part
 // is in doubt.
 func retryReserved(ctx context.Context, read func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, barrierWait)
+	ctx, cancel := context.WithTimeout(ctx, BarrierWait)
 	defer cancel()
 	for {
 		err := read()
-		if !errors.Is(err, errNotAllSaid) {
+		if !errors.Is(err, ErrNotAllSaid) {
 			return err
 		}
 		select {
@@ -114,12 +114,12 @@ func cloneBudget(b fsm.Budget) fsm.Budget {
 
 // balances completes rows with what the live nodes have set aside just now. For a stale read, the
 // nodes that answer are enough.
-func (a *api) balances(ctx context.Context, rows []budgetRow, known members) ([]client.Balance, error) {
+func (a *API) balances(ctx context.Context, rows []budgetRow, known Nodes) ([]client.Balance, error) {
 	out := make([]client.Balance, 0, len(rows))
 	for chunk := range slices.Chunk(rows, reservedChunk) {
 		reserved, err := a.reservedOf(ctx, chunk)
-		if err != nil && !whoAsks(ctx).stale {
-			return nil, fmt.Errorf("%w: %w", errNotAllSaid, err)
+		if err != nil && !Caller(ctx).AcceptsStale() {
+			return nil, fmt.Errorf("%w: %w", ErrNotAllSaid, err)
 		}
 		for i := range chunk {
 			out = append(out, balanceOf(&chunk[i], reserved[i], known))
@@ -130,7 +130,7 @@ func (a *api) balances(ctx context.Context, rows []budgetRow, known members) ([]
 
 // reservedOf asks the live nodes what they have set aside. If it returns an error, the amounts are
 // those of the nodes that have answered.
-func (a *api) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
+func (a *API) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, reservedWait)
 	defer cancel()
 	keys := make([]fsm.BudgetKey, len(rows))
@@ -146,19 +146,19 @@ func (a *api) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error)
 //
 // Leases of live nodes do not reduce available, because a node gives up what another one needs.
 // Those of nodes in doubt do, because nobody takes a lease away.
-func balanceOf(r *budgetRow, reserved int64, known members) client.Balance {
+func balanceOf(r *budgetRow, reserved int64, known Nodes) client.Balance {
 	x := &r.assignment
-	at := now()
+	at := Now()
 	r.budget = r.budget.WithCreditsAt(at)
 	b := client.Balance{
-		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: orNone(x.Scope),
-		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
+		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: OrNone(x.Scope),
+		Cadence: WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
-		Leased: map[string]int64{}, PeriodStart: moment(r.start), GuaranteeAllocations: x.Guarantee,
-		CreditBalance: wireCreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance,
+		Leased: map[string]int64{}, PeriodStart: Moment(r.start), GuaranteeAllocations: x.Guarantee,
+		CreditBalance: WireCreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance,
 	}
 	if r.end != fsm.Forever {
-		t := moment(r.end)
+		t := Moment(r.end)
 		b.ResetsAt = &t
 	}
 	for _, l := range r.budget.Leases {
@@ -168,15 +168,15 @@ func balanceOf(r *budgetRow, reserved int64, known members) client.Balance {
 		}
 	}
 	if b.Limit != nil {
-		left := remaining(*b.Limit, b.Used, reserved, b.InDoubt)
+		left := Remaining(*b.Limit, b.Used, reserved, b.InDoubt)
 		b.Available = &left
 	}
 	return b
 }
 
-// remaining subtracts without wrapping. It can stop as soon as the result is below zero, because
+// Remaining subtracts without wrapping. It can stop as soon as the result is below zero, because
 // amounts are not negative.
-func remaining(limit int64, taken ...int64) int64 {
+func Remaining(limit int64, taken ...int64) int64 {
 	for _, t := range taken {
 		if t >= limit {
 			return 0

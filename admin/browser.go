@@ -15,15 +15,15 @@ import (
 // The names of the cookies. Over HTTPS each has securePrefix before it: then a browser takes it only over
 // HTTPS, for this host alone, and no other host of the domain can set it.
 const (
-	cookieSession = "bursar"
-	cookieDevice  = "bursar-device"
+	CookieSession = "bursar"
+	CookieDevice  = "bursar-device"
 	securePrefix  = "__Host-"
 )
 
 // How long cookies live.
 const (
-	sessionTTL = 12 * time.Hour // a working day; it is not prolonged, so no request writes anything
-	deviceTTL  = 400 * 24 * time.Hour
+	SessionTTL = 12 * time.Hour // a working day; it is not prolonged, so no request writes anything
+	DeviceTTL  = 400 * 24 * time.Hour
 )
 
 // maxAgentBytes bounds what is kept of a browser's name for itself.
@@ -32,27 +32,27 @@ const maxAgentBytes = 200
 // browserKey is the context key of the request's browser.
 type browserKey struct{}
 
-// browser is the other end of a request that is about signing in: it reads and writes cookies.
-type browser struct {
+// Browser is the other end of a request that is about signing in: it reads and writes cookies.
+type Browser struct {
 	w      http.ResponseWriter
 	r      *http.Request
 	secure bool // people reach the cluster over HTTPS
 }
 
-// inBrowser returns the context of a request with its browser.
-func (a *api) inBrowser(w http.ResponseWriter, r *http.Request) context.Context {
+// InBrowser returns the context of a request with its browser.
+func (a *API) InBrowser(w http.ResponseWriter, r *http.Request) context.Context {
 	return context.WithValue(r.Context(), browserKey{}, a.browser(w, r))
 }
 
-func browserOf(ctx context.Context) *browser { return ctx.Value(browserKey{}).(*browser) }
+func BrowserOf(ctx context.Context) *Browser { return ctx.Value(browserKey{}).(*Browser) }
 
-func (a *api) browser(w http.ResponseWriter, r *http.Request) *browser {
-	return &browser{w, r, a.isSecure(r)}
+func (a *API) browser(w http.ResponseWriter, r *http.Request) *Browser {
+	return &Browser{w, r, a.isSecure(r)}
 }
 
 // isSecure reports whether people reach the cluster over HTTPS. --public-url says so. Without it the
 // request does, or the load balancer before this node.
-func (a *api) isSecure(r *http.Request) bool {
+func (a *API) isSecure(r *http.Request) bool {
 	if a.outside.PublicURL != "" {
 		return strings.HasPrefix(a.outside.PublicURL, "https://")
 	}
@@ -60,10 +60,10 @@ func (a *api) isSecure(r *http.Request) bool {
 }
 
 // Request returns the browser's request.
-func (b *browser) Request() *http.Request { return b.r }
+func (b *Browser) Request() *http.Request { return b.r }
 
-// cookie returns a cookie's value, or "".
-func (b *browser) cookie(name string) string {
+// Cookie returns a cookie's value, or "".
+func (b *Browser) Cookie(name string) string {
 	if b.secure {
 		name = securePrefix + name
 	}
@@ -74,8 +74,8 @@ func (b *browser) cookie(name string) string {
 	return c.Value
 }
 
-// set gives the browser a cookie that no script can read. A life of 0 takes it away.
-func (b *browser) set(name, value string, life time.Duration) {
+// SetCookie gives the browser a cookie that no script can read. A life of 0 takes it away.
+func (b *Browser) SetCookie(name, value string, life time.Duration) {
 	if b.secure {
 		name = securePrefix + name
 	}
@@ -84,30 +84,30 @@ func (b *browser) set(name, value string, life time.Duration) {
 	})
 }
 
-func (b *browser) ip() string {
-	ip, _ := sender(b.r)
+func (b *Browser) IP() string {
+	ip, _ := SenderOf(b.r)
 	return ip
 }
 
-// agent returns what the browser calls itself.
-func (b *browser) agent() string {
+// Agent returns what the browser calls itself.
+func (b *Browser) Agent() string {
 	agent := b.r.UserAgent()
 	return strings.ToValidUTF8(agent[:min(len(agent), maxAgentBytes)], "")
 }
 
-// device returns the digest of the browser's device cookie; zero if it has none.
-func (b *browser) device() (digest [32]byte) {
-	if value := b.cookie(cookieDevice); value != "" {
+// Device returns the digest of the browser's device cookie; zero if it has none.
+func (b *Browser) Device() (digest [32]byte) {
+	if value := b.Cookie(CookieDevice); value != "" {
 		digest = TokenDigest(value)
 	}
 	return digest
 }
 
-// personName is what the audit trail calls a person.
-func personName(p *people.Person) string { return actorName(cmp.Or(p.Name, p.Email)) }
+// PersonName is what the audit trail calls a person.
+func PersonName(p *people.Person) string { return ActorName(cmp.Or(p.Name, p.Email)) }
 
-// actorName makes a name that somebody else has chosen fit for the audit trail: printable, and short.
-func actorName(name string) string {
+// ActorName makes a name that somebody else has chosen fit for the audit trail: printable, and short.
+func ActorName(name string) string {
 	return fmt.Sprintf("%.100s", strings.Map(func(r rune) rune {
 		if !unicode.IsGraphic(r) {
 			return -1

@@ -12,23 +12,23 @@ import (
 // identityKey is the context key of the caller's identity.
 type identityKey struct{}
 
-// whoAsks returns the caller's identity, which the guard has checked.
-func whoAsks(ctx context.Context) identity { return ctx.Value(identityKey{}).(identity) }
+// Caller returns the caller's identity, which the guard has checked.
+func Caller(ctx context.Context) Identity { return ctx.Value(identityKey{}).(Identity) }
 
-// identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
+// Identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
 // some accounts: a person, or anything else that an entry of credentials recognises.
-type identity struct {
+type Identity struct {
 	token   *fsm.Token       // the access token; nil: another caller
 	rights  []*people.Rights // of another caller, one for each account that he reaches
 	person  *people.Person   // who is signed in, or whose personal token it is; may be nil
 	session *people.Session  // by which he is signed in; may be nil
 	own     *people.Token    // the personal token that asks; may be nil
 	login   *access.Login    // whose token for the control plane asks; may be nil
-	trusted *verifiedToken   // the trusted token that acts as key; may be nil
+	trusted *VerifiedToken   // the trusted token that acts as key; may be nil
 	key     *access.Key      // that asks for itself; nil: another caller
 	digest  [32]byte         // of the secret that the key has shown
 	shut    []string         // accounts of the person that take another way to sign in
-	screen  *screen          // of an embedded view, or of a key that pays in credits; may be nil
+	screen  *Screen          // of an embedded view, or of a key that pays in credits; may be nil
 
 	actor   fsm.Actor
 	account string // in the request's path
@@ -39,50 +39,50 @@ type identity struct {
 }
 
 // Token returns the caller's access token of the cluster; nil: another caller.
-func (i identity) Token() *fsm.Token { return i.token }
+func (i Identity) Token() *fsm.Token { return i.token }
 
 // Person returns who is signed in, or whose token asks; it may be nil.
-func (i identity) Person() *people.Person { return i.person }
+func (i Identity) Person() *people.Person { return i.person }
 
 // Session returns the session by which the person is signed in; it may be nil.
-func (i identity) Session() *people.Session { return i.session }
+func (i Identity) Session() *people.Session { return i.session }
 
 // PersonalToken returns the personal token that asks; it may be nil.
-func (i identity) PersonalToken() *people.Token { return i.own }
+func (i Identity) PersonalToken() *people.Token { return i.own }
 
 // Login returns the login whose token asks; it may be nil.
-func (i identity) Login() *access.Login { return i.login }
+func (i Identity) Login() *access.Login { return i.login }
 
 // Key returns the API key that asks for itself; nil: another caller.
-func (i identity) Key() *access.Key { return i.key }
+func (i Identity) Key() *access.Key { return i.key }
 
 // KeyDigest returns the digest of the secret that the API key has shown.
-func (i identity) KeyDigest() [32]byte { return i.digest }
+func (i Identity) KeyDigest() [32]byte { return i.digest }
 
 // TrustedToken returns the trusted token that acts as the key; it may be nil.
-func (i identity) TrustedToken() *verifiedToken { return i.trusted }
+func (i Identity) TrustedToken() *VerifiedToken { return i.trusted }
 
 // Rights returns the caller's rights in each account. An access token has none here: see In.
-func (i identity) Rights() []*people.Rights { return i.rights }
+func (i Identity) Rights() []*people.Rights { return i.rights }
 
 // Screen returns what is hidden from the caller. It may be nil, which hides nothing.
-func (i identity) Screen() *screen { return i.screen }
+func (i Identity) Screen() *Screen { return i.screen }
 
 // Actor returns the caller as the audit trail names them.
-func (i identity) Actor() fsm.Actor { return i.actor }
+func (i Identity) Actor() fsm.Actor { return i.actor }
 
 // AcceptsStale reports whether the caller accepts what this node knows by itself.
-func (i identity) AcceptsStale() bool { return i.stale }
+func (i Identity) AcceptsStale() bool { return i.stale }
 
 // MarkJudged lets the handler propose a command. A handler calls it once it has checked the caller's rights by
-// itself, or if applying the command will. Without it, or a check by the kernel, api.propose panics.
-func (i identity) MarkJudged() { *i.judged = true }
+// itself, or if applying the command will. Without it, or a check by the kernel, API.Propose panics.
+func (i Identity) MarkJudged() { *i.judged = true }
 
-// in returns what the caller may use in an account, or nil. To somebody without rights, the account does
+// In returns what the caller may use in an account, or nil. To somebody without rights, the account does
 // not exist.
-func (i identity) in(account string) *people.Rights {
+func (i Identity) In(account string) *people.Rights {
 	if i.token != nil {
-		return people.TokenRights(i.token, account, now())
+		return people.TokenRights(i.token, account, Now())
 	}
 	at := slices.IndexFunc(i.rights, func(r *people.Rights) bool { return r.Account == account })
 	if at < 0 {
@@ -91,15 +91,15 @@ func (i identity) in(account string) *people.Rights {
 	return i.rights[at]
 }
 
-// is reports whether the caller is a member himself, and not a view that he has made for others.
-func (i identity) is(member string) bool {
+// Is reports whether the caller is a member himself, and not a view that he has made for others.
+func (i Identity) Is(member string) bool {
 	return i.actor.ID == member && i.actor.Type != fsm.ActorEmbed
 }
 
-// by returns the caller as a command about people names him. Applying the command judges him.
-func (i identity) by(account string) people.By {
+// By returns the caller as a command about people names him. Applying the command judges him.
+func (i Identity) By(account string) people.By {
 	i.MarkJudged()
-	if r := i.in(account); r != nil && r.Within == "" {
+	if r := i.In(account); r != nil && r.Within == "" {
 		return people.By{ID: r.ID, Only: r.Only}
 	} else if r != nil { // these commands know no part of an account, so an embedded view may do none of them
 		return people.By{ID: r.ID, Only: []people.Permission{}}
@@ -107,8 +107,8 @@ func (i identity) by(account string) people.By {
 	return people.By{ID: i.actor.ID}
 }
 
-// bound returns the only account that the caller reaches; empty: there are others.
-func (i identity) bound() string {
+// Bound returns the only account that the caller reaches; empty: there are others.
+func (i Identity) Bound() string {
 	switch {
 	case i.token != nil:
 		return i.token.Account
@@ -118,8 +118,8 @@ func (i identity) bound() string {
 	return ""
 }
 
-// accounts returns the accounts that the caller reaches, by id. It is not for a token of all accounts.
-func (i identity) accounts() (all []string) {
+// Accounts returns the accounts that the caller reaches, by id. It is not for a token of all accounts.
+func (i Identity) Accounts() (all []string) {
 	if i.token != nil {
 		return []string{i.token.Account}
 	}
@@ -130,8 +130,8 @@ func (i identity) accounts() (all []string) {
 	return all
 }
 
-// confined returns the refusal of a token that is for one job, which is not the control plane; else nil.
-func (i identity) confined() error {
+// Confined returns the refusal of a token that is for one job, which is not the control plane; else nil.
+func (i Identity) Confined() error {
 	switch {
 	case i.token == nil:
 	case i.token.Role == fsm.RoleService:
@@ -142,14 +142,14 @@ func (i identity) confined() error {
 	return nil
 }
 
-// operates reports whether the caller reaches the cluster's own routes.
-func (i identity) operates(v *fsm.View) bool {
+// Operates reports whether the caller reaches the cluster's own routes.
+func (i Identity) Operates(v *fsm.View) bool {
 	return i.token != nil && i.token.Account == "" || i.operating(v) != nil
 }
 
 // operating returns the rights by which a signed-in person operates the cluster, or nil. Personal tokens and
 // embedded views never do.
-func (i identity) operating(v *fsm.View) *people.Rights {
+func (i Identity) operating(v *fsm.View) *people.Rights {
 	if (i.session != nil || i.login != nil) && i.person != nil {
 		if at := slices.IndexFunc(i.rights, people.Of(v).Operates); at >= 0 {
 			return i.rights[at]
@@ -158,34 +158,34 @@ func (i identity) operating(v *fsm.View) *people.Rights {
 	return nil
 }
 
-// actingIn returns a context in which a person proposes changes as the member of an account that he is.
+// ActingIn returns a context in which a person proposes changes as the member of an account that he is.
 // The guard does it where the path has the account.
-func actingIn(ctx context.Context, account string) context.Context {
-	who := whoAsks(ctx)
-	if r := who.in(account); r != nil && who.token == nil {
+func ActingIn(ctx context.Context, account string) context.Context {
+	who := Caller(ctx)
+	if r := who.In(account); r != nil && who.token == nil {
 		who.actor.ID, who.actor.Basis = r.ID, r.Basis
 		return context.WithValue(ctx, identityKey{}, who)
 	}
 	return ctx
 }
 
-// as returns a context in which p proposes changes about himself.
-func as(ctx context.Context, p *people.Person) context.Context {
-	ctx = asActor(ctx, fsm.Actor{Type: "member", ID: p.ID, Name: personName(p), IP: browserOf(ctx).ip()})
-	who := whoAsks(ctx)
+// AsPerson returns a context in which p proposes changes about himself.
+func AsPerson(ctx context.Context, p *people.Person) context.Context {
+	ctx = AsActor(ctx, fsm.Actor{Type: "member", ID: p.ID, Name: PersonName(p), IP: BrowserOf(ctx).IP()})
+	who := Caller(ctx)
 	who.person = p
 	return context.WithValue(ctx, identityKey{}, who)
 }
 
-// asActor returns a context in which an actor proposes changes that the handler has judged.
-func asActor(ctx context.Context, actor fsm.Actor) context.Context {
+// AsActor returns a context in which an actor proposes changes that the handler has judged.
+func AsActor(ctx context.Context, actor fsm.Actor) context.Context {
 	judged := true
-	return context.WithValue(ctx, identityKey{}, identity{actor: actor, judged: &judged})
+	return context.WithValue(ctx, identityKey{}, Identity{actor: actor, judged: &judged})
 }
 
-// power orders the roles of access tokens. A token can make and revoke only tokens whose power is not
+// TokenPower orders the roles of access tokens. A token can make and revoke only tokens whose power is not
 // greater than its own.
-func power(r fsm.Role) int {
+func TokenPower(r fsm.Role) int {
 	switch r {
 	case fsm.RoleRoot, fsm.RoleBackup: // a backup holds everything
 		return 2
@@ -195,8 +195,8 @@ func power(r fsm.Role) int {
 	return 0
 }
 
-// knowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
+// KnowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
 // tokens are not for tenants.
-func (i identity) knowsToken(t *fsm.Token, account string) bool {
-	return t.Account == account || i.token != nil && i.bound() == ""
+func (i Identity) KnowsToken(t *fsm.Token, account string) bool {
+	return t.Account == account || i.token != nil && i.Bound() == ""
 }

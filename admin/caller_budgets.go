@@ -13,68 +13,68 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// held is a budget that the calls of a key or of a member meet. One that a default gives has no id and
+// HeldBudget is a budget that the calls of a key or of a member meet. One that a default gives has no id and
 // no number until its first call.
-type held struct {
+type HeldBudget struct {
 	*fsm.Assignment
 	of, name string          // as in client.Allowance
 	rest     *fsm.Assignment // its unallocated rest, if the calls are held to that
 	decimals int             // of its capability; a key cannot list those
 }
 
-// id returns what a request for more names the budget by.
-func (h held) id() string { return cmp.Or(h.ID, h.due()) }
+// Reference returns what a request for more names the budget by.
+func (h HeldBudget) Reference() string { return cmp.Or(h.ID, h.DueID()) }
 
-// due identifies a budget without its id, so it still does after the first call.
-func (h held) due() string {
+// DueID identifies a budget without its id, so it still does after the first call.
+func (h HeldBudget) DueID() string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %v", h.Entity, h.Subject, h.Capability, h.Models, h.Cadence))
-	return fmt.Sprintf("%s%x", duePrefix, sum[:12])
+	return fmt.Sprintf("%s%x", DuePrefix, sum[:12])
 }
 
 // Whose says whose budget it is, as client.Allowance.Of does.
-func (h held) Whose() string { return h.of }
+func (h HeldBudget) Whose() string { return h.of }
 
 // HolderName returns the name of the key, the member or the entity that has the budget.
-func (h held) HolderName() string { return h.name }
+func (h HeldBudget) HolderName() string { return h.name }
 
 // Rest returns the budget's unallocated rest, if the calls are held to that; else nil.
-func (h held) Rest() *fsm.Assignment { return h.rest }
+func (h HeldBudget) Rest() *fsm.Assignment { return h.rest }
 
 // Decimals returns the decimals of the budget's capability.
-func (h held) Decimals() int { return h.decimals }
+func (h HeldBudget) Decimals() int { return h.decimals }
 
-// duePrefix begins what stands for the id of such a budget.
-const duePrefix = "due_"
+// DuePrefix begins what stands for the id of such a budget.
+const DuePrefix = "due_"
 
-// heldByKey returns every budget that a key's calls meet, but for those of subjects that calls name.
-func heldByKey(v *fsm.View, k *access.Key) (all []held) {
+// HeldByKey returns every budget that a key's calls meet, but for those of subjects that calls name.
+func HeldByKey(v *fsm.View, k *access.Key) (all []HeldBudget) {
 	for at := range access.Of(v).Lineage(k) {
 		of := client.OfParent
 		if at == k {
 			of = client.OfKey
 		}
-		all = append(all, heldOfKey(v, at, of)...)
+		all = append(all, HeldOfKey(v, at, of)...)
 	}
-	return append(all, heldAbove(v, k.Account, k.Entity, k.TopID(), k.Member)...)
+	return append(all, HeldAbove(v, k.Account, k.Entity, k.TopID(), k.Member)...)
 }
 
-// heldOfKey returns the budgets of a key itself. A default for members may be under the key, too.
-func heldOfKey(v *fsm.View, k *access.Key, of string) []held {
+// HeldOfKey returns the budgets of a key itself. A default for members may be under the key, too.
+func HeldOfKey(v *fsm.View, k *access.Key, of string) []HeldBudget {
 	all := heldOf(v, k.Account, fsm.Spender{Entity: k.ID}, k.ID, of, k.Name)
-	if owner := wireOwner(v, k.Account, k.Member); owner != nil {
-		all = append(all, heldOf(v, k.Account, memberAt(k.ID, owner), k.ID, client.OfMember, nameOf(owner))...)
+	if owner := WireOwner(v, k.Account, k.Member); owner != nil {
+		all = append(all, heldOf(v, k.Account, MemberAt(k.ID, owner), k.ID, client.OfMember, OwnerName(owner))...)
 	}
 	return all
 }
 
-// heldAbove returns the budgets of an entity and of those above it, as calls from leaf meet them. With a
+// HeldAbove returns the budgets of an entity and of those above it, as calls from leaf meet them. With a
 // member, it has the member's budgets at these entities, too.
-func heldAbove(v *fsm.View, account, entity, leaf, member string) (all []held) {
-	owner := wireOwner(v, account, member)
+func HeldAbove(v *fsm.View, account, entity, leaf, member string) (all []HeldBudget) {
+	owner := WireOwner(v, account, member)
 	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
 		of := client.OfShared
 		if owner != nil {
-			all = append(all, heldOf(v, account, memberAt(e.ID, owner), leaf, client.OfMember, nameOf(owner))...)
+			all = append(all, heldOf(v, account, MemberAt(e.ID, owner), leaf, client.OfMember, OwnerName(owner))...)
 			if people.Of(v).StandsFor(e, member) {
 				of = client.OfMember
 			}
@@ -84,18 +84,18 @@ func heldAbove(v *fsm.View, account, entity, leaf, member string) (all []held) {
 	return all
 }
 
-func heldOf(v *fsm.View, account string, sp fsm.Spender, leaf, of, name string) (all []held) {
+func heldOf(v *fsm.View, account string, sp fsm.Spender, leaf, of, name string) (all []HeldBudget) {
 	for _, x := range v.BudgetsOf(account, sp) {
 		if !slices.ContainsFunc(x.Scope, func(id string) bool { return !v.Within(account, leaf, id) }) {
-			all = append(all, held{x, of, name, v.RestFor(x, leaf), int(v.Capability(x.Capability).Decimals)})
+			all = append(all, HeldBudget{x, of, name, v.RestFor(x, leaf), int(v.Capability(x.Capability).Decimals)})
 		}
 	}
 	return all
 }
 
-// memberPrefix begins the subject of a member's budgets.
-const memberPrefix = fsm.SubjectMember + ":"
+// MemberPrefix begins the subject of a member's budgets.
+const MemberPrefix = fsm.SubjectMember + ":"
 
-func memberAt(entity string, o *client.Owner) fsm.Spender {
-	return fsm.Spender{Entity: entity, Subject: memberPrefix + strings.ToLower(o.Email)}
+func MemberAt(entity string, o *client.Owner) fsm.Spender {
+	return fsm.Spender{Entity: entity, Subject: MemberPrefix + strings.ToLower(o.Email)}
 }

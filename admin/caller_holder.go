@@ -16,15 +16,15 @@ import (
 )
 
 // HolderHandler returns what serves the registered routes to requests that gateways hand on.
-func (a *api) HolderHandler() func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
+func (a *API) HolderHandler() func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
 	routes := a.Handler()
 	return func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
 		w := &recorded{header: http.Header{}, status: http.StatusOK}
 		r, err := http.NewRequestWithContext(ctx, in.Method, in.Target, bytes.NewReader(in.Body))
 		if err != nil {
-			notFound("there is nothing at this path").write(w)
+			NotFound("there is nothing at this path").Write(w)
 		} else if r, err = a.admitHolder(r, within, &in); err != nil {
-			problemOf(err).write(w)
+			ProblemOf(err).Write(w)
 		} else {
 			r.RemoteAddr = net.JoinHostPort(in.IP, "0")
 			r.Header.Set("Authorization", "Bearer "+in.Key)
@@ -37,27 +37,27 @@ func (a *api) HolderHandler() func(ctx context.Context, within string, in client
 
 // admitHolder refuses everything but an active API key or a trusted token of an account that the gateway serves,
 // from an address that the key's policies allow. It returns the request with what the routes must know.
-func (a *api) admitHolder(r *http.Request, within string, in *client.HolderRequest) (_ *http.Request, err error) {
+func (a *API) admitHolder(r *http.Request, within string, in *client.HolderRequest) (_ *http.Request, err error) {
 	if isOAuth(r.URL.Path) {
 		return r.WithContext(context.WithValue(r.Context(), withinKey{}, within)), nil
 	}
-	recognise := func(v *fsm.View) (identity, bool) { return apiKey(v, in.Key) }
+	recognise := func(v *fsm.View) (Identity, bool) { return KeyCaller(v, in.Key) }
 	if _, isKey := access.KeyDigest([]byte(in.Key)); !isKey && strings.Count(in.Key, ".") == 2 {
-		id, err := a.identifyToken(r.Context(), in.Key, within)
+		id, err := a.IdentifyToken(r.Context(), in.Key, within)
 		if err != nil {
 			return nil, err
 		}
 		if id.Code != client.CodeOK {
-			return nil, newProblem(http.StatusUnauthorized, codeUnauthed, "this token is refused: %s", id.Detail)
+			return nil, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "this token is refused: %s", id.Detail)
 		}
 		token := newVerifiedToken(in.Key, id)
-		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, token)), func(v *fsm.View) (identity, bool) { return trustedToken(v, token) }
+		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, token)), func(v *fsm.View) (Identity, bool) { return trustedToken(v, token) }
 	}
 	var policies []*access.Policy
 	a.machine.View(func(v *fsm.View) {
 		who, ok := recognise(v)
 		if !ok || within != "" && within != who.key.Account {
-			err = newProblem(http.StatusUnauthorized, codeUnauthed, "send an active API key, as Authorization: Bearer bk_…; this one is missing, unknown, expired, disabled or revoked")
+			err = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "send an active API key, as Authorization: Bearer bk_…; this one is missing, unknown, expired, disabled or revoked")
 			return
 		}
 		for p := range access.Of(v).Enforced(v, who.key.Account, who.key.ID) {
@@ -68,7 +68,7 @@ func (a *api) admitHolder(r *http.Request, within string, in *client.HolderReque
 	facts := policy.Facts{IP: ip.Unmap().WithZone("")}
 	for _, p := range policies {
 		if verdict := policy.Compile(&access.Policy{IPs: p.IPs}).Judge(&facts); verdict != policy.Passes {
-			return nil, forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))
+			return nil, Forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))
 		}
 	}
 	return r, err
@@ -87,18 +87,18 @@ func (w *recorded) WriteHeader(status int) { w.status = status }
 
 func (w *recorded) Write(b []byte) (int, error) { return w.body.Write(b) }
 
-// withinKey is the context key of what viaGateway returns.
+// withinKey is the context key of what ViaGateway returns.
 type withinKey struct{}
 
-// viaGateway reports whether a gateway has handed on an OAuth request. within is the only account that the gateway
+// ViaGateway reports whether a gateway has handed on an OAuth request. within is the only account that the gateway
 // serves; empty: all.
-func viaGateway(ctx context.Context) (within string, ok bool) {
+func ViaGateway(ctx context.Context) (within string, ok bool) {
 	within, ok = ctx.Value(withinKey{}).(string)
 	return within, ok
 }
 
-// identifyToken verifies a trusted token, as long as this node may decide by its replica.
-func (a *api) identifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
+// IdentifyToken verifies a trusted token, as long as this node may decide by its replica.
+func (a *API) IdentifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
 	if a.tokens == nil {
 		return &client.TokenIdentity{Code: client.CodeKeyUnknown, Detail: "this node accepts no trusted tokens"}, nil
 	}
@@ -111,24 +111,24 @@ func (a *api) identifyToken(ctx context.Context, token, within string) (*client.
 // trustedKey is the context key of the trusted token that a gateway's request presents, once it is verified.
 type trustedKey struct{}
 
-// verifiedToken is a trusted token that a node has accepted.
-type verifiedToken struct {
+// VerifiedToken is a trusted token that a node has accepted.
+type VerifiedToken struct {
 	*client.TokenIdentity
 	fingerprint string // tells it from other tokens that act as the same key
 }
 
-func newVerifiedToken(token string, id *client.TokenIdentity) *verifiedToken {
+func newVerifiedToken(token string, id *client.TokenIdentity) *VerifiedToken {
 	digest := TokenDigest(token)
-	return &verifiedToken{id, hex.EncodeToString(digest[:16])}
+	return &VerifiedToken{id, hex.EncodeToString(digest[:16])}
 }
 
 // Fingerprint tells the token from others that act as the same key.
-func (t *verifiedToken) Fingerprint() string { return t.fingerprint }
+func (t *VerifiedToken) Fingerprint() string { return t.fingerprint }
 
 // trustedToken returns the key that a verified token acts as, as a caller.
-func trustedToken(v *fsm.View, id *verifiedToken) (who identity, ok bool) {
+func trustedToken(v *fsm.View, id *VerifiedToken) (who Identity, ok bool) {
 	key := access.Of(v).Key(id.Account, id.Key)
-	if key == nil || key.Status(now()) != access.Active {
+	if key == nil || key.Status(Now()) != access.Active {
 		return who, false
 	}
 	who = keyAs(v, key)
@@ -136,9 +136,9 @@ func trustedToken(v *fsm.View, id *verifiedToken) (who identity, ok bool) {
 	return who, true
 }
 
-// manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
+// Manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
 // token has only the children that it has made, and theirs.
-func (i identity) manages(v *fsm.View, k *access.Key) bool {
+func (i Identity) Manages(v *fsm.View, k *access.Key) bool {
 	if i.trusted == nil || v.Version() < fsm.Version6 { // until then a child does not say who has made it
 		return access.Of(v).Descends(k, i.key.ID)
 	}

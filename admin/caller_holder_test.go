@@ -10,27 +10,27 @@ import (
 )
 
 func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
-	w := newWalk(t)
-	made := w.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"search"}`).json
-	top, ask := made["id"].(string), w.holders(t)
-	ofKey := decoded[client.ChildKey](t, ask(made["secret"].(string), "POST", "keys", "").Body)
+	w := NewWalk(t)
+	made := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"search"}`).JSON
+	top, ask := made["id"].(string), w.Holders(t)
+	ofKey := Decoded[client.ChildKey](t, ask(made["secret"].(string), "POST", "keys", "").Body)
 	mine, other := newVerifiedToken("one", nil), newVerifiedToken("another", nil)
 	secrets := map[string]string{}
-	for id, token := range map[string]*verifiedToken{"key_mine": mine, "key_other": other} {
-		secret, digest := newSecret()
+	for id, token := range map[string]*VerifiedToken{"key_mine": mine, "key_other": other} {
+		secret, digest := NewKeySecret()
 		secrets[id] = secret
-		w.apply(access.Body(access.MakeChild{ID: id, Name: id, Digest: digest, Trusted: &access.TrustedParent{
-			Account: "acme", Key: top, Until: time.Now().Add(time.Hour).UnixMilli(), Token: token.fingerprint,
+		w.Apply(access.Body(access.MakeChild{ID: id, Name: id, Digest: digest, Trusted: &access.TrustedParent{
+			Account: "acme", Key: top, Until: time.Now().Add(time.Hour).UnixMilli(), Token: token.Fingerprint(),
 		}}))
 	}
-	grandchild := decoded[client.ChildKey](t, ask(secrets["key_mine"], "POST", "keys", "").Body)
-	w.machine.View(func(v *fsm.View) {
+	grandchild := Decoded[client.ChildKey](t, ask(secrets["key_mine"], "POST", "keys", "").Body)
+	w.Machine.View(func(v *fsm.View) {
 		byKey := keyAs(v, access.Of(v).Key("acme", top))
 		byToken := byKey
 		byToken.trusted = mine
 		for id, want := range map[string]bool{"key_mine": true, grandchild.ID: true, "key_other": false, ofKey.ID: false} {
-			if k := access.Of(v).Key("acme", id); byToken.manages(v, k) != want || !byKey.manages(v, k) {
-				t.Errorf("%s: the token manages it: %t, want %t; the key: %t", id, byToken.manages(v, k), want, byKey.manages(v, k))
+			if k := access.Of(v).Key("acme", id); byToken.Manages(v, k) != want || !byKey.Manages(v, k) {
+				t.Errorf("%s: the token manages it: %t, want %t; the key: %t", id, byToken.Manages(v, k), want, byKey.Manages(v, k))
 			}
 		}
 	})

@@ -31,13 +31,13 @@ const (
 	maxCeremonyBytes = 3 << 10 // browsers take cookies of 4 KiB
 )
 
-var errCeremony = forbidden("this sign-in was started in another browser, was already used, or has expired; start again")
+var errCeremony = Forbidden("this sign-in was started in another browser, was already used, or has expired; start again")
 
 func ceremonyField(kind string) string { return "ceremony/" + kind }
 
 // beginCeremony gives the browser a ceremony to carry.
-func (a *api) beginCeremony(ctx context.Context, kind string, data any) error {
-	id, _ := newOpaque("")
+func (a *API) beginCeremony(ctx context.Context, kind string, data any) error {
+	id, _ := NewSecret("")
 	c := ceremony{ID: id, EndsAt: time.Now().Add(ceremonyTTL).UnixMilli()}
 	var err error
 	if c.Data, err = json.Marshal(data); err != nil {
@@ -47,33 +47,33 @@ func (a *api) beginCeremony(ctx context.Context, kind string, data any) error {
 	if err != nil {
 		return err
 	}
-	sealed, err := a.seal(asActor(ctx, fsm.Actor{Type: "node", ID: a.node}), string(text), "", ceremonyField(kind))
+	sealed, err := a.Seal(AsActor(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}), string(text), "", ceremonyField(kind))
 	if err != nil {
 		return err
 	}
-	browserOf(ctx).set(cookieSession+kind, base64.RawURLEncoding.EncodeToString(sealed), ceremonyTTL)
+	BrowserOf(ctx).SetCookie(CookieSession+kind, base64.RawURLEncoding.EncodeToString(sealed), ceremonyTTL)
 	return nil
 }
 
 // finishCeremony takes the ceremony from the browser and reads its data. Only the entry of the log that has
 // it spends it.
-func (a *api) finishCeremony(b *browser, kind string, data any) (*people.Ceremony, error) {
-	value := b.cookie(cookieSession + kind)
-	b.set(cookieSession+kind, "", 0)
+func (a *API) finishCeremony(b *Browser, kind string, data any) (*people.Ceremony, error) {
+	value := b.Cookie(CookieSession + kind)
+	b.SetCookie(CookieSession+kind, "", 0)
 	return a.readCeremony(value, kind, data)
 }
 
-func (a *api) readCeremony(value, kind string, data any) (*people.Ceremony, error) {
+func (a *API) readCeremony(value, kind string, data any) (*people.Ceremony, error) {
 	sealed, err := base64.RawURLEncoding.DecodeString(value)
-	if err != nil || len(sealed) == 0 || len(sealed) > maxCeremonyBytes || a.vault == nil {
+	if err != nil || len(sealed) == 0 || len(sealed) > maxCeremonyBytes || a.Vault() == nil {
 		return nil, errCeremony
 	}
-	text, err := a.vault.Open(sealed, "", ceremonyField(kind))
+	text, err := a.Vault().Open(sealed, "", ceremonyField(kind))
 	if err != nil {
 		return nil, errCeremony
 	}
 	var c ceremony
-	if json.Unmarshal([]byte(text), &c) != nil || c.EndsAt <= now() || json.Unmarshal(c.Data, data) != nil {
+	if json.Unmarshal([]byte(text), &c) != nil || c.EndsAt <= Now() || json.Unmarshal(c.Data, data) != nil {
 		return nil, errCeremony
 	}
 	return &people.Ceremony{Digest: TokenDigest(c.ID), EndsAt: c.EndsAt}, nil

@@ -52,14 +52,14 @@ func TestHashOfALineFollowsFromWhatIsShown(t *testing.T) {
 }
 
 func TestExportedLinesAreAChain(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for _, id := range []string{"evt-1", "evt-2", "evt-3"} {
-		p.settle(id, p.assignment("team-a", "tokens"), 5)
+		p.Settle(id, p.Assignment("team-a", "tokens"), 5)
 	}
-	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-2","kind":"void"}`)
+	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-2","kind":"void"}`)
 	prev, lines := "", 0
-	for text := range strings.Lines(string(p.callWith(p.root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": typeNDJSON}).body)) {
+	for text := range strings.Lines(string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": TypeNDJSON}).Body)) {
 		var line client.LedgerLine
 		if err := json.Unmarshal([]byte(text), &line); err != nil {
 			t.Fatal(err)

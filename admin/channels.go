@@ -22,36 +22,36 @@ import (
 	mailer "github.com/bursar-dev/bursar/internal/mail"
 )
 
-func (a *api) channelRoutes() {
+func (a *API) channelRoutes() {
 	const path, one = "/v1/accounts/{account}/channels", "/v1/accounts/{account}/channels/{id}"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-channels", tag: "alerts",
-		summary: "List an account's alert channels", reach: ofAccount, needs: "alert:read", at: anywhere}, a.listChannels)
-	handle(a, route{method: http.MethodGet, path: one, id: "get-channel", tag: "alerts",
-		summary: "Get a channel, without its secret", reach: ofAccount, needs: "alert:read", at: inHandler}, a.getChannel)
-	handle(a, route{method: http.MethodPut, path: one, id: "put-channel", tag: "alerts",
-		summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", reach: ofAccount, needs: "alert:write", at: inHandler}, a.putChannel)
-	handle(a, route{method: http.MethodDelete, path: one, id: "delete-channel", tag: "alerts",
-		summary: "Delete a channel with its deliveries", reach: ofAccount, needs: "alert:write", at: inHandler}, a.deleteChannel)
-	handle(a, route{method: http.MethodPost, path: one + "/rotate", id: "rotate-channel", tag: "alerts",
-		summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", reach: ofAccount, needs: "alert:write", at: inHandler}, a.rotateChannel)
-	handle(a, route{method: http.MethodPost, path: one + "/test", id: "test-channel", tag: "alerts",
-		summary: "Send a test alert and return the result", reach: ofAccount, needs: "alert:write", at: inHandler}, a.testChannel)
-	handle(a, route{method: http.MethodGet, path: one + "/deliveries", id: "list-deliveries", tag: "alerts",
-		summary: "A channel's latest deliveries with their attempts, newest first", reach: ofAccount, needs: "alert:read", at: inHandler}, a.listDeliveries)
-	handle(a, route{method: http.MethodPost, path: one + "/deliveries/{delivery}/replay", id: "replay-delivery", tag: "alerts",
-		summary: "Retry a finished delivery under the same id", reach: ofAccount, needs: "alert:write", at: inHandler}, a.replayDelivery)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-channels", Tag: "alerts",
+		Summary: "List an account's alert channels", Reach: OfAccount, Needs: "alert:read", At: Anywhere}, a.listChannels)
+	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-channel", Tag: "alerts",
+		Summary: "Get a channel, without its secret", Reach: OfAccount, Needs: "alert:read", At: InHandler}, a.getChannel)
+	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-channel", Tag: "alerts",
+		Summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.putChannel)
+	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "delete-channel", Tag: "alerts",
+		Summary: "Delete a channel with its deliveries", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.deleteChannel)
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-channel", Tag: "alerts",
+		Summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.rotateChannel)
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/test", ID: "test-channel", Tag: "alerts",
+		Summary: "Send a test alert and return the result", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.testChannel)
+	Handle(a, Route{Method: http.MethodGet, Path: one + "/deliveries", ID: "list-deliveries", Tag: "alerts",
+		Summary: "A channel's latest deliveries with their attempts, newest first", Reach: OfAccount, Needs: "alert:read", At: InHandler}, a.listDeliveries)
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/deliveries/{delivery}/replay", ID: "replay-delivery", Tag: "alerts",
+		Summary: "Retry a finished delivery under the same id", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.replayDelivery)
 }
 
-func (a *api) listChannels(ctx context.Context, in *accountInput) (*answer[client.List[client.Channel]], error) {
-	out := &answer[client.List[client.Channel]]{Body: client.List[client.Channel]{Items: []client.Channel{}}}
-	index, err := a.view(func(v *fsm.View) error {
-		may := sees(ctx, v, in.Account, "alert:read")
+func (a *API) listChannels(ctx context.Context, in *AccountInput) (*Response[client.List[client.Channel]], error) {
+	out := &Response[client.List[client.Channel]]{Body: client.List[client.Channel]{Items: []client.Channel{}}}
+	index, err := a.View(func(v *fsm.View) error {
+		may := Sees(ctx, v, in.Account, "alert:read")
 		for _, c := range notice.Of(v).Channels(in.Account) {
 			if may == nil || may(placeOf(c)) {
 				out.Body.Items = append(out.Body.Items, wireChannel(c))
 			}
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	for i := range out.Body.Items {
 		err = cmp.Or(err, a.noteFailing(in.Account, &out.Body.Items[i]))
@@ -60,23 +60,23 @@ func (a *api) listChannels(ctx context.Context, in *accountInput) (*answer[clien
 	return out, err
 }
 
-func (a *api) getChannel(ctx context.Context, in *keyInput) (*answer[client.Channel], error) {
+func (a *API) getChannel(ctx context.Context, in *ObjectInput) (*Response[client.Channel], error) {
 	c, index, err := a.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
-	out := &answer[client.Channel]{Index: index, Body: wireChannel(c)}
+	out := &Response[client.Channel]{Index: index, Body: wireChannel(c)}
 	return out, a.noteFailing(in.Account, &out.Body)
 }
 
 // noteFailing says why an active channel does not deliver, if that is known.
-func (a *api) noteFailing(account string, c *client.Channel) (err error) {
+func (a *API) noteFailing(account string, c *client.Channel) (err error) {
 	switch {
 	case c.Status != "active":
-	case c.Type == notice.Email && a.outside.Mail == nil:
+	case c.Type == notice.Email && a.Outside().Mail == nil:
 		c.Failing = mailer.ErrNoServer.Error()
 	default:
-		c.Failing, err = notice.Failure(a.machine, account, c.ID)
+		c.Failing, err = notice.Failure(a.Machine(), account, c.ID)
 	}
 	return err
 }
@@ -85,18 +85,18 @@ func (a *api) noteFailing(account string, c *client.Channel) (err error) {
 func placeOf(c *notice.Channel) string { return cmp.Or(c.Entity, c.Account) }
 
 // channel reads a channel that must be there, for a caller who must have a permission where it belongs.
-func (a *api) channel(ctx context.Context, account, id string, needs people.Permission) (c *notice.Channel, index uint64, err error) {
-	index, err = a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+func (a *API) channel(ctx context.Context, account, id string, needs people.Permission) (c *notice.Channel, index uint64, err error) {
+	index, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		if c = notice.Of(v).Channel(account, id); c == nil {
-			return notFound("account %q has no channel %q", account, id)
+			return NotFound("account %q has no channel %q", account, id)
 		}
 		return nil
 	})
 	if err == nil {
-		err = a.allow(ctx, account, needs, placeOf(c))
+		err = a.Allow(ctx, account, needs, placeOf(c))
 	}
 	return c, index, err
 }
@@ -107,9 +107,9 @@ type putChannelInput struct {
 	Body    client.Channel
 }
 
-func (a *api) putChannel(ctx context.Context, in *putChannelInput) (*answer[client.Channel], error) {
+func (a *API) putChannel(ctx context.Context, in *putChannelInput) (*Response[client.Channel], error) {
 	x := &in.Body
-	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: orEmpty(x.Entity), Concerned: x.ToConcerned}
+	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: OrEmpty(x.Entity), Concerned: x.ToConcerned}
 	if len(c.Events) == 0 {
 		c.Events = []string{"*"}
 	}
@@ -117,22 +117,22 @@ func (a *api) putChannel(ctx context.Context, in *putChannelInput) (*answer[clie
 		c.Disabled = "an administrator disabled it"
 	}
 	var old *notice.Channel
-	a.machine.View(func(v *fsm.View) { old = notice.Of(v).Channel(in.Account, in.ID) })
+	a.Machine().View(func(v *fsm.View) { old = notice.Of(v).Channel(in.Account, in.ID) })
 	places := []string{placeOf(c)}
 	if old != nil {
 		places = append(places, placeOf(old))
 	}
-	if err := a.allow(ctx, in.Account, "alert:write", places...); err != nil {
+	if err := a.Allow(ctx, in.Account, "alert:write", places...); err != nil {
 		return nil, err
 	}
 	if err := a.checkReceiver(c); err != nil {
 		return nil, err
 	}
-	if strings.HasSuffix(c.URL, hidden) && (old == nil || old.URL != c.URL) {
-		return nil, invalidField("url", "ends with %s, which stands for a secret; give the whole address", hidden)
+	if strings.HasSuffix(c.URL, SecretMask) && (old == nil || old.URL != c.URL) {
+		return nil, InvalidField("url", "ends with %s, which stands for a secret; give the whole address", SecretMask)
 	}
 	if shown := shownURL(c); shown != c.URL {
-		sealed, err := a.seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
+		sealed, err := a.Seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
 		if err != nil {
 			return nil, err
 		}
@@ -145,7 +145,7 @@ func (a *api) putChannel(ctx context.Context, in *putChannelInput) (*answer[clie
 			return nil, err
 		}
 	}
-	if err := a.propose(ctx, notice.Body(notice.Command{Put: c})); err != nil {
+	if err := a.Propose(ctx, notice.Body(notice.Command{Put: c})); err != nil {
 		return nil, err
 	}
 	return a.withSecret(ctx, c.Account, c.ID, secret, c.Secrets)
@@ -153,12 +153,12 @@ func (a *api) putChannel(ctx context.Context, in *putChannelInput) (*answer[clie
 
 // withSecret answers with a channel, and with the secret that was made for it if the channel has it. A
 // write of somebody else may have been first.
-func (a *api) withSecret(ctx context.Context, account, id, secret string, made []notice.Secret) (*answer[client.Channel], error) {
+func (a *API) withSecret(ctx context.Context, account, id, secret string, made []notice.Secret) (*Response[client.Channel], error) {
 	c, index, err := a.channel(ctx, account, id, "alert:write")
 	if err != nil {
 		return nil, err
 	}
-	out := &answer[client.Channel]{Index: index, Body: wireChannel(c)}
+	out := &Response[client.Channel]{Index: index, Body: wireChannel(c)}
 	if secret != "" && len(c.Secrets) > 0 && bytes.Equal(c.Secrets[0].Sealed, made[0].Sealed) {
 		out.Body.Secret = secret
 	}
@@ -169,35 +169,35 @@ func (a *api) withSecret(ctx context.Context, account, id, secret string, made [
 // secretPrefixWebhook begins the secret of a webhook, as Standard Webhooks has it.
 const secretPrefixWebhook = "whsec_"
 
-func (a *api) newChannelSecret(ctx context.Context, account, id string) (secret string, sealed []notice.Secret, err error) {
+func (a *API) newChannelSecret(ctx context.Context, account, id string) (secret string, sealed []notice.Secret, err error) {
 	var b [32]byte
 	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
 	secret = secretPrefixWebhook + base64.StdEncoding.EncodeToString(b[:])
-	s, err := a.seal(ctx, secret, account, notice.SecretField(id))
+	s, err := a.Seal(ctx, secret, account, notice.SecretField(id))
 	return secret, []notice.Secret{{Sealed: s}}, err
 }
 
 // checkReceiver checks where a channel's messages go, as far as that can be known before a call.
-func (a *api) checkReceiver(c *notice.Channel) error {
+func (a *API) checkReceiver(c *notice.Channel) error {
 	if c.Type == notice.Email {
 		for _, to := range c.To {
 			if parsed, err := mail.ParseAddress(to); err != nil || parsed.Address != to {
-				return invalidField("to", "has %q, which is not an email address; write it as ada@example.com", to)
+				return InvalidField("to", "has %q, which is not an email address; write it as ada@example.com", to)
 			}
 		}
 		return nil
 	}
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" {
-		return invalidField("url", "is not a URL; write it as https://example.com/alerts")
+		return InvalidField("url", "is not a URL; write it as https://example.com/alerts")
 	}
 	if u.User != nil {
-		return invalidField("url", "has a user name or a password, which anyone who can list channels could read; webhooks are signed instead")
+		return InvalidField("url", "has a user name or a password, which anyone who can list channels could read; webhooks are signed instead")
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
-		if len(a.outside.Allow) == 0 || err == nil && !a.outside.Allow.Includes(ip) {
-			return invalidField("url", "is plain http, which is only for addresses that --outbound-allow names; use https")
+		if len(a.Outside().Allow) == 0 || err == nil && !a.Outside().Allow.Includes(ip) {
+			return InvalidField("url", "is plain http, which is only for addresses that --outbound-allow names; use https")
 		}
 	}
 	return nil
@@ -207,20 +207,20 @@ func (a *api) checkReceiver(c *notice.Channel) error {
 // /services/T…/B…/…, can write there.
 func shownURL(c *notice.Channel) string {
 	last := strings.LastIndexByte(c.URL, '/')
-	if c.Type != notice.Slack || strings.Count(c.URL, "/") < 6 || c.URL[last+1:] == hidden {
+	if c.Type != notice.Slack || strings.Count(c.URL, "/") < 6 || c.URL[last+1:] == SecretMask {
 		return c.URL
 	}
-	return c.URL[:last+1] + hidden
+	return c.URL[:last+1] + SecretMask
 }
 
-func (a *api) deleteChannel(ctx context.Context, in *keyInput) (*done, error) {
+func (a *API) deleteChannel(ctx context.Context, in *ObjectInput) (*Done, error) {
 	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, notice.Body(notice.Command{Delete: &notice.Name{Account: in.Account, ID: in.ID}})); err != nil {
+	if err := a.Propose(ctx, notice.Body(notice.Command{Delete: &notice.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 type rotateChannelInput struct {
@@ -229,7 +229,7 @@ type rotateChannelInput struct {
 	Body    client.Rotation
 }
 
-func (a *api) rotateChannel(ctx context.Context, in *rotateChannelInput) (*answer[client.Channel], error) {
+func (a *API) rotateChannel(ctx context.Context, in *rotateChannelInput) (*Response[client.Channel], error) {
 	c, _, err := a.channel(ctx, in.Account, in.ID, "alert:write")
 	if err != nil {
 		return nil, err
@@ -241,7 +241,7 @@ func (a *api) rotateChannel(ctx context.Context, in *rotateChannelInput) (*answe
 		}
 	}
 	rotate := notice.Rotate{Name: notice.Name{Account: in.Account, ID: in.ID}, Sealed: made[0].Sealed, OverlapMS: in.Body.OverlapMS}
-	if err := a.propose(ctx, notice.Body(notice.Command{Rotate: &rotate})); err != nil {
+	if err := a.Propose(ctx, notice.Body(notice.Command{Rotate: &rotate})); err != nil {
 		return nil, err
 	}
 	return a.withSecret(ctx, in.Account, in.ID, secret, made)
@@ -250,12 +250,12 @@ func (a *api) rotateChannel(ctx context.Context, in *rotateChannelInput) (*answe
 // testPatience is how long a test waits for its first attempt.
 const testPatience = 5 * time.Second
 
-func (a *api) testChannel(ctx context.Context, in *keyInput) (*answer[client.Delivery], error) {
+func (a *API) testChannel(ctx context.Context, in *ObjectInput) (*Response[client.Delivery], error) {
 	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
 	id := ulid.Make()
-	if err := a.propose(ctx, notice.Body(notice.Command{Test: &notice.Test{Name: notice.Name{Account: in.Account, ID: in.ID}, Delivery: id}})); err != nil {
+	if err := a.Propose(ctx, notice.Body(notice.Command{Test: &notice.Test{Name: notice.Name{Account: in.Account, ID: in.ID}, Delivery: id}})); err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(testPatience); ; {
@@ -272,16 +272,16 @@ func (a *api) testChannel(ctx context.Context, in *keyInput) (*answer[client.Del
 }
 
 // delivery reads a delivery that must be there.
-func (a *api) delivery(account, channel string, id ulid.ULID) (*answer[client.Delivery], error) {
-	index := a.applied()
-	d, err := notice.Read(a.machine, account, channel, id)
+func (a *API) delivery(account, channel string, id ulid.ULID) (*Response[client.Delivery], error) {
+	index := a.Applied()
+	d, err := notice.Read(a.Machine(), account, channel, id)
 	if err == nil && d == nil {
-		err = notFound("channel %q has no delivery %q", channel, notice.IDPrefix+id.String())
+		err = NotFound("channel %q has no delivery %q", channel, notice.IDPrefix+id.String())
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.Delivery]{Index: index, Body: wireDelivery(d)}, nil
+	return &Response[client.Delivery]{Index: index, Body: wireDelivery(d)}, nil
 }
 
 type listDeliveriesInput struct {
@@ -291,19 +291,19 @@ type listDeliveriesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*answer[client.List[client.Delivery]], error) {
+func (a *API) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*Response[client.List[client.Delivery]], error) {
 	_, index, err := a.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := notice.ParseID(in.After); !ok && in.After != "" {
-		return nil, invalidField("after", "is not a cursor of this list")
+		return nil, InvalidField("after", "is not a cursor of this list")
 	}
-	deliveries, next, err := notice.List(a.machine, in.Account, in.ID, in.After, in.Limit)
+	deliveries, next, err := notice.List(a.Machine(), in.Account, in.ID, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Delivery]]{Index: index, Body: listOf(deliveries, next, wireDelivery)}, nil
+	return &Response[client.List[client.Delivery]]{Index: index, Body: ListOf(deliveries, next, wireDelivery)}, nil
 }
 
 type deliveryInput struct {
@@ -312,17 +312,17 @@ type deliveryInput struct {
 	Delivery string `path:"delivery"`
 }
 
-func (a *api) replayDelivery(ctx context.Context, in *deliveryInput) (*answer[client.Delivery], error) {
+func (a *API) replayDelivery(ctx context.Context, in *deliveryInput) (*Response[client.Delivery], error) {
 	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
 	id, _ := notice.ParseID(in.Delivery)
-	d, err := notice.Read(a.machine, in.Account, in.ID, id)
+	d, err := notice.Read(a.Machine(), in.Account, in.ID, id)
 	if err == nil && d == nil {
-		err = notFound("channel %q has no delivery %q", in.ID, in.Delivery)
+		err = NotFound("channel %q has no delivery %q", in.ID, in.Delivery)
 	}
 	if err == nil {
-		err = a.propose(ctx, notice.Body(notice.Command{Replay: d}))
+		err = a.Propose(ctx, notice.Body(notice.Command{Replay: d}))
 	}
 	if err != nil {
 		return nil, err
@@ -332,9 +332,9 @@ func (a *api) replayDelivery(ctx context.Context, in *deliveryInput) (*answer[cl
 
 func wireChannel(c *notice.Channel) client.Channel {
 	x := client.Channel{
-		ID: c.ID, Type: c.Type, URL: c.URL, To: c.To, Events: orNone(c.Events), Entity: orNull(c.Entity), Status: "active", Reason: c.Disabled,
+		ID: c.ID, Type: c.Type, URL: c.URL, To: c.To, Events: OrNone(c.Events), Entity: OrNull(c.Entity), Status: "active", Reason: c.Disabled,
 		ToConcerned: c.Concerned,
-		CreatedAt:   momentOrNull(c.CreatedAt), UpdatedAt: momentOrNull(c.UpdatedAt),
+		CreatedAt:   MomentOrNull(c.CreatedAt), UpdatedAt: MomentOrNull(c.UpdatedAt),
 	}
 	if c.Disabled != "" {
 		x.Status = "disabled"
@@ -343,9 +343,9 @@ func wireChannel(c *notice.Channel) client.Channel {
 }
 
 func wireDelivery(d *notice.Delivery) client.Delivery {
-	x := client.Delivery{ID: d.Name(), Event: d.Alert.Event, Alert: d.Alert.Seq, State: d.State, Attempts: []client.Attempt{}, NextAt: momentOrNull(d.NextAt)}
+	x := client.Delivery{ID: d.Name(), Event: d.Alert.Event, Alert: d.Alert.Seq, State: d.State, Attempts: []client.Attempt{}, NextAt: MomentOrNull(d.NextAt)}
 	for _, t := range d.Attempts {
-		x.Attempts = append(x.Attempts, client.Attempt{At: moment(t.At), Status: t.Status, TookMS: t.TookMS, Answer: t.Answer})
+		x.Attempts = append(x.Attempts, client.Attempt{At: Moment(t.At), Status: t.Status, TookMS: t.TookMS, Answer: t.Answer})
 	}
 	return x
 }

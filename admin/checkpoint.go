@@ -22,13 +22,13 @@ import (
 
 const signerField = "signer" // see Vault.Open
 
-func (a *api) checkpointRoutes() {
-	handleText(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/audit/checkpoint", id: "get-audit-checkpoint", tag: "audit",
-		summary: "Get a signed checkpoint of an account's audit trail; store it elsewhere, and verify the trail against it later", reach: ofAccount, needs: "audit:read"},
-		func(ctx context.Context, in *accountInput) ([]byte, error) { return a.checkpoint(ctx, in.Account) })
-	handleText(a, route{method: http.MethodGet, path: "/v1/audit/key", id: "get-audit-key", tag: "audit",
-		summary: "The public key that verifies checkpoints of audit trails, the same on every node; needs no token", reach: ofNobody, local: true},
-		func(ctx context.Context, _ *nothing) ([]byte, error) {
+func (a *API) checkpointRoutes() {
+	handleText(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/checkpoint", ID: "get-audit-checkpoint", Tag: "audit",
+		Summary: "Get a signed checkpoint of an account's audit trail; store it elsewhere, and verify the trail against it later", Reach: OfAccount, Needs: "audit:read"},
+		func(ctx context.Context, in *AccountInput) ([]byte, error) { return a.checkpoint(ctx, in.Account) })
+	handleText(a, Route{Method: http.MethodGet, Path: "/v1/audit/key", ID: "get-audit-key", Tag: "audit",
+		Summary: "The public key that verifies checkpoints of audit trails, the same on every node; needs no token", Reach: OfNobody, Local: true},
+		func(ctx context.Context, _ *Nothing) ([]byte, error) {
 			s, err := a.signer(ctx)
 			if err != nil {
 				return nil, err
@@ -38,15 +38,15 @@ func (a *api) checkpointRoutes() {
 }
 
 // handleText is handle for an answer that is a text and not JSON.
-func handleText[I any](a *api, rt route, f func(context.Context, *I) ([]byte, error)) {
-	op := a.operation(&rt)
+func handleText[I any](a *API, rt Route, f func(context.Context, *I) ([]byte, error)) {
+	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{"text/plain": {}}}
-	register(a, &rt, op, func(ctx context.Context, in *I) (*stream, error) {
+	Register(a, &rt, op, func(ctx context.Context, in *I) (*Stream, error) {
 		text, err := f(ctx, in)
 		if err != nil {
 			return nil, err
 		}
-		return newStream(func(w http.ResponseWriter, _ *http.Request) {
+		return NewStream(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 			w.Write(text)
 		}), nil
@@ -55,18 +55,18 @@ func handleText[I any](a *api, rt route, f func(context.Context, *I) ([]byte, er
 
 // checkpoint signs the end of an account's trail. Its time is that of the last entry, so every node signs
 // the same bytes.
-func (a *api) checkpoint(ctx context.Context, account string) ([]byte, error) {
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, account) }); err != nil {
+func (a *API) checkpoint(ctx context.Context, account string) ([]byte, error) {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, account) }); err != nil {
 		return nil, err
 	}
 	s, err := a.signer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if !a.vault.HasMasterKey() {
+	if !a.Vault().HasMasterKey() {
 		return nil, errNoSigner
 	}
-	private, err := a.vault.Open(s.Sealed, "", signerField)
+	private, err := a.Vault().Open(s.Sealed, "", signerField)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (a *api) checkpoint(ctx context.Context, account string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	last, _, err := a.machine.ListAccountAudit(fsm.AuditFilter{Account: account}, 0, 1)
+	last, _, err := a.Machine().ListAccountAudit(fsm.AuditFilter{Account: account}, 0, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -82,46 +82,46 @@ func (a *api) checkpoint(ctx context.Context, account string) ([]byte, error) {
 		return nil, fmt.Errorf("account %q has no audit trail", account)
 	}
 	e := &last[0]
-	text := fmt.Sprintf("%s/audit/%s\n%d\n%s\n%s\n", signer.Name(), account, e.AccountSeq, hex.EncodeToString(e.AccountHash[:]), moment(e.At).Format(time.RFC3339Nano))
+	text := fmt.Sprintf("%s/audit/%s\n%d\n%s\n%s\n", signer.Name(), account, e.AccountSeq, hex.EncodeToString(e.AccountHash[:]), Moment(e.At).Format(time.RFC3339Nano))
 	return note.Sign(&note.Note{Text: text}, signer)
 }
 
-var errNoSigner = startedWithout("master-key-file",
+var errNoSigner = StartedWithout("master-key-file",
 	"this node has no master key to sign with: start it with --master-key-file, or use a node that has one")
 
 // signer returns the cluster's signer. The first call makes it.
-func (a *api) signer(ctx context.Context) (s *sealed.Signer, err error) {
+func (a *API) signer(ctx context.Context) (s *sealed.Signer, err error) {
 	find := func(v *fsm.View) { s = sealed.SignerOf(v) }
-	if a.machine.View(find); s != nil {
+	if a.Machine().View(find); s != nil {
 		return s, nil
 	}
-	if err := a.barrier(ctx); err != nil { // this node may be behind
+	if err := a.Barrier(ctx); err != nil { // this node may be behind
 		return nil, err
 	}
-	if a.machine.View(find); s != nil {
+	if a.Machine().View(find); s != nil {
 		return s, nil
 	}
-	if !a.vault.HasMasterKey() {
+	if !a.Vault().HasMasterKey() {
 		return nil, errNoSigner
 	}
 	// The node makes the key, whoever happens to ask first.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeWait)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), WriteWait)
 	defer cancel()
-	if err := a.makeSigner(asActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.node, Name: a.node})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
+	if err := a.makeSigner(AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
 		return nil, err
 	}
-	if err := a.barrier(ctx); err != nil {
+	if err := a.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	if a.machine.View(find); s == nil {
+	if a.Machine().View(find); s == nil {
 		return nil, errors.New("the cluster has no signer, though one was made")
 	}
 	return s, nil
 }
 
-func (a *api) makeSigner(ctx context.Context) error {
+func (a *API) makeSigner(ctx context.Context) error {
 	cluster := ""
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		set, _ := v.Settings()
 		cluster = set.ClusterID
 	})
@@ -129,9 +129,9 @@ func (a *api) makeSigner(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	secret, err := a.seal(ctx, private, "", signerField)
+	secret, err := a.Seal(ctx, private, "", signerField)
 	if err != nil {
 		return err
 	}
-	return a.propose(ctx, sealed.PutSigner(sealed.Signer{Verifier: public, Sealed: secret}))
+	return a.Propose(ctx, sealed.PutSigner(sealed.Signer{Verifier: public, Sealed: secret}))
 }

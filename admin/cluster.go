@@ -11,23 +11,23 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) clusterRoutes() {
+func (a *API) clusterRoutes() {
 	const node = "/v1/cluster/nodes/{id}"
 	// Local, because it is needed most when the cluster is in trouble. The answer names the node
 	// that gives it.
-	handle(a, route{method: http.MethodGet, path: "/v1/cluster", id: "get-cluster", tag: "cluster",
-		summary: "The cluster as this node sees it", reach: ofAll, local: true}, a.getCluster)
-	handle(a, route{method: http.MethodPost, path: node + "/remove", id: "remove-node", tag: "cluster",
-		summary: "Remove a node; its leases stay in doubt until they are forfeited", reach: ofAll}, a.removeNode)
-	handle(a, route{method: http.MethodPost, path: node + "/forfeit", id: "forfeit-node", tag: "cluster",
-		summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", reach: ofAll}, a.forfeitNode)
-	handle(a, route{method: http.MethodPost, path: "/v1/cluster/transfer-leadership", id: "transfer-leadership", tag: "cluster",
-		summary: "Transfer leadership to another node", reach: ofAll}, a.transferLeadership)
-	handle(a, route{method: http.MethodPost, path: "/v1/cluster/reset-time", id: "reset-time", tag: "cluster",
-		summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", reach: ofAll}, a.resetTime)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster", ID: "get-cluster", Tag: "cluster",
+		Summary: "The cluster as this node sees it", Reach: OfAll, Local: true}, a.getCluster)
+	Handle(a, Route{Method: http.MethodPost, Path: node + "/remove", ID: "remove-node", Tag: "cluster",
+		Summary: "Remove a node; its leases stay in doubt until they are forfeited", Reach: OfAll}, a.removeNode)
+	Handle(a, Route{Method: http.MethodPost, Path: node + "/forfeit", ID: "forfeit-node", Tag: "cluster",
+		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", Reach: OfAll}, a.forfeitNode)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/transfer-leadership", ID: "transfer-leadership", Tag: "cluster",
+		Summary: "Transfer leadership to another node", Reach: OfAll}, a.transferLeadership)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
+		Summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", Reach: OfAll}, a.resetTime)
 }
 
-func (a *api) getCluster(context.Context, *nothing) (*answer[client.Cluster], error) {
+func (a *API) getCluster(context.Context, *Nothing) (*Response[client.Cluster], error) {
 	return a.readCluster()
 }
 
@@ -36,18 +36,18 @@ type removeNodeInput struct {
 	AcceptLoss bool   `query:"accept_loss" doc:"remove the node even if it may have the last copies of sealed ledger lines; without this, a 409 names them"`
 }
 
-func (a *api) removeNode(ctx context.Context, in *removeNodeInput) (*answer[client.Cluster], error) {
+func (a *API) removeNode(ctx context.Context, in *removeNodeInput) (*Response[client.Cluster], error) {
 	if err := a.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeWait)
+	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
-	remove := a.cluster.Remove
+	remove := a.Cluster().Remove
 	if in.AcceptLoss {
-		remove = a.cluster.RemoveAcceptingLoss
+		remove = a.Cluster().RemoveAcceptingLoss
 	}
-	if err := remove(ctx, whoAsks(ctx).actor, in.ID); err != nil {
-		return nil, unconfirmed(ctx, err)
+	if err := remove(ctx, Caller(ctx).Actor(), in.ID); err != nil {
+		return nil, Unconfirmed(ctx, err)
 	}
 	return a.readCluster()
 }
@@ -57,11 +57,11 @@ type forfeitInput struct {
 	Body client.ForfeitNode
 }
 
-func (a *api) forfeitNode(ctx context.Context, in *forfeitInput) (*answer[client.Cluster], error) {
+func (a *API) forfeitNode(ctx context.Context, in *forfeitInput) (*Response[client.Cluster], error) {
 	if err := a.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, fsm.Forfeit{Name: in.ID, Charge: in.Body.Charge}); err != nil {
+	if err := a.Propose(ctx, fsm.Forfeit{Name: in.ID, Charge: in.Body.Charge}); err != nil {
 		return nil, err
 	}
 	return a.readCluster()
@@ -69,17 +69,17 @@ func (a *api) forfeitNode(ctx context.Context, in *forfeitInput) (*answer[client
 
 type transferInput struct{ Body client.TransferLeadership }
 
-func (a *api) transferLeadership(ctx context.Context, in *transferInput) (*answer[client.Cluster], error) {
+func (a *API) transferLeadership(ctx context.Context, in *transferInput) (*Response[client.Cluster], error) {
 	to := in.Body.To
 	if to != "" {
 		known := slices.ContainsFunc(a.nodeStates(), func(m client.ClusterNode) bool { return m.ID == to && m.Voter })
 		if !known {
-			return nil, invalidField("to", "there is no voter %q", to)
+			return nil, InvalidField("to", "there is no voter %q", to)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeWait)
+	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
-	if err := a.cluster.TransferLeadership(ctx, to); err != nil {
+	if err := a.Cluster().TransferLeadership(ctx, to); err != nil {
 		return nil, err
 	}
 	return a.readCluster()
@@ -88,36 +88,36 @@ func (a *api) transferLeadership(ctx context.Context, in *transferInput) (*answe
 type resetTimeInput struct{ Body client.ResetTime }
 
 // resetTime asks for the caller's clock as a witness: the nodes' own may all be behind.
-func (a *api) resetTime(ctx context.Context, in *resetTimeInput) (*answer[client.Cluster], error) {
-	if here := time.UnixMilli(now()); here.Sub(in.Body.Now).Abs() > time.Minute {
-		return nil, invalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
+func (a *API) resetTime(ctx context.Context, in *resetTimeInput) (*Response[client.Cluster], error) {
+	if here := time.UnixMilli(Now()); here.Sub(in.Body.Now).Abs() > time.Minute {
+		return nil, InvalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
 			in.Body.Now.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339))
 	}
-	if err := a.propose(ctx, fsm.ResetTime{}); err != nil {
+	if err := a.Propose(ctx, fsm.ResetTime{}); err != nil {
 		return nil, err
 	}
 	return a.readCluster()
 }
 
-func (a *api) mustHaveNode(name string) error {
-	_, err := a.view(func(v *fsm.View) error {
+func (a *API) mustHaveNode(name string) error {
+	_, err := a.View(func(v *fsm.View) error {
 		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
-			return notFound("no node %q", name)
+			return NotFound("no node %q", name)
 		}
 		return nil
 	})
 	return err
 }
 
-func (a *api) readCluster() (*answer[client.Cluster], error) {
-	index := a.applied()
-	s := a.cluster.Status()
+func (a *API) readCluster() (*Response[client.Cluster], error) {
+	index := a.Applied()
+	s := a.Cluster().Status()
 	members := a.nodeStates()
 	if err := a.addInDoubt(members); err != nil {
 		return nil, err
 	}
-	return &answer[client.Cluster]{Index: index, Body: client.Cluster{
-		ID: s.ClusterID, Node: s.Name, Leader: orNull(s.Leader), State: s.State,
+	return &Response[client.Cluster]{Index: index, Body: client.Cluster{
+		ID: s.ClusterID, Node: s.Name, Leader: OrNull(s.Leader), State: s.State,
 		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members, Version: int(s.Version),
 		Segments: segmentCopies(s.Segments.Copies),
 	}}, nil
@@ -136,8 +136,8 @@ func segmentCopies(c *cluster.CopyStatus) *client.SegmentCopies {
 
 // nodeStates joins what raft and the replica know about the nodes. Only the replica has removed
 // nodes.
-func (a *api) nodeStates() []client.ClusterNode {
-	s := a.cluster.Status()
+func (a *API) nodeStates() []client.ClusterNode {
+	s := a.Cluster().Status()
 	out := []client.ClusterNode{}
 	for i := range s.Nodes {
 		m := &s.Nodes[i]
@@ -154,7 +154,7 @@ func (a *api) nodeStates() []client.ClusterNode {
 		}
 		out = append(out, w)
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for _, n := range v.Nodes() {
 			i := slices.IndexFunc(out, func(m client.ClusterNode) bool { return m.ID == n.Name })
 			if i < 0 {
@@ -182,15 +182,15 @@ func nodeStatus(n *fsm.Node, s *cluster.Status) string {
 
 // addInDoubt adds, by capability, what nodes that are not live have leased of present budgets. It
 // walks every budget, so it runs only if there is such a node.
-func (a *api) addInDoubt(list []client.ClusterNode) error {
+func (a *API) addInDoubt(list []client.ClusterNode) error {
 	doubtful := false
-	a.machine.View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), inDoubt) })
+	a.Machine().View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), InDoubt) })
 	if !doubtful {
 		return nil
 	}
-	at := now()
+	at := Now()
 	for after := ""; ; {
-		accounts, next, err := a.machine.ListAccounts(after, pageMax)
+		accounts, next, err := a.Machine().ListAccounts(after, PageMax)
 		if err != nil {
 			return err
 		}
@@ -207,12 +207,12 @@ func (a *api) addInDoubt(list []client.ClusterNode) error {
 }
 
 // addInDoubtOf does so for one account.
-func (a *api) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
+func (a *API) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
 	type held struct{ node, capability string }
 	var sums map[held]int64
-	var known members
-	err := a.machine.Rows(fsm.RowQuery{Account: account, Now: at}, func(v *fsm.View) error {
-		known, sums = membersOf(v), map[held]int64{}
+	var known Nodes
+	err := a.Machine().Rows(fsm.RowQuery{Account: account, Now: at}, func(v *fsm.View) error {
+		known, sums = NodesOf(v), map[held]int64{}
 		return nil
 	}, func(r fsm.TreeRow) {
 		for _, l := range r.Budget.Leases {
@@ -241,14 +241,14 @@ func addAmount(a, b int64) int64 {
 	return 1<<63 - 1
 }
 
-func (a *api) vaultRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/keyset/rotate", id: "rotate-keyset", tag: "providers",
-		summary: "Rotate the data encryption key; stored secrets stay readable", reach: ofAll}, a.rotateKeyset)
+func (a *API) vaultRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/keyset/rotate", ID: "rotate-keyset", Tag: "providers",
+		Summary: "Rotate the data encryption key; stored secrets stay readable", Reach: OfAll}, a.rotateKeyset)
 }
 
-func (a *api) rotateKeyset(ctx context.Context, _ *struct{}) (*done, error) {
+func (a *API) rotateKeyset(ctx context.Context, _ *struct{}) (*Done, error) {
 	if err := a.RotateKeyset(ctx); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }

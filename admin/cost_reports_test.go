@@ -24,7 +24,7 @@ const testAdminKey = "sk-admin-invented"
 
 // costRig is a cluster with a leader's duty, and a provider that serves both cost APIs, one day a page.
 type costRig struct {
-	*front
+	*Front
 	sdk   *client.Admin
 	duty  CostReports
 	url   string
@@ -36,18 +36,18 @@ type costRig struct {
 }
 
 func newCostRig(t *testing.T) *costRig {
-	r := &costRig{front: newFront(t), today: time.Now().UTC().Truncate(24 * time.Hour), billed: map[int]string{}}
-	r.must("POST", "/v1/setup", setupOf("", "ada@initech.test"))
-	r.apply(fsm.PutAccount{ID: "globex"})
+	r := &costRig{Front: NewFront(t), today: time.Now().UTC().Truncate(24 * time.Hour), billed: map[int]string{}}
+	r.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+	r.Apply(fsm.PutAccount{ID: "globex"})
 	provider := httptest.NewServer(http.HandlerFunc(r.serve))
 	t.Cleanup(provider.Close)
 	var err error
-	if r.sdk, err = client.NewAdmin([]string{r.server.URL}, r.root); err != nil {
+	if r.sdk, err = client.NewAdmin([]string{r.Server.URL}, r.Root); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.sdk.Close)
 	r.url = provider.URL
-	r.duty = CostReports{Machine: r.machine, Vault: r.configs[0].Vault, Outside: r.configs[0].Outside, Log: slog.New(slog.NewTextHandler(r.logs, nil))}
+	r.duty = CostReports{Machine: r.Machine, Vault: r.Configs[0].Vault, Outside: r.Configs[0].Outside, Log: slog.New(slog.NewTextHandler(r.Logs, nil))}
 	return r
 }
 
@@ -88,53 +88,53 @@ func (r *costRig) spend(account string, daysAgo int, via, model string, dollars 
 	id := fmt.Sprint("e", r.events)
 	e := fsm.Event{
 		Account: account, ID: id, Hash: TokenDigest(id), Entities: []string{account}, Chain: []string{account}, Model: model, Node: 1,
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: dollars * 1e9}}, At: r.today.AddDate(0, 0, -daysAgo).UnixMilli(), ReceivedAt: now(),
+		Usage: []fsm.Quantity{{Capability: "usd", Amount: dollars * 1e9}}, At: r.today.AddDate(0, 0, -daysAgo).UnixMilli(), ReceivedAt: Now(),
 	}
 	if scope, provider, ok := strings.Cut(via, "/"); ok {
 		e.Metadata = map[string]string{"provider": provider, "provider_scope": scope}
 	}
-	r.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	r.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
 }
 
 func (r *costRig) put(account string, report client.CostReport) {
-	r.t.Helper()
-	if _, err := r.sdk.PutCostReport(r.t.Context(), account, report); err != nil {
-		r.t.Fatal(err)
+	r.T.Helper()
+	if _, err := r.sdk.PutCostReport(r.T.Context(), account, report); err != nil {
+		r.T.Fatal(err)
 	}
 }
 
 func (r *costRig) propose(ctx context.Context, body fsm.Body) error {
-	_, err := r.cluster.Propose(ctx, fsm.Actor{}, body)
+	_, err := r.Cluster.Propose(ctx, fsm.Actor{}, body)
 	return err
 }
 
 // run asks for a run of the report "bill", lets the leader do it, and returns all runs.
 func (r *costRig) run(account string) []client.CostReportRun {
-	r.t.Helper()
-	ctx := r.t.Context()
+	r.T.Helper()
+	ctx := r.T.Context()
 	if report, err := r.sdk.RunCostReport(ctx, account, "bill"); err != nil || report.Status != "pending" {
-		r.t.Fatalf("%+v, %v", report, err)
+		r.T.Fatalf("%+v, %v", report, err)
 	}
 	err := r.duty.runDue(ctx, time.Now().Add(10*time.Second), r.propose)
 	runs, listed := client.Collect(r.sdk.CostReportRuns(ctx, account, "bill"))
 	if err != nil || listed != nil || len(runs) == 0 {
-		r.t.Fatalf("%d runs, %v, %v", len(runs), err, listed)
+		r.T.Fatalf("%d runs, %v, %v", len(runs), err, listed)
 	}
 	return runs
 }
 
 func (r *costRig) wantAlerts(event string, acme, operators int) {
-	r.t.Helper()
+	r.T.Helper()
 	for account, want := range map[string]int{"acme": acme, "globex": 0, "initech": operators} {
-		if got := r.must("GET", "/v1/accounts/"+account+"/alerts?event=reconciliation."+event, "").items("event"); len(got) != want {
-			r.t.Errorf("%s has %d alerts reconciliation.%s, want %d", account, len(got), event, want)
+		if got := r.Must("GET", "/v1/accounts/"+account+"/alerts?event=reconciliation."+event, "").Items("event"); len(got) != want {
+			r.T.Errorf("%s has %d alerts reconciliation.%s, want %d", account, len(got), event, want)
 		}
 	}
 }
 
 // wantDays checks the days that have amounts, and what is unrecorded.
 func (r *costRig) wantDays(run client.CostReportRun, unrecorded string, want ...string) {
-	r.t.Helper()
+	r.T.Helper()
 	var got []string
 	for i, d := range run.Days {
 		if d.Amounts.Ours != "0.00" || d.Amounts.Theirs != "0.00" {
@@ -146,7 +146,7 @@ func (r *costRig) wantDays(run client.CostReportRun, unrecorded string, want ...
 		}
 	}
 	if diff := cmp.Diff(want, got); diff != "" || run.Unrecorded != unrecorded || run.Error != "" {
-		r.t.Errorf("run %d: error %q, unrecorded %s, want %s (-want +got)\n%s", run.Number, run.Error, run.Unrecorded, unrecorded, diff)
+		r.T.Errorf("run %d: error %q, unrecorded %s, want %s (-want +got)\n%s", run.Number, run.Error, run.Unrecorded, unrecorded, diff)
 	}
 }
 
@@ -179,7 +179,7 @@ func TestTheClustersCostReportSumsAllAccountsAndAlertsOnceADay(t *testing.T) {
 
 func TestAnAccountsCostReportIsInCentsAndSeesNoOtherAccount(t *testing.T) {
 	r := newCostRig(t)
-	r.must("PUT", "/v1/accounts/acme/providers/bill", `{"kind":"demo"}`)
+	r.Must("PUT", "/v1/accounts/acme/providers/bill", `{"kind":"demo"}`)
 	r.put("acme", client.CostReport{ID: "bill", Kind: "anthropic", BaseURL: r.url, AdminKey: testAdminKey, Tolerance: "0"})
 	r.spend("acme", 2, "account/bill", "claude-opus-4-1", 12)
 	r.spend("acme", 2, "all/bill", "claude-opus-4-1", 100)
@@ -188,7 +188,7 @@ func TestAnAccountsCostReportIsInCentsAndSeesNoOtherAccount(t *testing.T) {
 	r.wantDays(r.run("acme")[0], "0.345", "2 days ago: 12.00 12.345 differs, Web Search Usage -0.345")
 	r.wantAlerts("differs", 1, 0)
 	for _, path := range []string{"/v1/cost-reports/bill/runs", "/v1/accounts/globex/cost-reports/bill/runs"} {
-		wantStatus(t, path, r.call(r.root, "GET", path, ""), 404)
+		WantStatus(t, path, r.Call(r.Root, "GET", path, ""), 404)
 	}
 }
 
@@ -204,9 +204,9 @@ func TestACostReportThatKeepsFailingAlertsOnceAndKeepsABoundedHistory(t *testing
 	if len(runs) != 30 || runs[0].Number != 32 || runs[29].Number != 3 || !strings.Contains(runs[0].Error, "must be an admin key") {
 		t.Errorf("%d runs, the last %+v", len(runs), runs[0])
 	}
-	shown := r.logs.String()
+	shown := r.Logs.String()
 	for _, path := range []string{"cost-reports", "cost-reports/bill/runs", "audit", "alerts"} {
-		shown += string(r.must("GET", "/v1/accounts/acme/"+path, "").body)
+		shown += string(r.Must("GET", "/v1/accounts/acme/"+path, "").Body)
 	}
 	if strings.Contains(shown, testAdminKey) {
 		t.Errorf("the admin key is shown: %s", shown)
@@ -232,8 +232,8 @@ func TestACostReportsKeyGoesOnlyWhereItWasMeantTo(t *testing.T) {
 		`{"kind":"openai","models":["*"],"tolerance":"-1"}`:                       "tolerance",
 		`{"kind":"openai","admin_key":"x"}`:                                       "providers",
 	} {
-		if got := r.call(r.root, "PUT", "/v1/accounts/acme/cost-reports/bill", body); got.field() != field {
-			t.Errorf("%s: %d %s, want an error in %s", body, got.status, got.body, field)
+		if got := r.Call(r.Root, "PUT", "/v1/accounts/acme/cost-reports/bill", body); got.Field() != field {
+			t.Errorf("%s: %d %s, want an error in %s", body, got.Status, got.Body, field)
 		}
 	}
 	r.put("acme", client.CostReport{ID: "bill", Kind: "anthropic", BaseURL: r.url, Models: []string{"claude-*"}})

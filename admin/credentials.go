@@ -14,28 +14,28 @@ import (
 
 // credentials recognise the secrets that callers send as bearer tokens. A new kind of caller is a line
 // here, and gets its rights as people.Rights: those of whoever made the secret, narrowed.
-var credentials = []func(v *fsm.View, secret string) (who identity, ok bool){
+var credentials = []func(v *fsm.View, secret string) (who Identity, ok bool){
 	clusterToken,
 	personalToken,
 	loginToken,
 	embedToken,
-	apiKey,
+	KeyCaller,
 }
 
-var errUnknownToken = newProblem(http.StatusUnauthorized, codeUnauthed, "the token is not known, or has expired or been revoked")
+var errUnknownToken = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "the token is not known, or has expired or been revoked")
 
-// identify finds the caller by the token in a request, or else by its cookie. A caller without either
+// Identify finds the caller by the token in a request, or else by its cookie. A caller without either
 // learns no more than 401.
-func (a *api) identify(r *http.Request) (who identity, err error) {
+func (a *API) Identify(r *http.Request) (who Identity, err error) {
 	header, found := r.Header.Get("Authorization"), false
-	if id, ok := r.Context().Value(trustedKey{}).(*verifiedToken); ok {
+	if id, ok := r.Context().Value(trustedKey{}).(*VerifiedToken); ok {
 		a.machine.View(func(v *fsm.View) { who, found = trustedToken(v, id) })
 	} else if header == "" {
 		who, found, err = a.signedIn(r)
 	} else {
 		scheme, secret, ok := strings.Cut(header, " ")
-		if !ok || !strings.EqualFold(scheme, "Bearer") || len(header) > maxAuthorizationBytes {
-			return who, newProblem(http.StatusUnauthorized, codeUnauthed, "the Authorization header must be: Bearer <token>")
+		if !ok || !strings.EqualFold(scheme, "Bearer") || len(header) > MaxAuthorizationBytes {
+			return who, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "the Authorization header must be: Bearer <token>")
 		}
 		a.machine.View(func(v *fsm.View) {
 			for _, recognise := range credentials {
@@ -47,24 +47,24 @@ func (a *api) identify(r *http.Request) (who identity, err error) {
 	}
 	switch {
 	case err != nil:
-		return identity{}, err
+		return Identity{}, err
 	case !found && header == "":
-		return identity{}, newProblem(http.StatusUnauthorized, codeUnauthed, "sign in, or send the header Authorization: Bearer <token>")
+		return Identity{}, NewProblem(http.StatusUnauthorized, CodeUnauthorized, "sign in, or send the header Authorization: Bearer <token>")
 	case !found:
-		return identity{}, errUnknownToken
+		return Identity{}, errUnknownToken
 	}
-	who.actor.IP, who.actor.Agent = sender(r)
+	who.actor.IP, who.actor.Agent = SenderOf(r)
 	who.account, who.target = r.PathValue("account"), r.PathValue("id")
 	who.judged = new(bool)
 	return who, nil
 }
 
 // clusterToken recognises an access token of the cluster.
-func clusterToken(v *fsm.View, secret string) (who identity, ok bool) {
+func clusterToken(v *fsm.View, secret string) (who Identity, ok bool) {
 	return byDigest(v, TokenDigest(secret))
 }
 
-func byDigest(v *fsm.View, digest [32]byte) (who identity, ok bool) {
+func byDigest(v *fsm.View, digest [32]byte) (who Identity, ok bool) {
 	// The token is found by its digest, which a caller cannot steer, so timing gives nothing away. The
 	// constant-time comparison keeps that true without this argument.
 	t := v.TokenByDigest(digest)
@@ -75,17 +75,17 @@ func byDigest(v *fsm.View, digest [32]byte) (who identity, ok bool) {
 }
 
 // byToken returns an access token as a caller, unless it is nil, has expired, or its maker has lost the right to it.
-func byToken(v *fsm.View, t *fsm.Token) (who identity, ok bool) {
-	if people.Of(v).Backed(v, t) == nil || t.ExpiresAt != 0 && t.ExpiresAt <= now() {
+func byToken(v *fsm.View, t *fsm.Token) (who Identity, ok bool) {
+	if people.Of(v).Backed(v, t) == nil || t.ExpiresAt != 0 && t.ExpiresAt <= Now() {
 		return who, false
 	}
 	found := *t
-	return identity{token: &found, actor: fsm.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}}, true
+	return Identity{token: &found, actor: fsm.Actor{Type: "token", ID: t.ID, Name: t.Name, Basis: t.CreatedAt}}, true
 }
 
 // personalToken recognises a person's own token. It opens one account, for what it names.
-func personalToken(v *fsm.View, secret string) (who identity, ok bool) {
-	t, person := people.Of(v).TokenOf(TokenDigest(secret), now())
+func personalToken(v *fsm.View, secret string) (who Identity, ok bool) {
+	t, person := people.Of(v).TokenOf(TokenDigest(secret), Now())
 	if t == nil {
 		return who, false
 	}
@@ -99,8 +99,8 @@ func personalToken(v *fsm.View, secret string) (who identity, ok bool) {
 }
 
 // personAs returns a person as a caller who signed in at a time, with these factors.
-func personAs(v *fsm.View, p *people.Person, since int64, factors []string) identity {
-	who := identity{person: p, actor: fsm.Actor{Type: "member", ID: p.ID, Name: personName(p)}}
+func personAs(v *fsm.View, p *people.Person, since int64, factors []string) Identity {
+	who := Identity{person: p, actor: fsm.Actor{Type: "member", ID: p.ID, Name: PersonName(p)}}
 	for _, m := range people.Of(v).Memberships(p.ID, since) {
 		if v.Account(m.Account) == nil {
 			continue // it is being purged
@@ -118,8 +118,8 @@ func personAs(v *fsm.View, p *people.Person, since int64, factors []string) iden
 }
 
 // loginToken recognises a login's token for the control plane. It opens one account, with the member's roles.
-func loginToken(v *fsm.View, secret string) (who identity, ok bool) {
-	l := access.Of(v).LoginByControl(TokenDigest(secret), now())
+func loginToken(v *fsm.View, secret string) (who Identity, ok bool) {
+	l := access.Of(v).LoginByControl(TokenDigest(secret), Now())
 	if l == nil {
 		return who, false
 	}
@@ -131,26 +131,26 @@ func loginToken(v *fsm.View, secret string) (who identity, ok bool) {
 }
 
 // embedToken recognises the token of an embedded view.
-func embedToken(v *fsm.View, secret string) (who identity, ok bool) {
+func embedToken(v *fsm.View, secret string) (who Identity, ok bool) {
 	token := embed.Of(v).Token(TokenDigest(secret))
 	if token == nil {
 		return who, false
 	}
-	rights := token.Rights(v, now())
+	rights := token.Rights(v, Now())
 	if rights == nil {
 		return who, false
 	}
-	return identity{rights: []*people.Rights{rights}, screen: screenOf(token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
+	return Identity{rights: []*people.Rights{rights}, screen: screenOf(token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
 }
 
-// apiKey recognises an API key. It opens only the routes that say so: those to ask for more, and
+// KeyCaller recognises an API key. It opens only the routes that say so: those to ask for more, and
 // those of holder.go.
-func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
+func KeyCaller(v *fsm.View, secret string) (who Identity, ok bool) {
 	digest, ok := access.KeyDigest([]byte(secret))
 	if !ok {
 		return who, false
 	}
-	key := access.Of(v).Presented(&digest, now())
+	key := access.Of(v).Presented(&digest, Now())
 	if key == nil {
 		return who, false
 	}
@@ -160,8 +160,8 @@ func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
 }
 
 // keyAs returns a key as a caller.
-func keyAs(v *fsm.View, key *access.Key) identity {
-	return identity{
+func keyAs(v *fsm.View, key *access.Key) Identity {
+	return Identity{
 		key: key, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
 		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
 	}
@@ -169,8 +169,8 @@ func keyAs(v *fsm.View, key *access.Key) identity {
 
 // signedIn finds the caller by the cookie of a session, which may be that of an access token. Another site
 // can make a browser send the cookie, so a request that changes something must come from our own.
-func (a *api) signedIn(r *http.Request) (who identity, ok bool, err error) {
-	session, person := a.sessionOf(a.browser(nil, r))
+func (a *API) signedIn(r *http.Request) (who Identity, ok bool, err error) {
+	session, person := a.SessionOf(a.browser(nil, r))
 	if session == nil {
 		return who, false, nil
 	}
@@ -188,13 +188,13 @@ func (a *api) signedIn(r *http.Request) (who identity, ok bool, err error) {
 	return who, ok, nil
 }
 
-// sessionOf returns the session of a browser's cookie, and its person, or nil.
-func (a *api) sessionOf(b *browser) (x *people.Session, p *people.Person) {
-	if secret := b.cookie(cookieSession); secret != "" {
-		a.machine.View(func(v *fsm.View) { x, p = people.Of(v).SignedIn(TokenDigest(secret), now()) })
+// SessionOf returns the session of a browser's cookie, and its person, or nil.
+func (a *API) SessionOf(b *Browser) (x *people.Session, p *people.Person) {
+	if secret := b.Cookie(CookieSession); secret != "" {
+		a.machine.View(func(v *fsm.View) { x, p = people.Of(v).SignedIn(TokenDigest(secret), Now()) })
 	}
 	return x, p
 }
 
-// maxAuthorizationBytes bounds the Authorization header. A longer one is ignored.
-const maxAuthorizationBytes = 1 << 10
+// MaxAuthorizationBytes bounds the Authorization header. A longer one is ignored.
+const MaxAuthorizationBytes = 1 << 10

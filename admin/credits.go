@@ -10,22 +10,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) creditRoutes() {
+func (a *API) creditRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/credit-grants"
-	handle(a, route{method: http.MethodPut, path: path + "/{grant}", id: "put-credit-grant", tag: "budgets",
-		summary: "Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing",
-		reach:   ofAccount, needs: "assignment:write", at: "path.id"}, a.putCreditGrant)
-	handle(a, route{method: http.MethodGet, path: path, id: "list-credit-grants", tag: "budgets",
-		summary: "List all credit grants that a budget has had, newest first", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.listCreditGrants)
-	handle(a, route{method: http.MethodGet, path: path + "/{grant}", id: "get-credit-grant", tag: "budgets",
-		summary: "Get a credit grant with what remains of it", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.getCreditGrant)
-	handle(a, route{method: http.MethodDelete, path: path + "/{grant}", id: "void-credit-grant", tag: "budgets",
-		summary: "Void what remains of a credit grant, and end its renewals", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.voidCreditGrant)
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/credit-statements", id: "list-credit-statements", tag: "budgets",
-		summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance",
-		reach:   ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listCreditStatements)
-	handle(a, route{method: http.MethodPut, path: "/v1/accounts/{account}/defaults/{id}/subjects", id: "put-subject-value", tag: "budgets",
-		summary: "Give a value its budgets before its first call, so that it can be granted credits", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.putValue)
+	Handle(a, Route{Method: http.MethodPut, Path: path + "/{grant}", ID: "put-credit-grant", Tag: "budgets",
+		Summary: "Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing",
+		Reach:   OfAccount, Needs: "assignment:write", At: "path.id"}, a.putCreditGrant)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-credit-grants", Tag: "budgets",
+		Summary: "List all credit grants that a budget has had, newest first", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.listCreditGrants)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{grant}", ID: "get-credit-grant", Tag: "budgets",
+		Summary: "Get a credit grant with what remains of it", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.getCreditGrant)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{grant}", ID: "void-credit-grant", Tag: "budgets",
+		Summary: "Void what remains of a credit grant, and end its renewals", Reach: OfAccount, Needs: "assignment:write", At: "path.id"}, a.voidCreditGrant)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
+		Summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance",
+		Reach:   OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listCreditStatements)
+	Handle(a, Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/defaults/{id}/subjects", ID: "put-subject-value", Tag: "budgets",
+		Summary: "Give a value its budgets before its first call, so that it can be granted credits", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.putValue)
 }
 
 type putCreditGrantInput struct {
@@ -41,37 +41,37 @@ type creditGrantInput struct {
 	Grant   string `path:"grant"`
 }
 
-func (a *api) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*answer[client.CreditGrant], error) {
-	if _, err := a.assignment(in.Account, in.ID); err != nil {
+func (a *API) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*Response[client.CreditGrant], error) {
+	if _, err := a.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	g := &in.Body
 	if g.ID != "" && g.ID != in.Grant {
-		return nil, invalidField("id", "is %q, but the path has %q; leave it out", shown(g.ID), shown(in.Grant))
+		return nil, InvalidField("id", "is %q, but the path has %q; leave it out", Shown(g.ID), Shown(in.Grant))
 	}
 	terms := fsm.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(fsm.DefaultCreditPriority)), Reason: g.Reason}
 	if g.ExpiresAt != nil {
 		terms.ExpiresAt = cmp.Or(g.ExpiresAt.UnixMilli(), -1) // 0 would be never
 	}
 	if g.Renews != nil {
-		terms.Renews = new(domainCadence(*g.Renews))
+		terms.Renews = new(DomainCadence(*g.Renews))
 	}
-	if err := a.propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
+	if err := a.Propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
 		return nil, err
 	}
 	return a.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
 }
 
-func (a *api) getCreditGrant(_ context.Context, in *creditGrantInput) (*answer[client.CreditGrant], error) {
-	index := a.applied()
-	if _, err := a.assignment(in.Account, in.ID); err != nil {
+func (a *API) getCreditGrant(_ context.Context, in *creditGrantInput) (*Response[client.CreditGrant], error) {
+	index := a.Applied()
+	if _, err := a.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	g, err := a.machine.CreditGrant(in.Account, in.ID, in.Grant, now())
+	g, err := a.Machine().CreditGrant(in.Account, in.ID, in.Grant, Now())
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.CreditGrant]{Index: index, Body: wireCreditGrant(&g)}, nil
+	return &Response[client.CreditGrant]{Index: index, Body: wireCreditGrant(&g)}, nil
 }
 
 type listCreditGrantsInput struct {
@@ -81,27 +81,27 @@ type listCreditGrantsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*answer[client.List[client.CreditGrant]], error) {
-	index := a.applied()
-	after, err := seqAfter(in.After)
+func (a *API) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*Response[client.List[client.CreditGrant]], error) {
+	index := a.Applied()
+	after, err := SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.assignment(in.Account, in.ID); err != nil {
+	if _, err := a.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	grants, next, err := a.machine.ListCreditGrants(in.Account, in.ID, now(), after, in.Limit)
+	grants, next, err := a.Machine().ListCreditGrants(in.Account, in.ID, Now(), after, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.CreditGrant]]{Index: index, Body: listOf(grants, seqCursor(next), wireCreditGrant)}, nil
+	return &Response[client.List[client.CreditGrant]]{Index: index, Body: ListOf(grants, SeqCursor(next), wireCreditGrant)}, nil
 }
 
-func (a *api) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*done, error) {
-	if err := a.propose(ctx, fsm.VoidCredits{Account: in.Account, Assignment: in.ID, Grant: in.Grant}); err != nil {
+func (a *API) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*Done, error) {
+	if err := a.Propose(ctx, fsm.VoidCredits{Account: in.Account, Assignment: in.ID, Grant: in.Grant}); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 type listCreditStatementsInput struct {
@@ -114,10 +114,10 @@ type listCreditStatementsInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listCreditStatements(ctx context.Context, in *listCreditStatementsInput) (*answer[client.List[client.CreditStatement]], error) {
-	at, present := now(), ""
-	index, err := a.view(func(v *fsm.View) error {
-		err := mustHaveAccount(v, in.Account)
+func (a *API) listCreditStatements(ctx context.Context, in *listCreditStatementsInput) (*Response[client.List[client.CreditStatement]], error) {
+	at, present := Now(), ""
+	index, err := a.View(func(v *fsm.View) error {
+		err := MustHaveAccount(v, in.Account)
 		if err == nil {
 			present, _, _ = fsm.MonthAt(v.Account(in.Account).Zone(), at)
 		}
@@ -128,17 +128,17 @@ func (a *api) listCreditStatements(ctx context.Context, in *listCreditStatements
 	}
 	month := cmp.Or(in.Month, present)
 	if _, _, err := fsm.MonthOf("UTC", month); err != nil || month > present {
-		return nil, invalidField("month", "is %q; name a month that has begun, such as %s", shown(month), present)
+		return nil, InvalidField("month", "is %q; name a month that has begun, such as %s", Shown(month), present)
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
 	see := func(_ *fsm.View, s *fsm.CreditStatement, may func(string) bool) bool { return may(s.Entity) }
-	items, next, err := listPart(ctx, a, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
-		return a.machine.ListCreditStatements(in.Account, month, filter, at, after, limit)
+	items, next, err := ListPart(ctx, a, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
+		return a.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.CreditStatement]]{Index: index, Body: listOf(items, next, func(s *fsm.CreditStatement) client.CreditStatement {
+	return &Response[client.List[client.CreditStatement]]{Index: index, Body: ListOf(items, next, func(s *fsm.CreditStatement) client.CreditStatement {
 		return client.CreditStatement{
 			Month: month, Assignment: s.Assignment, Entity: s.Entity, Subject: s.Subject, Capability: s.Capability, Deleted: s.Deleted,
 			Opening: s.Opening, Granted: s.Granted, Used: s.Used, Expired: s.Expired, Voided: s.Voided, Closing: s.Closing,
@@ -152,7 +152,7 @@ type putValueInput struct {
 	Value   string `query:"value" required:"true" maxLength:"256"`
 }
 
-func (a *api) putValue(ctx context.Context, in *putValueInput) (*answer[client.SubjectValue], error) {
+func (a *API) putValue(ctx context.Context, in *putValueInput) (*Response[client.SubjectValue], error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write")
 	if err != nil {
 		return nil, err
@@ -162,43 +162,43 @@ func (a *api) putValue(ctx context.Context, in *putValueInput) (*answer[client.S
 		return nil, err
 	}
 	if err := fsm.CheckSubjectValue([]byte(in.Value)); err != nil {
-		return nil, invalidField("value", "%v", err)
+		return nil, InvalidField("value", "%v", err)
 	}
-	if err := a.propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
+	if err := a.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
 		return nil, err
 	}
 	var value fsm.Value
 	var budgets []fsm.Assignment
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		value = v.Value(in.Account, sp)
 		for _, x := range v.BudgetsOf(in.Account, sp) {
 			budgets = append(budgets, *x)
 		}
 	})
 	if !value.Known {
-		return nil, conflict("default %q has %d values, and its max is %d; raise that, or forget a value", d.ID, value.Values, value.Max)
+		return nil, Conflict("default %q has %d values, and its max is %d; raise that, or forget a value", d.ID, value.Values, value.Max)
 	}
-	index, balances, err := a.balancesOf(ctx, budgets)
-	return &answer[client.SubjectValue]{Index: index, Body: client.SubjectValue{
-		Value: sp.Subject[len(d.Subject)+1:], Subject: sp.Subject, LastSeen: moment(value.SeenAt), Balances: orNone(balances),
+	index, balances, err := a.BalancesOf(ctx, budgets)
+	return &Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{
+		Value: sp.Subject[len(d.Subject)+1:], Subject: sp.Subject, LastSeen: Moment(value.SeenAt), Balances: OrNone(balances),
 	}}, err
 }
 
 func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
-		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: momentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: momentOrNull(g.CreatedAt),
+		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: MomentOrNull(g.CreatedAt),
 		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided,
 	}
 	if g.Renews != nil {
-		x.Renews = new(wireCadence(*g.Renews))
+		x.Renews = new(WireCadence(*g.Renews))
 	}
 	if g.WillRenew() {
-		x.RenewsAt = momentOrNull(g.Until)
+		x.RenewsAt = MomentOrNull(g.Until)
 	}
 	return x
 }
 
-func wireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
+func WireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 	if b == nil {
 		return client.CreditBalance{}
 	}
@@ -212,14 +212,14 @@ func wireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 const maxOwnGrants = 20
 
 // ownGrants returns the latest grants of a budget that the caller spends from.
-func (a *api) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
-	grants, _, err := a.machine.ListCreditGrants(x.Account, x.ID, now(), 0, maxOwnGrants)
-	return listOf(grants, "", wireCreditGrant).Items, err
+func (a *API) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
+	grants, _, err := a.Machine().ListCreditGrants(x.Account, x.ID, Now(), 0, maxOwnGrants)
+	return ListOf(grants, "", wireCreditGrant).Items, err
 }
 
 func wireCreditEvent(at, amount int64) *client.CreditEvent {
 	if amount == 0 {
 		return nil
 	}
-	return &client.CreditEvent{At: moment(at), Amount: amount}
+	return &client.CreditEvent{At: Moment(at), Amount: amount}
 }

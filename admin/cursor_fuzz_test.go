@@ -16,14 +16,14 @@ func FuzzCursors(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(q.cursor(treePosition{Used: 5, Entity: "e", Assignment: "a"}))
-	f.Add(seqCursor(17))
+	f.Add(SeqCursor(17))
 	f.Add("e30")
-	m := openMachine(f)
+	m := OpenMachine(f)
 	f.Fuzz(func(t *testing.T, after string) {
 		tree := in
 		tree.After = after
 		_, treeErr := tree.parse()
-		_, seqErr := seqAfter(after)
+		_, seqErr := SeqAfter(after)
 		_, _, usageErr := report.Stored(t.Context(), m, "acme")(fsm.UsageQuery{Bucket: fsm.BucketDay, To: 1, After: after})
 		_, _, listErr := m.ListEntities("acme", after, 1)
 		for what, err := range map[string]error{"tree": treeErr, "sequence": seqErr, "usage": usageErr, "list": listErr} {
@@ -31,7 +31,7 @@ func FuzzCursors(f *testing.F) {
 				continue
 			}
 			var rejected *fsm.Error
-			if p := problemOf(err); p.Status != 400 || errors.As(err, &rejected) && rejected.Code != fsm.CodeInvalid {
+			if p := ProblemOf(err); p.Status != 400 || errors.As(err, &rejected) && rejected.Code != fsm.CodeInvalid {
 				t.Errorf("%s: %q: %v", what, after, err)
 			}
 		}

@@ -14,20 +14,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) defaultRoutes() {
+func (a *API) defaultRoutes() {
 	const path = "/v1/accounts/{account}/defaults"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-defaults", tag: "budgets",
-		summary: "List an account's default budgets, by id", reach: ofAccount, needs: "assignment:read", at: anywhere, parts: true}, a.listDefaults)
-	handle(a, route{method: http.MethodPut, path: path + "/{id}", id: "put-default", tag: "budgets",
-		summary: "Give each entity of a type, or each value of a subject, its own budgets", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.putDefault)
-	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-default", tag: "budgets",
-		summary: "Get a default", reach: ofAccount, needs: "assignment:read", at: inHandler}, a.getDefault)
-	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-default", tag: "budgets",
-		summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.deleteDefault)
-	handle(a, route{method: http.MethodGet, path: path + "/{id}/subjects", id: "list-subject-values", tag: "budgets",
-		summary: "List the values of a default's subject with their balances, ascending", reach: ofAccount, needs: "assignment:read", at: inHandler}, a.listValues)
-	handle(a, route{method: http.MethodDelete, path: path + "/{id}/subjects", id: "forget-subject-value", tag: "budgets",
-		summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.forgetValue)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-defaults", Tag: "budgets",
+		Summary: "List an account's default budgets, by id", Reach: OfAccount, Needs: "assignment:read", At: Anywhere, Parts: true}, a.listDefaults)
+	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-default", Tag: "budgets",
+		Summary: "Give each entity of a type, or each value of a subject, its own budgets", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.putDefault)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-default", Tag: "budgets",
+		Summary: "Get a default", Reach: OfAccount, Needs: "assignment:read", At: InHandler}, a.getDefault)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-default", Tag: "budgets",
+		Summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.deleteDefault)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}/subjects", ID: "list-subject-values", Tag: "budgets",
+		Summary: "List the values of a default's subject with their balances, ascending", Reach: OfAccount, Needs: "assignment:read", At: InHandler}, a.listValues)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}/subjects", ID: "forget-subject-value", Tag: "budgets",
+		Summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.forgetValue)
 }
 
 type listDefaultsInput struct {
@@ -36,21 +36,21 @@ type listDefaultsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listDefaults(ctx context.Context, in *listDefaultsInput) (*answer[client.List[client.Default]], error) {
-	out := answer[client.List[client.Default]]{Body: client.List[client.Default]{Items: []client.Default{}}}
+func (a *API) listDefaults(ctx context.Context, in *listDefaultsInput) (*Response[client.List[client.Default]], error) {
+	out := Response[client.List[client.Default]]{Body: client.List[client.Default]{Items: []client.Default{}}}
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
-		may := sees(ctx, v, in.Account, "assignment:read")
+	out.Index, err = a.View(func(v *fsm.View) error {
+		may := Sees(ctx, v, in.Account, "assignment:read")
 		for _, d := range v.Defaults(in.Account) {
 			switch {
 			case d.ID <= in.After || may != nil && !may(d.Under):
 			case len(out.Body.Items) == in.Limit:
-				out.Body.Next = orNull(out.Body.Items[in.Limit-1].ID)
+				out.Body.Next = OrNull(out.Body.Items[in.Limit-1].ID)
 			default:
 				out.Body.Items = append(out.Body.Items, wireDefault(v, d))
 			}
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	return &out, err
 }
@@ -61,30 +61,30 @@ type putDefaultInput struct {
 	Body    client.Default
 }
 
-func (a *api) putDefault(ctx context.Context, in *putDefaultInput) (*answer[client.Default], error) {
+func (a *API) putDefault(ctx context.Context, in *putDefaultInput) (*Response[client.Default], error) {
 	x := &in.Body
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
-		Budgets: domainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays,
+		Budgets: DomainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays,
 	}
 	for _, capability := range slices.Sorted(maps.Keys(x.ApprovalLimits)) {
 		d.ApprovalLimits = append(d.ApprovalLimits, fsm.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
 	}
 	var old *fsm.Default
-	a.machine.View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
+	a.Machine().View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
 	if err := cmp.Or(a.allowDefault(ctx, &d, "assignment:write"), a.allowDefault(ctx, old, "assignment:write")); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, fsm.PutDefault{Default: d}); err != nil {
+	if err := a.Propose(ctx, fsm.PutDefault{Default: d}); err != nil {
 		return nil, err
 	}
-	a.tidy(ctx, in.Account)
-	var out answer[client.Default]
+	a.TidyDefaults(ctx, in.Account)
+	var out Response[client.Default]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		stored := v.Default(in.Account, in.ID)
 		if stored == nil {
-			return goneAgain("default", in.ID)
+			return GoneAgain("default", in.ID)
 		}
 		out.Body = wireDefault(v, stored)
 		return nil
@@ -95,11 +95,11 @@ func (a *api) putDefault(ctx context.Context, in *putDefaultInput) (*answer[clie
 // tidyWait is how long a write of a default waits until lists show it. Calls follow it at once.
 const tidyWait = 3 * time.Second
 
-// tidy gives spenders what a change of the defaults means for them. The leader does what is left.
-func (a *api) tidy(ctx context.Context, account string) {
+// TidyDefaults gives spenders what a change of the defaults means for them. The leader does what is left.
+func (a *API) TidyDefaults(ctx context.Context, account string) {
 	ctx, cancel := context.WithTimeout(ctx, tidyWait)
 	defer cancel()
-	_ = a.machine.Tidy(account, now(), func(b fsm.Body) error { return a.propose(ctx, b) })
+	_ = a.Machine().Tidy(account, Now(), func(b fsm.Body) error { return a.Propose(ctx, b) })
 }
 
 type defaultInput struct {
@@ -109,57 +109,57 @@ type defaultInput struct {
 
 // allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
 // of a type are below its entity; those of a subject's values are the entity's own.
-func (a *api) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+func (a *API) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
 	// A default's budgets are no allocations, and it may have some that the view does not show.
-	if whoAsks(ctx).actor.Type == fsm.ActorEmbed && !needs.Reads() {
-		return forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
+	if Caller(ctx).Actor().Type == fsm.ActorEmbed && !needs.Reads() {
+		return Forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
 	}
 	if d.Type != "" {
-		return a.allowBelow(ctx, d.Account, needs, d.Under)
+		return a.AllowBelow(ctx, d.Account, needs, d.Under)
 	}
-	return a.allow(ctx, d.Account, needs, d.Under)
+	return a.Allow(ctx, d.Account, needs, d.Under)
 }
 
 // defaultFor returns a default if the caller has a permission for it.
-func (a *api) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
-	_, err = a.view(func(v *fsm.View) error {
+func (a *API) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
+	_, err = a.View(func(v *fsm.View) error {
 		d = v.Default(account, id)
-		return mustHaveAccount(v, account)
+		return MustHaveAccount(v, account)
 	})
 	if err := cmp.Or(a.allowDefault(ctx, cmp.Or(d, &fsm.Default{Account: account, Under: account}), needs), err); err != nil {
 		return nil, err
 	}
 	if d == nil {
-		return nil, notFound("no default %q in account %q", shown(id), account)
+		return nil, NotFound("no default %q in account %q", Shown(id), account)
 	}
 	return d, nil
 }
 
-func (a *api) getDefault(ctx context.Context, in *defaultInput) (*answer[client.Default], error) {
+func (a *API) getDefault(ctx context.Context, in *defaultInput) (*Response[client.Default], error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
 		return nil, err
 	}
-	var out answer[client.Default]
-	a.machine.View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d) })
+	var out Response[client.Default]
+	a.Machine().View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d) })
 	return &out, nil
 }
 
-func (a *api) deleteDefault(ctx context.Context, in *defaultInput) (*done, error) {
+func (a *API) deleteDefault(ctx context.Context, in *defaultInput) (*Done, error) {
 	if _, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write"); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
+	if err := a.Propose(ctx, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
 		return nil, err
 	}
-	a.tidy(ctx, in.Account)
-	return &done{Index: a.applied()}, nil
+	a.TidyDefaults(ctx, in.Account)
+	return &Done{Index: a.Applied()}, nil
 }
 
 // valueOf returns the spender that a value of a default's subject is.
 func valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, invalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
+		return fsm.Spender{}, InvalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(d.Subject + ":" + value)}, nil
 }
@@ -172,7 +172,7 @@ type listValuesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listValues(ctx context.Context, in *listValuesInput) (*answer[client.List[client.SubjectValue]], error) {
+func (a *API) listValues(ctx context.Context, in *listValuesInput) (*Response[client.List[client.SubjectValue]], error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
 		return nil, err
@@ -181,30 +181,30 @@ func (a *api) listValues(ctx context.Context, in *listValuesInput) (*answer[clie
 	if err != nil {
 		return nil, err
 	}
-	spenders, next, err := a.machine.ListValues(in.Account, like, in.After, in.Limit)
+	spenders, next, err := a.Machine().ListValues(in.Account, like, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
 	items, place := make([]client.SubjectValue, len(spenders)), map[string]int{}
 	var budgets []fsm.Assignment
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for i, sp := range spenders {
 			place[sp.Subject] = i
 			items[i] = client.SubjectValue{
 				Value: strings.TrimPrefix(sp.Subject, d.Subject+":"), Subject: sp.Subject,
-				LastSeen: moment(v.Value(in.Account, sp).SeenAt), Balances: []client.Balance{},
+				LastSeen: Moment(v.Value(in.Account, sp).SeenAt), Balances: []client.Balance{},
 			}
 			for _, x := range v.BudgetsOf(in.Account, sp) {
 				budgets = append(budgets, *x)
 			}
 		}
 	})
-	index, balances, err := a.balancesOf(ctx, budgets)
+	index, balances, err := a.BalancesOf(ctx, budgets)
 	for _, b := range balances {
 		item := &items[place[b.Subject]]
 		item.Balances = append(item.Balances, b)
 	}
-	return &answer[client.List[client.SubjectValue]]{Index: index, Body: client.List[client.SubjectValue]{Items: items, Next: orNull(next)}}, err
+	return &Response[client.List[client.SubjectValue]]{Index: index, Body: client.List[client.SubjectValue]{Items: items, Next: OrNull(next)}}, err
 }
 
 type forgetValueInput struct {
@@ -213,7 +213,7 @@ type forgetValueInput struct {
 	Value   string `query:"value" required:"true" maxLength:"256"`
 }
 
-func (a *api) forgetValue(ctx context.Context, in *forgetValueInput) (*done, error) {
+func (a *API) forgetValue(ctx context.Context, in *forgetValueInput) (*Done, error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write")
 	if err != nil {
 		return nil, err
@@ -223,26 +223,26 @@ func (a *api) forgetValue(ctx context.Context, in *forgetValueInput) (*done, err
 		return nil, err
 	}
 	known := false
-	a.machine.View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
+	a.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
 	if !known {
-		return nil, notFound("default %q has no value %q", d.ID, shown(in.Value))
+		return nil, NotFound("default %q has no value %q", d.ID, Shown(in.Value))
 	}
-	if err := a.propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
+	if err := a.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 func wireDefault(v *fsm.View, d *fsm.Default) client.Default {
 	x := client.Default{
 		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays,
-		CreatedAt: momentOrNull(d.CreatedAt), UpdatedAt: momentOrNull(d.UpdatedAt),
+		CreatedAt: MomentOrNull(d.CreatedAt), UpdatedAt: MomentOrNull(d.UpdatedAt),
 	}
 	for i := range d.Budgets {
-		x.Budgets = append(x.Budgets, wireBudget(&d.Budgets[i]))
+		x.Budgets = append(x.Budgets, WireBudget(&d.Budgets[i]))
 	}
 	if len(d.ApprovalLimits) > 0 {
-		x.ApprovalLimits = amountsOf(d.ApprovalLimits)
+		x.ApprovalLimits = AmountsOf(d.ApprovalLimits)
 	}
 	if d.Subject != "" {
 		values := v.Value(d.Account, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values

@@ -23,18 +23,18 @@ type met struct {
 	boundTo string
 }
 
-func (a *api) effective(_ context.Context, in *effectiveInput) (*answer[client.Effective], error) {
+func (a *API) effective(_ context.Context, in *effectiveInput) (*Response[client.Effective], error) {
 	id := in.Key + in.Entity
 	if in.Key != "" && in.Entity != "" || id == "" {
-		return nil, invalidField("entity", "or key: name one of the two, and not both")
+		return nil, InvalidField("entity", "or key: name one of the two, and not both")
 	}
 	var all []met
-	index, err := a.view(func(v *fsm.View) (err error) {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+	index, err := a.View(func(v *fsm.View) (err error) {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if in.Key != "" && access.Of(v).Key(in.Account, in.Key) == nil {
-			return notFound("no key %q in account %q", in.Key, in.Account)
+			return NotFound("no key %q in account %q", in.Key, in.Account)
 		}
 		all, err = policiesMet(v, in.Account, id)
 		return err
@@ -42,7 +42,7 @@ func (a *api) effective(_ context.Context, in *effectiveInput) (*answer[client.E
 	if err != nil {
 		return nil, err
 	}
-	book, err := a.bookAt(0)
+	book, err := a.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (a *api) effective(_ context.Context, in *effectiveInput) (*answer[client.E
 	onlyTightest(out.RateLimits)
 	onlyTightest(out.Budgets)
 	onlyTightest(out.Concurrent)
-	return &answer[client.Effective]{Index: index, Body: out}, nil
+	return &Response[client.Effective]{Index: index, Body: out}, nil
 }
 
 // policiesMet returns the policies that apply to a call of an entity, in the order in which they
@@ -83,7 +83,7 @@ func (a *api) effective(_ context.Context, in *effectiveInput) (*answer[client.E
 func policiesMet(v *fsm.View, account, entity string) (all []met, err error) {
 	s := access.Of(v)
 	if v.Entity(account, entity) == nil {
-		return nil, noEntity(account, entity)
+		return nil, NoEntity(account, entity)
 	}
 	for id := entity; id != ""; id = v.Entity(account, id).Parent {
 		for _, b := range s.Bound(account, id) {

@@ -10,13 +10,13 @@ import (
 
 // allocateFromPools makes the budgets that an embedded view writes allocations of their pools, so the state
 // machine refuses a sum beyond the pool. A budget without a pool in the view is a cap.
-func (a *api) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
-	who := whoAsks(ctx)
-	if who.actor.Type != fsm.ActorEmbed {
+func (a *API) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
+	who := Caller(ctx)
+	if who.Actor().Type != fsm.ActorEmbed {
 		return nil
 	}
-	top := who.in(put.Account).Within
-	a.machine.View(func(v *fsm.View) {
+	top := who.In(put.Account).Within
+	a.Machine().View(func(v *fsm.View) {
 		for i := range put.Items {
 			x := &put.Items[i].Assignment
 			was := findAssignment(v, x)
@@ -25,7 +25,7 @@ func (a *api) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (e
 			case pool != nil:
 				x.Mode, x.Cadence = fsm.Allocated, pool.Cadence
 			case x.Mode == fsm.Allocated && (was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit):
-				err = forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
+				err = Forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
 			}
 		}
 	})
@@ -65,16 +65,16 @@ func prepaid(v *fsm.View, x *fsm.Assignment) bool {
 
 // addUnallocated says of each pool what is left to allocate. To an embedded view, every budget that can be
 // one is a pool.
-func (a *api) addUnallocated(ctx context.Context, account string, items []client.Kin) {
-	embedded := whoAsks(ctx).actor.Type == fsm.ActorEmbed
-	a.machine.View(func(v *fsm.View) {
+func (a *API) addUnallocated(ctx context.Context, account string, items []client.Kin) {
+	embedded := Caller(ctx).Actor().Type == fsm.ActorEmbed
+	a.Machine().View(func(v *fsm.View) {
 		for _, kin := range items {
 			for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: kin.ID}) {
 				i := slices.IndexFunc(kin.Budgets, func(b client.Balance) bool { return b.Assignment == x.ID })
 				if i < 0 || x.Unlimited || x.Policy != "" || x.Default != "" || prepaid(v, x) {
 					continue
 				}
-				if left, given := v.Unallocated(x, now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
+				if left, given := v.Unallocated(x, Now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
 					kin.Budgets[i].Unallocated = &left
 				}
 				if rest := v.Rest(x); rest != nil {

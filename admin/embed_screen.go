@@ -17,14 +17,14 @@ import (
 // An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays. So
 // every request with such a token passes a screen, in api.register: what it asks for, its answer and its error.
 
-// screen is what an embedded view may see. The nil screen hides nothing.
-type screen struct {
+// Screen is what an embedded view may see. The nil screen hides nothing.
+type Screen struct {
 	named []string // the capabilities that the token names; empty: all
 	costs bool     // it has ledger:read
 }
 
-func screenOf(t *embed.Token) *screen {
-	s := &screen{named: t.Capabilities, costs: slices.Contains(t.Only, "ledger:read")}
+func screenOf(t *embed.Token) *Screen {
+	s := &Screen{named: t.Capabilities, costs: slices.Contains(t.Only, "ledger:read")}
 	if s.costs && len(s.named) == 0 {
 		return nil
 	}
@@ -32,14 +32,14 @@ func screenOf(t *embed.Token) *screen {
 }
 
 // screenOfKey hides dollars from a key that pays in credits, as the gateway's responses do.
-func screenOfKey(v *fsm.View, k *access.Key) *screen {
-	if len(v.Derived()) > 0 && slices.ContainsFunc(heldByKey(v, k), func(h held) bool { return v.Capability(h.Capability).FromCost != nil }) {
-		return &screen{}
+func screenOfKey(v *fsm.View, k *access.Key) *Screen {
+	if len(v.Derived()) > 0 && slices.ContainsFunc(HeldByKey(v, k), func(h HeldBudget) bool { return v.Capability(h.Capability).FromCost != nil }) {
+		return &Screen{}
 	}
 	return nil
 }
 
-func (s *screen) hides(capability string) bool {
+func (s *Screen) Hides(capability string) bool {
 	switch {
 	case s == nil || capability == "":
 		return false
@@ -59,46 +59,46 @@ var (
 	}
 )
 
-func (s *screen) opens(rt *route) bool {
-	resource, _, _ := strings.Cut(string(rt.needs), ":")
-	return s.costs || rt.keys || slices.Contains(screenedRoutes, rt.id) || slices.Contains(screenedResources, resource) && rt.id != "test-gateway"
+func (s *Screen) opens(rt *Route) bool {
+	resource, _, _ := strings.Cut(string(rt.Needs), ":")
+	return s.costs || rt.Keys || slices.Contains(screenedRoutes, rt.ID) || slices.Contains(screenedResources, resource) && rt.ID != "test-gateway"
 }
 
 // screenRequest refuses a request that could show a cost, or that concerns a hidden capability.
-func (a *api) screenRequest(who *identity, rt *route, body []byte) error {
+func (a *API) screenRequest(who *Identity, rt *Route, body []byte) error {
 	s := who.screen
 	if s == nil {
 		return nil
 	}
 	if !s.opens(rt) {
-		return forbidden("this can show costs, so an embedded view needs ledger:read for it")
+		return Forbidden("this can show costs, so an embedded view needs ledger:read for it")
 	}
 	ids, doc := []string{who.target}, decodeAny(body)
 	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
 	for _, id := range ids {
-		if id != "" && s.hides(a.capabilityOf(who.account, id)) {
-			return notFound("no %q in account %q", shown(id), who.account)
+		if id != "" && s.Hides(a.capabilityOf(who.account, id)) {
+			return NotFound("no %q in account %q", Shown(id), who.account)
 		}
 	}
 	var err error
 	eachText(doc, "capability", func(id string) {
-		if s.hides(id) && who.key != nil {
-			err = forbidden("this key pays in credits, so it cannot name usd; use a capability of its balance")
-		} else if s.hides(id) {
-			err = forbidden("the token of this embedded view does not name the capability %q", shown(id))
+		if s.Hides(id) && who.key != nil {
+			err = Forbidden("this key pays in credits, so it cannot name usd; use a capability of its balance")
+		} else if s.Hides(id) {
+			err = Forbidden("the token of this embedded view does not name the capability %q", Shown(id))
 		}
 	})
 	return err
 }
 
-// keepHidden adds to a policy what its writer was not shown of the stored one, and so could not send back.
-func (s *screen) keepHidden(p, stored *client.Policy) {
-	p.Budgets = append(p.Budgets, slices.DeleteFunc(stored.Budgets, func(b client.Budget) bool { return !s.hides(b.Capability) })...)
-	p.RateLimits = append(p.RateLimits, slices.DeleteFunc(stored.RateLimits, func(l client.RateLimit) bool { return !s.hides(l.Capability) })...)
+// KeepHidden adds to a policy what its writer was not shown of the stored one, and so could not send back.
+func (s *Screen) KeepHidden(p, stored *client.Policy) {
+	p.Budgets = append(p.Budgets, slices.DeleteFunc(stored.Budgets, func(b client.Budget) bool { return !s.Hides(b.Capability) })...)
+	p.RateLimits = append(p.RateLimits, slices.DeleteFunc(stored.RateLimits, func(l client.RateLimit) bool { return !s.Hides(l.Capability) })...)
 }
 
 // capabilityOf returns the capability of a budget or of a request for more; of anything else, nothing.
-func (a *api) capabilityOf(account, id string) (capability string) {
+func (a *API) capabilityOf(account, id string) (capability string) {
 	if x, err := a.machine.Assignment(account, id); err == nil {
 		return x.Capability
 	}
@@ -139,7 +139,7 @@ func eachText(doc any, name string, f func(string)) {
 }
 
 // answer returns the body of an answer without what is hidden.
-func (s *screen) answer(body any) any {
+func (s *Screen) answer(body any) any {
 	if s == nil {
 		return body
 	}
@@ -153,9 +153,9 @@ func (s *screen) answer(body any) any {
 
 // prune removes every object of a hidden capability, and every amount of one. It reports whether doc itself
 // is such an object.
-func (s *screen) prune(doc any) (hidden bool) {
+func (s *Screen) prune(doc any) (hidden bool) {
 	object, _ := doc.(map[string]any)
-	if id, _ := object["capability"].(string); s.hides(id) {
+	if id, _ := object["capability"].(string); s.Hides(id) {
 		return true
 	}
 	for key, value := range object {
@@ -165,7 +165,7 @@ func (s *screen) prune(doc any) (hidden bool) {
 		case map[string]any:
 			if key == "this_month" || key == "usage" {
 				for id := range x {
-					if s.hides(id) {
+					if s.Hides(id) {
 						delete(x, id)
 					}
 				}
@@ -173,7 +173,7 @@ func (s *screen) prune(doc any) (hidden bool) {
 				delete(object, key)
 			}
 		default:
-			if !s.costs && s.hides(fsm.CapUSD) && (key == fsm.CapUSD || strings.HasSuffix(key, "_usd")) {
+			if !s.costs && s.Hides(fsm.CapUSD) && (key == fsm.CapUSD || strings.HasSuffix(key, "_usd")) {
 				delete(object, key)
 			}
 		}
@@ -182,17 +182,17 @@ func (s *screen) prune(doc any) (hidden bool) {
 }
 
 // screenError replaces a conflict that speaks of a hidden capability: it would have that budget's numbers.
-func (a *api) screenError(s *screen, err error) error {
+func (a *API) screenError(s *Screen, err error) error {
 	if s == nil {
 		return err
 	}
-	p := problemOf(err)
+	p := ProblemOf(err)
 	if p.Status != http.StatusConflict {
 		return err
 	}
 	a.machine.View(func(v *fsm.View) {
 		for word := range strings.FieldsSeq(p.Detail) {
-			if word = strings.TrimRight(word, ".,;:"); v.Capability(word) != nil && s.hides(word) {
+			if word = strings.TrimRight(word, ".,;:"); v.Capability(word) != nil && s.Hides(word) {
 				err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
 			}
 		}

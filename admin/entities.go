@@ -9,20 +9,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) entityRoutes() {
+func (a *API) entityRoutes() {
 	const path = "/v1/accounts/{account}/entities"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-entities", tag: "entities",
-		summary: "List an account's entities by id, the root and archived ones included", reach: ofAccount, needs: "entity:read", at: anywhere}, a.listEntities)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-entities", tag: "entities",
-		summary: "Create or change entities, all or none", reach: ofAccount, needs: "entity:write", at: inHandler}, a.putEntities)
-	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-entity", tag: "entities",
-		summary: "Get an entity", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.getEntity)
-	handle(a, route{method: http.MethodPost, path: path + "/{id}/archive", id: "archive-entity", tag: "entities",
-		summary: "Archive an entity with its subtree", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.archive(true))
-	handle(a, route{method: http.MethodPost, path: path + "/{id}/unarchive", id: "unarchive-entity", tag: "entities",
-		summary: "Restore an archived entity with its subtree", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.archive(false))
-	handle(a, route{method: http.MethodPost, path: path + "/{id}/move", id: "move-entity", tag: "entities",
-		summary: "Move an entity with its subtree to another parent", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.moveEntity)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-entities", Tag: "entities",
+		Summary: "List an account's entities by id, the root and archived ones included", Reach: OfAccount, Needs: "entity:read", At: Anywhere}, a.listEntities)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-entities", Tag: "entities",
+		Summary: "Create or change entities, all or none", Reach: OfAccount, Needs: "entity:write", At: InHandler}, a.putEntities)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-entity", Tag: "entities",
+		Summary: "Get an entity", Reach: OfAccount, Needs: "entity:read", At: "path.id"}, a.getEntity)
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/{id}/archive", ID: "archive-entity", Tag: "entities",
+		Summary: "Archive an entity with its subtree", Reach: OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(true))
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/{id}/unarchive", ID: "unarchive-entity", Tag: "entities",
+		Summary: "Restore an archived entity with its subtree", Reach: OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(false))
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
+		Summary: "Move an entity with its subtree to another parent", Reach: OfAccount, Needs: "entity:write", At: "path.id"}, a.moveEntity)
 }
 
 type listEntitiesInput struct {
@@ -31,19 +31,19 @@ type listEntitiesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listEntities(ctx context.Context, in *listEntitiesInput) (*answer[client.List[client.Entity]], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) listEntities(ctx context.Context, in *listEntitiesInput) (*Response[client.List[client.Entity]], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := listPart(ctx, a, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
+	items, next, err := ListPart(ctx, a, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
 		func(after string, limit int) ([]fsm.Entity, string, error) {
-			return a.machine.ListEntities(in.Account, after, limit)
+			return a.Machine().ListEntities(in.Account, after, limit)
 		})
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Entity]]{Index: index, Body: listOf(items, next, wireEntity)}, nil
+	return &Response[client.List[client.Entity]]{Index: index, Body: ListOf(items, next, wireEntity)}, nil
 }
 
 type putEntitiesInput struct {
@@ -51,26 +51,26 @@ type putEntitiesInput struct {
 	Body    client.Entities
 }
 
-func (a *api) putEntities(ctx context.Context, in *putEntitiesInput) (*answer[client.Entities], error) {
+func (a *API) putEntities(ctx context.Context, in *putEntitiesInput) (*Response[client.Entities], error) {
 	put := fsm.PutEntities{Account: in.Account, Items: make([]fsm.Entity, len(in.Body.Entities))}
 	for i, e := range in.Body.Entities {
 		put.Items[i] = fsm.Entity{
-			Account: in.Account, ID: e.ID, Type: e.Type, Parent: orEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
+			Account: in.Account, ID: e.ID, Type: e.Type, Parent: OrEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
 		}
 	}
 	if err := a.allowEntities(ctx, &put); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, put); err != nil {
+	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := answer[client.Entities]{Body: client.Entities{Entities: make([]client.Entity, len(put.Items))}}
+	out := Response[client.Entities]{Body: client.Entities{Entities: make([]client.Entity, len(put.Items))}}
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			e := v.Entity(in.Account, put.Items[i].ID)
 			if e == nil {
-				return goneAgain("entity", put.Items[i].ID)
+				return GoneAgain("entity", put.Items[i].ID)
 			}
 			out.Body.Entities[i] = wireEntity(e)
 		}
@@ -81,10 +81,10 @@ func (a *api) putEntities(ctx context.Context, in *putEntitiesInput) (*answer[cl
 
 // allowEntities judges a write of entities. One that exists belongs to the tier above it, and a new one to
 // the tier that it will hang below.
-func (a *api) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
+func (a *API) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	fresh := map[string]string{} // parents of new entities
 	var changed, parents []string
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for _, e := range put.Items {
 			if v.Entity(put.Account, e.ID) != nil {
 				changed = append(changed, e.ID)
@@ -98,19 +98,19 @@ func (a *api) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 			parents = append(parents, parent)
 		}
 	}
-	if err := a.allow(ctx, put.Account, "entity:write", changed...); err != nil {
+	if err := a.Allow(ctx, put.Account, "entity:write", changed...); err != nil {
 		return err
 	}
-	return a.allowBelow(ctx, put.Account, "entity:write", parents...)
+	return a.AllowBelow(ctx, put.Account, "entity:write", parents...)
 }
 
-func (a *api) getEntity(_ context.Context, in *keyInput) (*answer[client.Entity], error) {
+func (a *API) getEntity(_ context.Context, in *ObjectInput) (*Response[client.Entity], error) {
 	return a.readEntity(in.Account, in.ID)
 }
 
-func (a *api) archive(archived bool) func(context.Context, *keyInput) (*answer[client.Entity], error) {
-	return func(ctx context.Context, in *keyInput) (*answer[client.Entity], error) {
-		if err := a.propose(ctx, fsm.ArchiveEntity{Account: in.Account, ID: in.ID, Archived: archived}); err != nil {
+func (a *API) archive(archived bool) func(context.Context, *ObjectInput) (*Response[client.Entity], error) {
+	return func(ctx context.Context, in *ObjectInput) (*Response[client.Entity], error) {
+		if err := a.Propose(ctx, fsm.ArchiveEntity{Account: in.Account, ID: in.ID, Archived: archived}); err != nil {
 			return nil, err
 		}
 		return a.readEntity(in.Account, in.ID)
@@ -123,25 +123,25 @@ type moveEntityInput struct {
 	Body    client.MoveEntity
 }
 
-func (a *api) moveEntity(ctx context.Context, in *moveEntityInput) (*answer[client.Entity], error) {
-	if err := a.allowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
+func (a *API) moveEntity(ctx context.Context, in *moveEntityInput) (*Response[client.Entity], error) {
+	if err := a.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, fsm.MoveEntity{Account: in.Account, ID: in.ID, Parent: in.Body.Parent}); err != nil {
+	if err := a.Propose(ctx, fsm.MoveEntity{Account: in.Account, ID: in.ID, Parent: in.Body.Parent}); err != nil {
 		return nil, err
 	}
 	return a.readEntity(in.Account, in.ID)
 }
 
-func (a *api) readEntity(account, id string) (*answer[client.Entity], error) {
-	var out answer[client.Entity]
-	index, err := a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+func (a *API) readEntity(account, id string) (*Response[client.Entity], error) {
+	var out Response[client.Entity]
+	index, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		e := v.Entity(account, id)
 		if e == nil {
-			return noEntity(account, id)
+			return NoEntity(account, id)
 		}
 		out.Body = wireEntity(e)
 		return nil
@@ -152,8 +152,8 @@ func (a *api) readEntity(account, id string) (*answer[client.Entity], error) {
 
 func wireEntity(x *fsm.Entity) client.Entity {
 	e := client.Entity{
-		ID: x.ID, Type: x.Type, Parent: orNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
-		CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+		ID: x.ID, Type: x.Type, Parent: OrNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
+		CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
 	}
 	if e.Metadata == nil {
 		e.Metadata = map[string]string{}

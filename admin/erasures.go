@@ -13,10 +13,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) erasureRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/erasures", id: "erase-person", tag: "accounts",
-		summary: "Erase a member or an end user from every node, permanently; amounts and hashes stay. With dry_run, only say what would be removed and what would remain",
-		reach:   ofAccount, needs: people.PersonErase}, a.erase)
+func (a *API) erasureRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/erasures", ID: "erase-person", Tag: "accounts",
+		Summary: "Erase a member or an end user from every node, permanently; amounts and hashes stay. With dry_run, only say what would be removed and what would remain",
+		Reach:   OfAccount, Needs: people.PersonErase}, a.erase)
 }
 
 type eraseInput struct {
@@ -25,17 +25,17 @@ type eraseInput struct {
 }
 
 // erase answers with the plan of a moment before its entry. The audit entry has the counts of the entry itself.
-func (a *api) erase(ctx context.Context, in *eraseInput) (*answer[client.Erasure], error) {
+func (a *API) erase(ctx context.Context, in *eraseInput) (*Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
-	if err := a.machine.Version().Admits(c); err != nil {
+	if err := a.Machine().Version().Admits(c); err != nil {
 		return nil, err
 	}
-	preview, err := a.machine.PreviewErasure(ctx, c)
+	preview, err := a.Machine().PreviewErasure(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	// The state knows only the reservations that are rows. Nodes know those on their leases.
-	_, balances, err := a.balancesOf(ctx, preview.Budgets)
+	_, balances, err := a.BalancesOf(ctx, preview.Budgets)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (a *api) erase(ctx context.Context, in *eraseInput) (*answer[client.Erasure
 			return nil, fsm.ErrCallsUnderWay
 		}
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for _, n := range v.Nodes() {
 			if mayHaveEvents := n.RemovedAt == 0 && (n.Dead || n.Drained); mayHaveEvents {
 				preview.Remaining = append(preview.Remaining, "events that a node accepted before it went down: one with the name brings it back, so erase again when all nodes are up")
@@ -52,18 +52,18 @@ func (a *api) erase(ctx context.Context, in *eraseInput) (*answer[client.Erasure
 			}
 		}
 	})
-	out := wireErasure(&preview, strings.HasPrefix(c.Subject, memberPrefix))
+	out := wireErasure(&preview, strings.HasPrefix(c.Subject, MemberPrefix))
 	if out.DryRun = in.Body.DryRun; !out.DryRun {
-		if err := a.propose(ctx, c); err != nil {
+		if err := a.Propose(ctx, c); err != nil {
 			return nil, err
 		}
 		out.ID = c.ID
 	}
-	return &answer[client.Erasure]{Index: a.applied(), Body: out}, nil
+	return &Response[client.Erasure]{Index: a.Applied(), Body: out}, nil
 }
 
 func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
-	out := client.Erasure{Pseudonym: orNull(p.Pseudonym), Removed: map[string]int64{}, ClearLines: p.ClearLines, ClearEntries: p.ClearEntries}
+	out := client.Erasure{Pseudonym: OrNull(p.Pseudonym), Removed: map[string]int64{}, ClearLines: p.ClearLines, ClearEntries: p.ClearEntries}
 	for kind, n := range p.Removed {
 		out.Removed[kind] = int64(n)
 	}
@@ -82,9 +82,9 @@ func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
 }
 
 // pseudonymize returns the change of an account's setting, or nil if the request has none.
-func (a *api) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
-	if subjects == nil || len(*subjects) == 0 && !a.machine.Names(account).Used() {
+func (a *API) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
+	if subjects == nil || len(*subjects) == 0 && !a.Machine().Names(account).Used() {
 		return nil, nil // so a request that asks for nothing new also works during an upgrade
 	}
-	return a.machine.NewPseudonymize(ctx, account, *subjects)
+	return a.Machine().NewPseudonymize(ctx, account, *subjects)
 }

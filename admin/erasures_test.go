@@ -25,7 +25,7 @@ const (
 )
 
 // usedBy records an event of a member and an end user, which charges the budgets that they have at the root.
-func (p *plane) usedBy(account, id, member, endUser, model string, usd int64, at time.Time) {
+func (p *Plane) usedBy(account, id, member, endUser, model string, usd int64, at time.Time) {
 	e := fsm.Event{
 		Account: account, ID: id, Hash: TokenDigest(id), Member: member, Model: model, Chain: []string{account},
 		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
@@ -33,7 +33,7 @@ func (p *plane) usedBy(account, id, member, endUser, model string, usd int64, at
 	if endUser != "" {
 		e.Subjects = fsm.Subjects("end_user:" + endUser + "\n")
 	}
-	p.machine.View(func(v *fsm.View) {
+	p.Machine.View(func(v *fsm.View) {
 		for _, subject := range []string{"member:" + member, "end_user:" + endUser} {
 			for _, a := range v.BudgetsOf(account, fsm.Spender{Entity: account, Subject: subject}) {
 				start, _ := a.Cadence.Period(e.At)
@@ -41,13 +41,13 @@ func (p *plane) usedBy(account, id, member, endUser, model string, usd int64, at
 			}
 		}
 	})
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
 }
 
 // itemTexts returns the items of a list as texts.
-func (p *plane) itemTexts(path string, text func(item json.RawMessage) string) (all []string) {
+func (p *Plane) itemTexts(path string, text func(item json.RawMessage) string) (all []string) {
 	for after := ""; ; {
-		page := decoded[client.List[json.RawMessage]](p.t.(*testing.T), p.must("GET", path+after, "").body)
+		page := Decoded[client.List[json.RawMessage]](p.T.(*testing.T), p.Must("GET", path+after, "").Body)
 		for _, item := range page.Items {
 			all = append(all, text(item))
 		}
@@ -60,14 +60,14 @@ func (p *plane) itemTexts(path string, text func(item json.RawMessage) string) (
 
 // Three accounts get the same events. One has names, one has pseudonyms, and one changes its mind again and again.
 func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
-	p := newPlane(t)
-	p.must("PUT", "/v1/accounts/always", `{"name":"Always","pseudonymize":["member","end_user"]}`)
-	p.must("PUT", "/v1/accounts/mixed", `{"name":"Mixed"}`)
+	p := NewPlane(t)
+	p.Must("PUT", "/v1/accounts/always", `{"name":"Always","pseudonymize":["member","end_user"]}`)
+	p.Must("PUT", "/v1/accounts/mixed", `{"name":"Mixed"}`)
 	members, users := []string{"", "ada@acme.test", "bo@acme.test", "ü@acme.test"}, []string{"", "u-1", "u 2", "~x", "äsa"}
 	rng, today := rand.New(rand.NewPCG(6, 1)), time.Now().UTC().Truncate(24*time.Hour)
 	for i := range 120 {
 		if i%30 == 29 {
-			p.must("PUT", "/v1/accounts/mixed", []string{peoplePseudonyms, `{"pseudonymize":[]}`, `{"pseudonymize":["end_user"]}`, peoplePseudonyms}[i/30])
+			p.Must("PUT", "/v1/accounts/mixed", []string{peoplePseudonyms, `{"pseudonymize":[]}`, `{"pseudonymize":["end_user"]}`, peoplePseudonyms}[i/30])
 		}
 		member, user, model := members[rng.IntN(len(members))], users[rng.IntN(len(users))], []string{"a", "b", "c"}[rng.IntN(3)]
 		at := today.Add(-time.Duration(1+rng.IntN(150)) * time.Minute)
@@ -78,14 +78,14 @@ func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
 	span := fmt.Sprintf("from=%s&to=%s", today.Add(-24*time.Hour).Format(time.RFC3339), today.Format(time.RFC3339))
 	asText := func(item json.RawMessage) string { return string(item) }
 	namedLine := func(item json.RawMessage) string {
-		l := decoded[client.LedgerLine](t, item)
+		l := Decoded[client.LedgerLine](t, item)
 		name := func(stored string) string {
 			if named, ok := l.Names[stored]; ok {
 				return named
 			}
 			return stored
 		}
-		return fmt.Sprint(l.Seq, name(orEmpty(l.Member)), " ", name(l.Subjects["end_user"]))
+		return fmt.Sprint(l.Seq, name(OrEmpty(l.Member)), " ", name(l.Subjects["end_user"]))
 	}
 	for _, filter := range []string{"", "&member=ada@acme.test", "&member=%C3%BC@acme.test", "&subject=end_user:u+2", "&member=bo@acme.test&subject=end_user:%C3%A4sa", "&member=nobody"} {
 		compare := func(path string, ordered bool, text func(json.RawMessage) string) {
@@ -113,9 +113,9 @@ func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"usage/top?group_by=member&capability=usd&limit=2&", "usage/top?group_by=subject:end_user&capability=usd&limit=2&", "statements/preview?group_by=subject:end_user&"} {
-		want := p.must("GET", "/v1/accounts/acme/"+path+span, "").json
+		want := p.Must("GET", "/v1/accounts/acme/"+path+span, "").JSON
 		for _, account := range []string{"always", "mixed"} {
-			got := p.must("GET", "/v1/accounts/"+account+"/"+path+span, "").json
+			got := p.Must("GET", "/v1/accounts/"+account+"/"+path+span, "").JSON
 			for _, field := range []string{"items", "series", "groups", "subtotals"} {
 				if diff := cmp.Diff(want[field], got[field]); diff != "" {
 					t.Errorf("%s/%s, %s (-names +pseudonyms):\n%s", account, path, field, diff)
@@ -126,50 +126,50 @@ func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
 }
 
 func TestAnOldValueThatLooksLikeAPseudonymGetsNobodysName(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	p.usedBy("acme", "old", "", "~1", "m", 1, time.Now())
-	p.must("PUT", "/v1/accounts/acme", peoplePseudonyms)
+	p.Must("PUT", "/v1/accounts/acme", peoplePseudonyms)
 	p.usedBy("acme", "new", "", "jane", "m", 1, time.Now())
-	if got := p.must("GET", "/v1/accounts/acme/ledger?subject=end_user:jane", "").items("event_id"); !slices.Equal(got, []string{"new"}) {
+	if got := p.Must("GET", "/v1/accounts/acme/ledger?subject=end_user:jane", "").Items("event_id"); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("jane has the events %q", got)
 	}
 }
 
 // inState returns which of some texts any row of the replicated state has.
-func (p *plane) inState(texts ...string) []string {
-	found, err := filesearch.In("state", p.must("POST", "/v1/cluster/backup", "").body, texts...)
+func (p *Plane) inState(texts ...string) []string {
+	found, err := filesearch.In("state", p.Must("POST", "/v1/cluster/backup", "").Body, texts...)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return found
 }
 
 // useEverywhere makes a member with an address, and puts the address in every place that takes one. It returns the member's id.
-func (f *front) useEverywhere(email string) (member string) {
+func (f *Front) useEverywhere(email string) (member string) {
 	const account = "/v1/accounts/acme"
 	with := func(body string) string { return strings.ReplaceAll(body, "EMAIL", email) }
-	f.join("owner@acme.test")
-	her := f.browser()
-	her.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Marguerite Marked","password":%q}`, f.invite(email, "owner", "acme"), goodPassword))
-	member = her.must(0, "GET", account+"/me", "").json["member"].(map[string]any)["id"].(string)
-	her.must(0, "POST", "/v1/me/tokens", with(`{"name":"of EMAIL","account":"acme","permissions":["key:read"]}`))
-	her.must(0, "PUT", "/v1/accounts/acme", `{"name":"Acme Inc."}`)
-	her.must(0, "POST", account+"/keys", with(`{"name":"EMAIL on a laptop","entity":"acme","own":true}`))
-	f.must("POST", account+"/keys", with(`{"name":"shared with EMAIL","entity":"acme"}`))
-	f.must("POST", "/v1/tokens", with(`{"name":"for EMAIL","role":"auditor","account":"acme"}`))
-	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"user"}]}`)
-	f.must("PUT", account+"/entities", with(`{"entities":[{"id":"desk","type":"user","name":"EMAIL","metadata":{"contact":"mailto:EMAIL"}}]}`))
-	f.must("PUT", account+"/policies/only", with(`{"members":{"allow":["EMAIL"]}}`))
-	f.must("PUT", account+"/policies/all-but", with(`{"members":{"deny":["EMAIL","bo@acme.test"]}}`))
-	f.must("PUT", account+"/channels/mail", with(`{"type":"email","to":["EMAIL"],"to_concerned":true,"events":["*"]}`))
-	f.must("PUT", account+"/assignments", with(`{"assignments":[{"entity":"desk","capability":"usd","limit":9,"cadence":"month"},
+	f.Join("owner@acme.test")
+	her := f.NewBrowser()
+	her.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Marguerite Marked","password":%q}`, f.Invite(email, "owner", "acme"), GoodPassword))
+	member = her.Must(0, "GET", account+"/me", "").JSON["member"].(map[string]any)["id"].(string)
+	her.Must(0, "POST", "/v1/me/tokens", with(`{"name":"of EMAIL","account":"acme","permissions":["key:read"]}`))
+	her.Must(0, "PUT", "/v1/accounts/acme", `{"name":"Acme Inc."}`)
+	her.Must(0, "POST", account+"/keys", with(`{"name":"EMAIL on a laptop","entity":"acme","own":true}`))
+	f.Must("POST", account+"/keys", with(`{"name":"shared with EMAIL","entity":"acme"}`))
+	f.Must("POST", "/v1/tokens", with(`{"name":"for EMAIL","role":"auditor","account":"acme"}`))
+	f.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"user"}]}`)
+	f.Must("PUT", account+"/entities", with(`{"entities":[{"id":"desk","type":"user","name":"EMAIL","metadata":{"contact":"mailto:EMAIL"}}]}`))
+	f.Must("PUT", account+"/policies/only", with(`{"members":{"allow":["EMAIL"]}}`))
+	f.Must("PUT", account+"/policies/all-but", with(`{"members":{"deny":["EMAIL","bo@acme.test"]}}`))
+	f.Must("PUT", account+"/channels/mail", with(`{"type":"email","to":["EMAIL"],"to_concerned":true,"events":["*"]}`))
+	f.Must("PUT", account+"/assignments", with(`{"assignments":[{"entity":"desk","capability":"usd","limit":9,"cadence":"month"},
 		{"entity":"acme","subject":"member:EMAIL","capability":"usd","limit":10,"cadence":"month","alert_thresholds":[50]},
 		{"entity":"acme","subject":"end_user:EMAIL","capability":"usd","limit":10,"cadence":"month","alert_thresholds":[50]}]}`))
-	desk := f.assignment("desk", "usd").ID
-	f.must("POST", account+"/assignments/"+desk+"/raises", with(`{"amount":1,"reason":"EMAIL asked"}`))
-	her.must(0, "POST", account+"/requests", with(`{"assignment":"`+desk+`","amount":1,"reason":"reach me at EMAIL"}`))
-	if r := f.call(f.root, "POST", account+"/members", with(`{"email":"EMAIL","roles":[{"role":"owner","entity":"acme"}]}`)); r.status != 409 {
-		f.t.Fatalf("a second invitation: %d %s", r.status, r.body)
+	desk := f.Assignment("desk", "usd").ID
+	f.Must("POST", account+"/assignments/"+desk+"/raises", with(`{"amount":1,"reason":"EMAIL asked"}`))
+	her.Must(0, "POST", account+"/requests", with(`{"assignment":"`+desk+`","amount":1,"reason":"reach me at EMAIL"}`))
+	if r := f.Call(f.Root, "POST", account+"/members", with(`{"email":"EMAIL","roles":[{"role":"owner","entity":"acme"}]}`)); r.Status != 409 {
+		f.T.Fatalf("a second invitation: %d %s", r.Status, r.Body)
 	}
 	f.usedBy("acme", "e1", email, email, "m", 6, time.Now())
 	f.usedBy("acme", "e2", strings.ToUpper(email), "", "m", 1, time.Now())
@@ -178,26 +178,26 @@ func (f *front) useEverywhere(email string) (member string) {
 
 func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 	const email = "marked@acme.test"
-	f := newFront(t)
-	f.must("PUT", "/v1/accounts/acme", peoplePseudonyms)
+	f := NewFront(t)
+	f.Must("PUT", "/v1/accounts/acme", peoplePseudonyms)
 	member := f.useEverywhere(email)
 	for _, path := range []string{"ledger", "alerts?event=budget.*", "alerts?event=request.*", "audit?action=assignment.put", "audit?action=request.create"} {
-		if r := f.must("GET", "/v1/accounts/acme/"+path, ""); !strings.Contains(string(r.body), email) {
-			t.Errorf("%s does not show the name: %s", path, r.body)
+		if r := f.Must("GET", "/v1/accounts/acme/"+path, ""); !strings.Contains(string(r.Body), email) {
+			t.Errorf("%s does not show the name: %s", path, r.Body)
 		}
 	}
 	asMember := `{"subject":"member:Marked@acme.test"}`
-	if r := f.call(f.root, "POST", erasures, asMember); r.status != 409 {
-		t.Fatalf("a member who is not removed: %d %s", r.status, r.body)
+	if r := f.Call(f.Root, "POST", erasures, asMember); r.Status != 409 {
+		t.Fatalf("a member who is not removed: %d %s", r.Status, r.Body)
 	}
-	f.must("DELETE", "/v1/accounts/acme/members/"+member, "")
-	ledger := f.must("GET", "/v1/accounts/acme/ledger", "").items("hash")
+	f.Must("DELETE", "/v1/accounts/acme/members/"+member, "")
+	ledger := f.Must("GET", "/v1/accounts/acme/ledger", "").Items("hash")
 
-	dry := decoded[client.Erasure](t, f.must("POST", erasures, strings.Replace(asMember, "{", `{"dry_run":true,`, 1)).body)
+	dry := Decoded[client.Erasure](t, f.Must("POST", erasures, strings.Replace(asMember, "{", `{"dry_run":true,`, 1)).Body)
 	if len(f.inState(email)) == 0 || dry.ID != "" {
 		t.Fatalf("the dry run has erased: %+v", dry)
 	}
-	done := decoded[client.Erasure](t, f.must("POST", erasures, asMember).body)
+	done := Decoded[client.Erasure](t, f.Must("POST", erasures, asMember).Body)
 	dry.ID, dry.DryRun = done.ID, false
 	if diff := cmp.Diff(dry, done); diff != "" {
 		t.Errorf("(-dry run +erasure):\n%s", diff)
@@ -206,48 +206,48 @@ func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 	if diff := cmp.Diff(want, done.Removed); diff != "" || done.ClearLines+done.ClearEntries != 0 || !strings.Contains(done.Remaining[0], "subject end_user") {
 		t.Errorf("%+v; removed (-want +got):\n%s", done, diff)
 	}
-	f.must("POST", erasures, `{"subject":"end_user:`+email+`"}`)
+	f.Must("POST", erasures, `{"subject":"end_user:`+email+`"}`)
 	if found := f.inState(email, "Marguerite"); len(found) > 0 {
 		t.Errorf("the state still has %q", found)
 	}
 
-	if got := f.must("GET", "/v1/accounts/acme/ledger?member="+*done.Pseudonym, "").items("hash"); !slices.Equal(got, ledger) {
+	if got := f.Must("GET", "/v1/accounts/acme/ledger?member="+*done.Pseudonym, "").Items("hash"); !slices.Equal(got, ledger) {
 		t.Errorf("the lines of %s have the hashes %q, and had %q", *done.Pseudonym, got, ledger)
 	}
-	if r := f.must("GET", "/v1/audit/verify", ""); r.json["valid"] != true {
-		t.Errorf("the audit trail: %s", r.body)
+	if r := f.Must("GET", "/v1/audit/verify", ""); r.JSON["valid"] != true {
+		t.Errorf("the audit trail: %s", r.Body)
 	}
-	if r := f.must("GET", "/v1/accounts/acme/audit?action=person.erase&target="+done.ID, ""); !strings.Contains(string(r.body), `"pseudonym":"`+*done.Pseudonym+`"`) {
-		t.Errorf("the erasure's audit entry: %s", r.body)
+	if r := f.Must("GET", "/v1/accounts/acme/audit?action=person.erase&target="+done.ID, ""); !strings.Contains(string(r.Body), `"pseudonym":"`+*done.Pseudonym+`"`) {
+		t.Errorf("the erasure's audit entry: %s", r.Body)
 	}
-	if allow := decoded[client.Policy](t, f.must("GET", "/v1/accounts/acme/policies/only", "").body).Members.Allow; len(allow) != 1 {
+	if allow := Decoded[client.Policy](t, f.Must("GET", "/v1/accounts/acme/policies/only", "").Body).Members.Allow; len(allow) != 1 {
 		t.Errorf("a policy that allowed only her now allows %q", allow)
 	}
-	if r := f.browser().do(0, "POST", "/v1/sessions", credentialsOf(email, goodPassword, "")); r.status < 400 {
-		t.Errorf("she signs in: %s", r.body)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/sessions", CredentialsOf(email, GoodPassword, "")); r.Status < 400 {
+		t.Errorf("she signs in: %s", r.Body)
 	}
-	if again := f.must("POST", "/v1/accounts/acme/members", `{"email":"`+email+`"}`).json["id"]; again == member {
+	if again := f.Must("POST", "/v1/accounts/acme/members", `{"email":"`+email+`"}`).JSON["id"]; again == member {
 		t.Error("an invitation has brought the erased member back")
 	}
 }
 
 func TestAnErasureWithoutPseudonymsSaysWhatRemains(t *testing.T) {
 	const email = "marked@acme.test"
-	f := newFront(t)
-	f.must("DELETE", "/v1/accounts/acme/members/"+f.useEverywhere(email), "")
-	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+email+`","type":"user"}]}`)
-	f.must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
-	f.must("POST", "/v1/accounts/other/members", `{"email":"`+email+`"}`)
-	x := decoded[client.Erasure](t, f.must("POST", erasures, `{"subject":"member:`+email+`"}`).body)
+	f := NewFront(t)
+	f.Must("DELETE", "/v1/accounts/acme/members/"+f.useEverywhere(email), "")
+	f.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+email+`","type":"user"}]}`)
+	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
+	f.Must("POST", "/v1/accounts/other/members", `{"email":"`+email+`"}`)
+	x := Decoded[client.Erasure](t, f.Must("POST", erasures, `{"subject":"member:`+email+`"}`).Body)
 	if x.Pseudonym != nil || x.ClearLines != 2 || x.ClearEntries < 10 || !strings.Contains(x.Remaining[2], "entity "+email) {
 		t.Errorf("%+v", x)
 	}
 	for _, path := range []string{"alerts", "leavers", "audit?action=person.erase"} {
-		if r := f.must("GET", "/v1/accounts/acme/"+path, ""); strings.Contains(string(r.body), email) {
-			t.Errorf("%s has the name: %s", path, r.body)
+		if r := f.Must("GET", "/v1/accounts/acme/"+path, ""); strings.Contains(string(r.Body), email) {
+			t.Errorf("%s has the name: %s", path, r.Body)
 		}
 	}
-	deliveries, _, err := notice.List(f.machine, "acme", "mail", "", 100)
+	deliveries, _, err := notice.List(f.Machine, "acme", "mail", "", 100)
 	if err != nil || len(deliveries) == 0 {
 		t.Fatalf("no deliveries: %v", err)
 	}
@@ -256,38 +256,38 @@ func TestAnErasureWithoutPseudonymsSaysWhatRemains(t *testing.T) {
 			t.Errorf("a delivery has the name: %s", text)
 		}
 	}
-	if got := f.must("GET", "/v1/accounts/other/members", "").items("email"); !slices.Equal(got, []string{email}) {
+	if got := f.Must("GET", "/v1/accounts/other/members", "").Items("email"); !slices.Equal(got, []string{email}) {
 		t.Errorf("the other account has the members %q", got)
 	}
 }
 
 func TestOnlyAnOwnerErasesAndNotWhileCallsRun(t *testing.T) {
-	f := newFront(t)
-	owner, body := f.join("owner@acme.test"), `{"subject":"end_user:u-17"}`
+	f := NewFront(t)
+	owner, body := f.Join("owner@acme.test"), `{"subject":"end_user:u-17"}`
 	all, _ := json.Marshal(people.Permissions)
-	f.must("PUT", "/v1/accounts/acme/roles/deputy", `{"name":"Deputy","tier":"account","permissions":`+string(all)+`}`)
-	deputy := f.browser()
-	deputy.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Bo","password":%q}`, f.invite("bo@acme.test", "deputy", "acme"), goodPassword))
-	if r := deputy.do(0, "POST", erasures, body); r.status != 403 {
-		t.Errorf("a role with every other permission: %d %s", r.status, r.body)
+	f.Must("PUT", "/v1/accounts/acme/roles/deputy", `{"name":"Deputy","tier":"account","permissions":`+string(all)+`}`)
+	deputy := f.NewBrowser()
+	deputy.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Bo","password":%q}`, f.Invite("bo@acme.test", "deputy", "acme"), GoodPassword))
+	if r := deputy.Do(0, "POST", erasures, body); r.Status != 403 {
+		t.Errorf("a role with every other permission: %d %s", r.Status, r.Body)
 	}
-	if r := f.call(f.root, "PUT", "/v1/accounts/acme/roles/eraser", `{"name":"x","tier":"account","permissions":["person:erase"]}`); r.status != 400 {
-		t.Errorf("a custom role with the permission: %d %s", r.status, r.body)
+	if r := f.Call(f.Root, "PUT", "/v1/accounts/acme/roles/eraser", `{"name":"x","tier":"account","permissions":["person:erase"]}`); r.Status != 400 {
+		t.Errorf("a custom role with the permission: %d %s", r.Status, r.Body)
 	}
 	for _, subject := range []string{"u-17", "End:u", "end_user:", `end_user:a\nb`} {
-		if r := owner.do(0, "POST", erasures, `{"subject":"`+subject+`"}`); r.status != 400 || r.field() != "subject" {
-			t.Errorf("%q: %d %s", subject, r.status, r.body)
+		if r := owner.Do(0, "POST", erasures, `{"subject":"`+subject+`"}`); r.Status != 400 || r.Field() != "subject" {
+			t.Errorf("%q: %d %s", subject, r.Status, r.Body)
 		}
 	}
-	f.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","subject":"end_user:u-17","capability":"usd","limit":10,"cadence":"month"}]}`)
-	f.machine.View(func(v *fsm.View) {
-		f.reserved[v.BudgetsOf("acme", fsm.Spender{Entity: "acme", Subject: "end_user:u-17"})[0].Num] = 1
+	f.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","subject":"end_user:u-17","capability":"usd","limit":10,"cadence":"month"}]}`)
+	f.Machine.View(func(v *fsm.View) {
+		f.Reserved[v.BudgetsOf("acme", fsm.Spender{Entity: "acme", Subject: "end_user:u-17"})[0].Num] = 1
 	})
-	if r := owner.do(0, "POST", erasures, body); r.status != 409 {
-		t.Errorf("with a reservation on a node's lease: %d %s", r.status, r.body)
+	if r := owner.Do(0, "POST", erasures, body); r.Status != 409 {
+		t.Errorf("with a reservation on a node's lease: %d %s", r.Status, r.Body)
 	}
-	clear(f.reserved)
-	if x := decoded[client.Erasure](t, owner.must(0, "POST", erasures, body).body); x.Removed["budgets"] != 1 {
+	clear(f.Reserved)
+	if x := Decoded[client.Erasure](t, owner.Must(0, "POST", erasures, body).Body); x.Removed["budgets"] != 1 {
 		t.Errorf("%+v", x)
 	}
 }

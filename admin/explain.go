@@ -44,10 +44,10 @@ func tokenGives(role fsm.Role, action string) bool {
 	return false
 }
 
-func (a *api) explainRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/explain", id: "explain", tag: "members", reads: true,
-		summary: "Explain whether a member or token has a permission on an entity; callers can always ask about themselves, and about others if they can read members there",
-		reach:   ofAccount, needs: anyMember}, a.explain)
+func (a *API) explainRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/explain", ID: "explain", Tag: "members", Reads: true,
+		Summary: "Explain whether a member or token has a permission on an entity; callers can always ask about themselves, and about others if they can read members there",
+		Reach:   OfAccount, Needs: AnyMember}, a.explain)
 }
 
 type explainInput struct {
@@ -55,40 +55,40 @@ type explainInput struct {
 	Body    client.Question
 }
 
-func (a *api) explain(ctx context.Context, in *explainInput) (*answer[client.Explanation], error) {
+func (a *API) explain(ctx context.Context, in *explainInput) (*Response[client.Explanation], error) {
 	q := &in.Body
 	switch {
 	case (q.Member == "") == (q.Token == ""):
-		return nil, invalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or a token (tok_…), not its secret")
+		return nil, InvalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or a token (tok_…), not its secret")
 	case q.Action != string(people.PersonErase) && !people.Permission(q.Action).Valid():
-		return nil, invalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
+		return nil, InvalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
 	case q.Member != "":
 		return a.explainMember(ctx, in.Account, q, nil)
 	}
 	var own *people.Token
 	var of *people.Member
-	a.machine.View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, now()) })
+	a.Machine().View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, Now()) })
 	if of != nil {
 		q.Member = of.ID
 		return a.explainMember(ctx, in.Account, q, own)
 	}
-	if err := a.allow(ctx, in.Account, "token:read", in.Account); err != nil {
+	if err := a.Allow(ctx, in.Account, "token:read", in.Account); err != nil {
 		return nil, err
 	}
 	token, err := a.tokenSeen(ctx, q.Token)
 	if err != nil {
 		return nil, err
 	}
-	var out answer[client.Explanation]
-	out.Index, err = a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+	var out Response[client.Explanation]
+	out.Index, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		var path []string
 		for id := q.Entity; id != ""; {
 			e := v.Entity(in.Account, id)
 			if e == nil {
-				return noEntity(in.Account, q.Entity)
+				return NoEntity(in.Account, q.Entity)
 			}
 			path, id = append(path, e.ID), e.Parent
 		}
@@ -104,23 +104,23 @@ func (a *api) explain(ctx context.Context, in *explainInput) (*answer[client.Exp
 
 // explainMember answers with the judgement that decides the member's own requests, or those of a
 // personal token of the member, if by is one.
-func (a *api) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*answer[client.Explanation], error) {
-	if who := whoAsks(ctx); !who.is(q.Member) {
-		if err := a.allow(ctx, account, "member:read", q.Entity); err != nil {
+func (a *API) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*Response[client.Explanation], error) {
+	if who := Caller(ctx); !who.Is(q.Member) {
+		if err := a.Allow(ctx, account, "member:read", q.Entity); err != nil {
 			return nil, err
 		}
 	}
-	var out answer[client.Explanation]
+	var out Response[client.Explanation]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		s := people.Of(v)
 		m := s.Member(account, q.Member)
 		if v.Account(account) == nil || m == nil || m.Removed {
-			return notFound("no member %q in account %q", q.Member, account)
+			return NotFound("no member %q in account %q", q.Member, account)
 		}
 		j := s.Judge(v, &people.Rights{Account: account, ID: m.ID, Grants: m.Grants}, people.Permission(q.Action), q.Entity)
 		if j.Path == nil {
-			return noEntity(account, q.Entity)
+			return NoEntity(account, q.Entity)
 		}
 		held := slices.DeleteFunc(slices.Clone(m.Grants), func(g people.Grant) bool { return !slices.Contains(j.Path, g.Entity) }) // the others decide nothing here
 		out.Body = client.Explanation{
@@ -145,7 +145,7 @@ func (a *api) explainMember(ctx context.Context, account string, q *client.Quest
 
 // explainOwnToken judges a personal token by itself, whatever roles its member has.
 func explainOwnToken(v *fsm.View, t *people.Token, m *people.Member, action string) *client.TokenSaid {
-	out := &client.TokenSaid{Owner: *wireOwner(v, m.Account, m.ID), Closed: t.CreatedAt <= m.SignedOutAt || !people.Of(v).OpensTo(m, t.Factors)}
+	out := &client.TokenSaid{Owner: *WireOwner(v, m.Account, m.ID), Closed: t.CreatedAt <= m.SignedOutAt || !people.Of(v).OpensTo(m, t.Factors)}
 	for _, p := range t.Permissions {
 		out.Permissions = append(out.Permissions, string(p))
 	}

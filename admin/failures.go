@@ -27,7 +27,7 @@ const (
 )
 
 // failed counts a failed sign-in. person is empty for an email that nobody has.
-func (a *api) failed(person, ip string) {
+func (a *API) failed(person, ip string) {
 	f := &a.failures
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -46,7 +46,7 @@ func (a *api) failed(person, ip string) {
 	}
 }
 
-func (a *api) writeFailures() {
+func (a *API) writeFailures() {
 	f := &a.failures
 	f.mu.Lock()
 	c := people.CountFailures{Unknown: f.unknown}
@@ -57,9 +57,9 @@ func (a *api) writeFailures() {
 	f.counts, f.unknown, f.planned = nil, 0, false
 	f.mu.Unlock()
 	slices.SortFunc(c.Failures, func(a, b people.Failure) int { return cmp.Or(cmp.Compare(a.Person, b.Person), cmp.Compare(a.IP, b.IP)) })
-	ctx, cancel := context.WithTimeout(context.Background(), writeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), WriteWait)
 	defer cancel()
-	if _, err := a.cluster.Propose(ctx, fsm.Actor{Type: "node", ID: a.node}, people.Body(c)); err != nil {
-		a.log.Warn("failed sign-ins are not in the audit trail", "count", c.Unknown+int64(len(c.Failures)), "error", err)
+	if _, err := a.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}, people.Body(c)); err != nil {
+		a.Log().Warn("failed sign-ins are not in the audit trail", "count", c.Unknown+int64(len(c.Failures)), "error", err)
 	}
 }

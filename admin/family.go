@@ -9,12 +9,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *api) familyRoutes() {
+func (a *API) familyRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}"
-	handle(a, route{method: http.MethodGet, path: path + "/children", id: "list-children", tag: "entities",
-		summary: "List an entity's children by id, with or without budgets; archived entities are included", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.listChildren)
-	handle(a, route{method: http.MethodGet, path: path + "/chain", id: "get-chain", tag: "entities",
-		summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.getChain)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/children", ID: "list-children", Tag: "entities",
+		Summary: "List an entity's children by id, with or without budgets; archived entities are included", Reach: OfAccount, Needs: "entity:read", At: "path.id"}, a.listChildren)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/chain", ID: "get-chain", Tag: "entities",
+		Summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", Reach: OfAccount, Needs: "entity:read", At: "path.id"}, a.getChain)
 }
 
 type listChildrenInput struct {
@@ -24,15 +24,15 @@ type listChildrenInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listChildren(ctx context.Context, in *listChildrenInput) (*answer[client.List[client.Kin]], error) {
+func (a *API) listChildren(ctx context.Context, in *listChildrenInput) (*Response[client.List[client.Kin]], error) {
 	return a.family(ctx, in.Account, in.ID, func() ([]fsm.Kin, string) {
-		return a.machine.Children(in.Account, in.ID, in.After, in.Limit, now())
+		return a.Machine().Children(in.Account, in.ID, in.After, in.Limit, Now())
 	})
 }
 
-func (a *api) getChain(ctx context.Context, in *keyInput) (*answer[client.List[client.Kin]], error) {
+func (a *API) getChain(ctx context.Context, in *ObjectInput) (*Response[client.List[client.Kin]], error) {
 	out, err := a.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
-		a.machine.View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, now()) })
+		a.Machine().View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, Now()) })
 		return items, ""
 	})
 	if err == nil {
@@ -42,18 +42,18 @@ func (a *api) getChain(ctx context.Context, in *keyInput) (*answer[client.List[c
 }
 
 // family answers with what read returns about an entity that must be there.
-func (a *api) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*answer[client.List[client.Kin]], error) {
-	out, zone := &answer[client.List[client.Kin]]{}, ""
+func (a *API) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*Response[client.List[client.Kin]], error) {
+	out, zone := &Response[client.List[client.Kin]]{}, ""
 	err := retryReserved(ctx, func() error {
-		var known members
+		var known Nodes
 		var err error
-		out.Index, err = a.view(func(v *fsm.View) error {
-			known = membersOf(v)
-			if err := mustHaveAccount(v, account); err != nil {
+		out.Index, err = a.View(func(v *fsm.View) error {
+			known = NodesOf(v)
+			if err := MustHaveAccount(v, account); err != nil {
 				return err
 			}
 			if v.Entity(account, id) == nil {
-				return noEntity(account, id)
+				return NoEntity(account, id)
 			}
 			zone = v.Account(account).Zone()
 			return nil
@@ -62,15 +62,15 @@ func (a *api) family(ctx context.Context, account, id string, read func() ([]fsm
 			return err
 		}
 		items, next := read()
-		out.Body.Next = orNull(next)
+		out.Body.Next = OrNull(next)
 		out.Body.Items, err = a.wireKin(ctx, items, known)
 		return err
 	})
 	if err == nil {
 		err = a.addThisMonth(account, zone, out.Body.Items)
 	}
-	a.machine.View(func(v *fsm.View) {
-		may := sees(ctx, v, account, "assignment:read")
+	a.Machine().View(func(v *fsm.View) {
+		may := Sees(ctx, v, account, "assignment:read")
 		for i := range out.Body.Items {
 			if x := &out.Body.Items[i]; may != nil && !may(x.ID) { // of those above his part, the caller sees their names
 				x.Budgets, x.ThisMonth, x.Children = []client.Balance{}, map[string]int64{}, 0
@@ -82,11 +82,11 @@ func (a *api) family(ctx context.Context, account, id string, read func() ([]fsm
 
 // addThisMonth adds what each entity has used in the present month. It reads one row of sums for
 // each model.
-func (a *api) addThisMonth(account, zone string, items []client.Kin) error {
-	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(now())
+func (a *API) addThisMonth(account, zone string, items []client.Kin) error {
+	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(Now())
 	for i := range items {
 		items[i].ThisMonth = map[string]int64{}
-		rows, _, err := report.Stored(context.Background(), a.machine, account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
+		rows, _, err := report.Stored(context.Background(), a.Machine(), account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
 		if err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func (a *api) addThisMonth(account, zone string, items []client.Kin) error {
 }
 
 // wireKin converts entities for the wire. It asks for the balances of all their budgets at once.
-func (a *api) wireKin(ctx context.Context, items []fsm.Kin, known members) ([]client.Kin, error) {
+func (a *API) wireKin(ctx context.Context, items []fsm.Kin, known Nodes) ([]client.Kin, error) {
 	var budgets []budgetRow
 	for i := range items {
 		for _, r := range items[i].Rows {
@@ -115,8 +115,8 @@ func (a *api) wireKin(ctx context.Context, items []fsm.Kin, known members) ([]cl
 	for i := range items {
 		e, n := &items[i].Entity, len(items[i].Rows)
 		out[i] = client.Kin{
-			ID: e.ID, Type: e.Type, Parent: orNull(e.Parent), Name: e.Name, Archived: e.Archived, Depth: items[i].Depth,
-			Children: items[i].Children, CreatedAt: momentOrNull(e.CreatedAt), Budgets: balances[:n:n],
+			ID: e.ID, Type: e.Type, Parent: OrNull(e.Parent), Name: e.Name, Archived: e.Archived, Depth: items[i].Depth,
+			Children: items[i].Children, CreatedAt: MomentOrNull(e.CreatedAt), Budgets: balances[:n:n],
 		}
 		balances = balances[n:]
 	}

@@ -9,15 +9,15 @@ import (
 )
 
 func TestChainAndChildrenShowEntitiesWithTheirBudgetsAndWhatTheyUsed(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.settle("evt-1", p.assignment("team-a", "tokens"), 500)
-	sdk, err := client.NewAdmin([]string{p.server.URL}, p.root)
+	p := NewPlane(t)
+	p.Company()
+	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 500)
+	sdk, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer sdk.Close()
-	children := collect(t, sdk.Children(context.Background(), "acme", "acme"))
+	children := Collect(t, sdk.Children(context.Background(), "acme", "acme"))
 	if len(children) != 2 || children[0].ID != "team-a" || children[0].Children != 2 || len(children[0].Budgets) != 1 ||
 		children[0].Budgets[0].Used != 500 || children[0].ThisMonth["tokens"] != 500 || children[1].ThisMonth["tokens"] != 0 {
 		t.Errorf("children of acme: %+v", children)
@@ -26,6 +26,6 @@ func TestChainAndChildrenShowEntitiesWithTheirBudgetsAndWhatTheyUsed(t *testing.
 	if err != nil || len(chain) != 3 || chain[0].ID != "acme" || chain[1].Budgets[0].Used != 500 || chain[2].Budgets[0].Limit != nil {
 		t.Errorf("chain of bob: %+v, %v", chain, err)
 	}
-	p.fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/nobody/children")
-	p.fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/nobody/chain")
+	p.Fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/nobody/children")
+	p.Fails(http.StatusNotFound, "GET", "/v1/accounts/acme/entities/nobody/chain")
 }

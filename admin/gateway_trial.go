@@ -23,9 +23,9 @@ const (
 
 // The console may call no other origin than its own, so the control plane makes its test call. The route
 // needs account:write because the call may come from a node's address, which a policy might not expect.
-func (a *api) gatewayTestRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/gateway/test", id: "test-gateway", tag: "providers",
-		summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", reach: ofAccount, needs: "account:write"}, a.testGateway)
+func (a *API) gatewayTestRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/gateway/test", ID: "test-gateway", Tag: "providers",
+		Summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", Reach: OfAccount, Needs: "account:write"}, a.testGateway)
 }
 
 type testGatewayInput struct {
@@ -33,10 +33,10 @@ type testGatewayInput struct {
 	Body    client.GatewayTrial
 }
 
-func (a *api) testGateway(ctx context.Context, in *testGatewayInput) (*answer[client.GatewayTest], error) {
-	index, err := a.view(func(v *fsm.View) error {
-		if who, ok := apiKey(v, in.Body.Key); !ok || who.in(in.Account) == nil {
-			return invalidField("key", "is not an active API key of account %q", in.Account)
+func (a *API) testGateway(ctx context.Context, in *testGatewayInput) (*Response[client.GatewayTest], error) {
+	index, err := a.View(func(v *fsm.View) error {
+		if who, ok := KeyCaller(v, in.Body.Key); !ok || who.In(in.Account) == nil {
+			return InvalidField("key", "is not an active API key of account %q", in.Account)
 		}
 		return nil
 	})
@@ -56,14 +56,14 @@ func (a *api) testGateway(ctx context.Context, in *testGatewayInput) (*answer[cl
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxTrialAnswer)) // the status says enough without it
-	return &answer[client.GatewayTest]{Index: index, Body: client.GatewayTest{
-		OK: resp.StatusCode == http.StatusOK, Status: resp.StatusCode, Code: resp.Header.Get(client.HeaderCode), Text: shown(textOfReply(body)),
+	return &Response[client.GatewayTest]{Index: index, Body: client.GatewayTest{
+		OK: resp.StatusCode == http.StatusOK, Status: resp.StatusCode, Code: resp.Header.Get(client.HeaderCode), Text: Shown(textOfReply(body)),
 		Event: resp.Header.Get(client.HeaderEvent), CostUSD: resp.Header.Get(client.HeaderCost),
 	}}, nil
 }
 
 // callGateway calls the gateway that --gateway-url names, unless this node has one of its own.
-func (a *api) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
+func (a *API) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
 	path, limit := "/v1/chat/completions", "max_completion_tokens"
 	if t.API == "anthropic" {
 		path, limit = "/v1/messages", "max_tokens"
@@ -72,19 +72,19 @@ func (a *api) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Re
 	if err != nil {
 		return nil, err
 	}
-	transport, base := a.outside.Gateway, "http://gateway"
+	transport, base := a.Outside().Gateway, "http://gateway"
 	if transport == nil {
-		transport, base = http.DefaultTransport, a.outside.GatewayURL // the operator's choice, so it may be private
+		transport, base = http.DefaultTransport, a.Outside().GatewayURL // the operator's choice, so it may be private
 	}
 	if base == "" {
-		return nil, conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
+		return nil, Conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, base+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	r.RemoteAddr = browserOf(ctx).r.RemoteAddr
-	r.Header.Set("Content-Type", typeJSON)
+	r.RemoteAddr = BrowserOf(ctx).Request().RemoteAddr
+	r.Header.Set("Content-Type", TypeJSON)
 	r.Header.Set("Authorization", "Bearer "+t.Key)
 	if t.API == "anthropic" {
 		r.Header.Set("Anthropic-Version", "2023-06-01")
@@ -93,9 +93,9 @@ func (a *api) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Re
 	if err == nil {
 		return resp, nil
 	}
-	p := conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", a.outside.GatewayURL)
+	p := Conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", a.Outside().GatewayURL)
 	if ctx.Err() != nil {
-		p = conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
+		p = Conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
 	}
 	return nil, p.WithCause(err)
 }

@@ -13,7 +13,7 @@ import (
 
 // rightGuesses is a cluster that remembers what was guessed right.
 type rightGuesses struct {
-	*fakeCluster
+	*FakeCluster
 	keys map[guess.Key]bool
 }
 
@@ -21,31 +21,31 @@ func (c rightGuesses) Guess(ctx context.Context, r guess.Request) (guess.Answer,
 	if r.Step == guess.Right {
 		c.keys[r.Key] = true
 	}
-	return c.fakeCluster.Guess(ctx, r)
+	return c.FakeCluster.Guess(ctx, r)
 }
 
 // A right guess forgives the wrong ones under its key. So two secrets must never share a key: whoever knows one
 // could guess at the other without end.
 func TestEachSecretHasItsOwnCountOfGuesses(t *testing.T) {
-	f := newFront(t)
-	shared := f.join("ada@acme.test")
-	shared.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("eve@acme.test", "auditor", "acme"), goodPassword))
-	config, right := f.config(), rightGuesses{f.cluster, map[guess.Key]bool{}}
+	f := NewFront(t)
+	shared := f.Join("ada@acme.test")
+	shared.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.Invite("eve@acme.test", "auditor", "acme"), GoodPassword))
+	config, right := f.Config(), rightGuesses{f.Cluster, map[guess.Key]bool{}}
 	config.Cluster = right
-	a := newAPI(config)
+	a := NewAPI(config)
 	err := errors.New("the guard has refused the browser")
-	handle(a, route{method: "POST", path: "/guess", id: "guess", reach: ofAny, needs: anyMember}, func(ctx context.Context, _ *nothing) (*done, error) {
+	Handle(a, Route{Method: "POST", Path: "/guess", ID: "guess", Reach: OfAny, Needs: AnyMember}, func(ctx context.Context, _ *Nothing) (*Done, error) {
 		ada, then := a.personByEmail("ada@acme.test"), func(*people.Person, people.Proof) error { return nil }
 		err = errors.Join(
-			a.prove(ctx, attempt{email: "ada@acme.test", password: goodPassword}, then),
-			a.prove(ctx, attempt{email: "eve@acme.test", password: goodPassword}, then),
-			a.checkOld(ctx, ada, goodPassword),
+			a.prove(ctx, attempt{email: "ada@acme.test", password: GoodPassword}, then),
+			a.prove(ctx, attempt{email: "eve@acme.test", password: GoodPassword}, then),
+			a.checkOld(ctx, ada, GoodPassword),
 			a.guessCode(ctx, ada, "", &people.Proof{}),
 		)
-		return &done{}, nil
+		return &Done{}, nil
 	})
-	r := httptest.NewRequest("POST", f.nodes[0].URL+"/guess", nil)
-	for _, c := range shared.jar.Cookies(r.URL) {
+	r := httptest.NewRequest("POST", f.Nodes[0].URL+"/guess", nil)
+	for _, c := range shared.Jar.Cookies(r.URL) {
 		r.AddCookie(c)
 	}
 	a.Handler().ServeHTTP(httptest.NewRecorder(), r)

@@ -22,17 +22,17 @@ const (
 	maxBodyDiscarded = 64 << 20 // of a body that is too large, read and discarded before the answer
 
 	headerTimeout = 5 * time.Second   // for a request's headers
-	bodyTimeout   = 20 * time.Second  // for a request's body
+	BodyTimeout   = 20 * time.Second  // for a request's body
 	readTimeout   = 60 * time.Second  // for a request whose body no handler reads
-	writeTimeout  = 60 * time.Second  // for an answer; a stream has it for each piece
+	WriteTimeout  = 60 * time.Second  // for an answer; a stream has it for each piece
 	idleTimeout   = 120 * time.Second // for a kept connection
 )
 
-// headerIndex has the log index at which an answer was read.
-const headerIndex = "Bursar-Index"
+// HeaderIndex has the log index at which an answer was read.
+const HeaderIndex = "Bursar-Index"
 
-// headerRequestID identifies a request in the logs.
-const headerRequestID = "X-Request-Id"
+// HeaderRequestID identifies a request in the logs.
+const HeaderRequestID = "X-Request-Id"
 
 // NewServer returns a server for h with the control plane's timeouts and limits. The caller sets its
 // address or listener.
@@ -41,7 +41,7 @@ func NewServer(h http.Handler) *http.Server {
 		Handler:           h,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
-		WriteTimeout:      writeTimeout,
+		WriteTimeout:      WriteTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 
@@ -52,11 +52,11 @@ func NewServer(h http.Handler) *http.Server {
 // harden wraps the router with what every request needs: an id; a place among maxRequests, except
 // for probes and metrics, which must be answered under load; a log line; and an answer even if its
 // handler panics.
-func (a *api) harden(next http.Handler) http.Handler {
+func (a *API) harden(next http.Handler) http.Handler {
 	places := make(chan struct{}, maxRequests)
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		w := &answerWriter{ResponseWriter: rw, applied: a.applied}
-		w.Header().Set(headerRequestID, newRequestID())
+		w := &answerWriter{ResponseWriter: rw, applied: a.Applied}
+		w.Header().Set(HeaderRequestID, newRequestID())
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-store")
 		if len(r.TransferEncoding) > 0 {
@@ -71,7 +71,7 @@ func (a *api) harden(next http.Handler) http.Handler {
 			case places <- struct{}{}:
 				defer func() { <-places }()
 			default:
-				newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already handling %d requests", maxRequests).write(w)
+				NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already handling %d requests", maxRequests).Write(w)
 				return
 			}
 		}
@@ -82,9 +82,9 @@ func (a *api) harden(next http.Handler) http.Handler {
 // finish recovers a panicking handler and writes the access log. It passes http.ErrAbortHandler on,
 // which tells the reader of a stream that the stream broke. An answer that cannot be written is a
 // panic, too, and no fault if the caller has gone.
-func (a *api) finish(w *answerWriter, r *http.Request, began time.Time) {
+func (a *API) finish(w *answerWriter, r *http.Request, began time.Time) {
 	p := recover()
-	log := a.log.With("request", w.Header().Get(headerRequestID), "method", r.Method, "path", r.URL.Path)
+	log := a.log.With("request", w.Header().Get(HeaderRequestID), "method", r.Method, "path", r.URL.Path)
 	if err, ok := p.(error); ok {
 		if _, gone := errors.AsType[*net.OpError](err); gone {
 			p = http.ErrAbortHandler
@@ -93,7 +93,7 @@ func (a *api) finish(w *answerWriter, r *http.Request, began time.Time) {
 	if p != nil && p != http.ErrAbortHandler {
 		log.Error("handler panicked", "panic", p, "stack", string(debug.Stack()))
 		if w.status == 0 {
-			newProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why").write(w)
+			NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why").Write(w)
 			p = nil
 		} else {
 			p = http.ErrAbortHandler
@@ -124,8 +124,8 @@ type answerWriter struct {
 func (w *answerWriter) WriteHeader(status int) {
 	if w.status == 0 && status >= http.StatusOK {
 		w.status = status
-		if w.Header().Get(headerIndex) == "" {
-			w.Header().Set(headerIndex, strconv.FormatUint(w.applied(), 10))
+		if w.Header().Get(HeaderIndex) == "" {
+			w.Header().Set(HeaderIndex, strconv.FormatUint(w.applied(), 10))
 		}
 	}
 	w.ResponseWriter.WriteHeader(status)

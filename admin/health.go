@@ -7,14 +7,14 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-func (a *api) healthRoutes() {
+func (a *API) healthRoutes() {
 	// For every caller, because every caller's calls fail with the cluster. It names no node.
-	handle(a, route{method: http.MethodGet, path: "/v1/cluster/health", id: "get-health", tag: "cluster",
-		summary: "Whether a node is down or the quorum is lost, as this node sees it; it needs no leader", reach: ofAny, needs: anyMember, local: true}, a.getHealth)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster/health", ID: "get-health", Tag: "cluster",
+		Summary: "Whether a node is down or the quorum is lost, as this node sees it; it needs no leader", Reach: OfAny, Needs: AnyMember, Local: true}, a.getHealth)
 }
 
-func (a *api) getHealth(context.Context, *nothing) (*answer[client.Health], error) {
-	return &answer[client.Health]{Index: a.applied(), Body: healthOf(a.nodeStates(), a.cluster.Status().Leader != "", a.ready() == nil)}, nil
+func (a *API) getHealth(context.Context, *Nothing) (*Response[client.Health], error) {
+	return &Response[client.Health]{Index: a.Applied(), Body: healthOf(a.nodeStates(), a.Cluster().Status().Leader != "", a.Ready() == nil)}, nil
 }
 
 func healthOf(nodes []client.ClusterNode, leader, ready bool) client.Health {

@@ -13,16 +13,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-func (a *api) holderRoutes() {
-	at := func(method, path, id string) route {
-		return route{method: method, path: client.HolderPrefix + path, id: id, reach: ofAny, needs: anyMember, keys: true}
+func (a *API) holderRoutes() {
+	at := func(method, path, id string) Route {
+		return Route{Method: method, Path: client.HolderPrefix + path, ID: id, Reach: OfAny, Needs: AnyMember, Keys: true}
 	}
-	handle(a, at(http.MethodGet, "balance", "get-balance"), a.keyBalance)
-	handle(a, at(http.MethodGet, "requests", "list-pending-requests"), a.pendingRequests)
-	handle(a, at(http.MethodPost, "keys", "create-key"), a.createChild)
-	handle(a, at(http.MethodGet, "keys", "list-keys"), a.listChildKeys)
-	handle(a, at(http.MethodGet, "keys/{id}", "get-key"), a.getChild)
-	handle(a, at(http.MethodDelete, "keys/{id}", "revoke-key"), a.revokeChild)
+	Handle(a, at(http.MethodGet, "balance", "get-balance"), a.keyBalance)
+	Handle(a, at(http.MethodGet, "requests", "list-pending-requests"), a.pendingRequests)
+	Handle(a, at(http.MethodPost, "keys", "create-key"), a.createChild)
+	Handle(a, at(http.MethodGet, "keys", "list-keys"), a.listChildKeys)
+	Handle(a, at(http.MethodGet, "keys/{id}", "get-key"), a.getChild)
+	Handle(a, at(http.MethodDelete, "keys/{id}", "revoke-key"), a.revokeChild)
 }
 
 // items is a list that has no pages.
@@ -30,13 +30,13 @@ type items[T any] struct {
 	Items []T `json:"items"`
 }
 
-func (a *api) keyBalance(ctx context.Context, _ *nothing) (*answer[items[client.Allowance]], error) {
-	key := whoAsks(ctx).key
-	index, lists, err := a.allowances(ctx, func(v *fsm.View) [][]held { return [][]held{heldByKey(v, key)} })
+func (a *API) keyBalance(ctx context.Context, _ *Nothing) (*Response[items[client.Allowance]], error) {
+	key := Caller(ctx).Key()
+	index, lists, err := a.Allowances(ctx, func(v *fsm.View) [][]HeldBudget { return [][]HeldBudget{HeldByKey(v, key)} })
 	if err != nil {
 		return nil, err
 	}
-	return &answer[items[client.Allowance]]{Index: index, Body: items[client.Allowance]{lists[0]}}, nil
+	return &Response[items[client.Allowance]]{Index: index, Body: items[client.Allowance]{lists[0]}}, nil
 }
 
 type createChildInput struct {
@@ -47,27 +47,27 @@ type createChildInput struct {
 	}
 }
 
-func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[client.ChildKey], error) {
-	who := whoAsks(ctx)
+func (a *API) createChild(ctx context.Context, in *createChildInput) (*Response[client.ChildKey], error) {
+	who := Caller(ctx)
 	var trusted *access.TrustedParent
-	if t := who.trusted; t != nil {
+	if t := who.TrustedToken(); t != nil {
 		if len(t.Subjects) > 0 {
-			return nil, forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
+			return nil, Forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
-		if a.machine.Version() >= fsm.Version6 {
-			trusted.Token = t.fingerprint
+		if a.Machine().Version() >= fsm.Version6 {
+			trusted.Token = t.Fingerprint()
 		}
 	}
-	if err := a.children.take(who.key, time.Now()); err != nil {
+	if err := a.children.take(who.Key(), time.Now()); err != nil {
 		return nil, err
 	}
 	who.MarkJudged() // the command judges the key
-	secret, digest := newSecret()
+	secret, digest := NewKeySecret()
 	id := access.IDPrefix + ulid.Make().String()
-	if err := a.propose(ctx, access.Body(access.MakeChild{
-		Parent: who.digest, ID: id, Name: cmp.Or(in.Body.Name, "child key"), Digest: digest, Hint: access.Hint(secret),
-		TTLMS: in.Body.TTL, Budgets: domainBudgets(in.Body.Budgets), Seed: newSeed(), Trusted: trusted,
+	if err := a.Propose(ctx, access.Body(access.MakeChild{
+		Parent: who.KeyDigest(), ID: id, Name: cmp.Or(in.Body.Name, "child key"), Digest: digest, Hint: access.Hint(secret),
+		TTLMS: in.Body.TTL, Budgets: DomainBudgets(in.Body.Budgets), Seed: NewKeySeed(), Trusted: trusted,
 	})); err != nil {
 		return nil, err
 	}
@@ -79,13 +79,13 @@ func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[cl
 	return out, nil
 }
 
-func (a *api) listChildKeys(ctx context.Context, _ *nothing) (*answer[items[client.ChildKey]], error) {
-	out := answer[items[client.ChildKey]]{Body: items[client.ChildKey]{[]client.ChildKey{}}}
-	a.machine.View(func(v *fsm.View) {
+func (a *API) listChildKeys(ctx context.Context, _ *Nothing) (*Response[items[client.ChildKey]], error) {
+	out := Response[items[client.ChildKey]]{Body: items[client.ChildKey]{[]client.ChildKey{}}}
+	a.Machine().View(func(v *fsm.View) {
 		out.Index = v.Index()
-		who := whoAsks(ctx)
-		for _, k := range access.Of(v).Children(who.key, now()) {
-			if who.manages(v, k) {
+		who := Caller(ctx)
+		for _, k := range access.Of(v).Children(who.Key(), Now()) {
+			if who.Manages(v, k) {
 				out.Body.Items = append(out.Body.Items, wireChild(v, k))
 			}
 		}
@@ -97,12 +97,12 @@ type childInput struct {
 	ID string `path:"id"`
 }
 
-func (a *api) getChild(ctx context.Context, in *childInput) (*answer[client.ChildKey], error) {
-	out, child, err := a.readChild(new(whoAsks(ctx)), in.ID)
+func (a *API) getChild(ctx context.Context, in *childInput) (*Response[client.ChildKey], error) {
+	out, child, err := a.readChild(new(Caller(ctx)), in.ID)
 	if err != nil {
 		return nil, err
 	}
-	_, lists, err := a.allowances(ctx, func(v *fsm.View) [][]held { return [][]held{heldOfKey(v, child, client.OfKey)} })
+	_, lists, err := a.Allowances(ctx, func(v *fsm.View) [][]HeldBudget { return [][]HeldBudget{HeldOfKey(v, child, client.OfKey)} })
 	if err != nil {
 		return nil, err
 	}
@@ -110,43 +110,43 @@ func (a *api) getChild(ctx context.Context, in *childInput) (*answer[client.Chil
 	return out, nil
 }
 
-func (a *api) revokeChild(ctx context.Context, in *childInput) (*done, error) {
-	who := whoAsks(ctx)
+func (a *API) revokeChild(ctx context.Context, in *childInput) (*Done, error) {
+	who := Caller(ctx)
 	_, child, err := a.readChild(&who, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if child.RevokedAt != 0 { // a repetition takes an entry of the log, too, because it waits for every node
-		if err := a.children.take(who.key, time.Now()); err != nil {
+		if err := a.children.take(who.Key(), time.Now()); err != nil {
 			return nil, err
 		}
 	}
 	if child.Login != "" {
-		return nil, forbidden("this key is a login's; its member can end the login")
+		return nil, Forbidden("this key is a login's; its member can end the login")
 	}
 	who.MarkJudged()
-	return a.revokeKey(ctx, &keyInput{Account: who.key.Account, ID: in.ID})
+	return a.RevokeKey(ctx, &ObjectInput{Account: who.Key().Account, ID: in.ID})
 }
 
 // readChild returns a key that a holder manages.
-func (a *api) readChild(who *identity, id string) (out *answer[client.ChildKey], child *access.Key, err error) {
-	a.machine.View(func(v *fsm.View) {
-		if child = access.Of(v).Key(who.key.Account, id); child == nil || !who.manages(v, child) {
-			err = notFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
+func (a *API) readChild(who *Identity, id string) (out *Response[client.ChildKey], child *access.Key, err error) {
+	a.Machine().View(func(v *fsm.View) {
+		if child = access.Of(v).Key(who.Key().Account, id); child == nil || !who.Manages(v, child) {
+			err = NotFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
 			return
 		}
-		out = &answer[client.ChildKey]{Index: v.Index(), Body: wireChild(v, child)}
+		out = &Response[client.ChildKey]{Index: v.Index(), Body: wireChild(v, child)}
 	})
 	return out, child, err
 }
 
 func wireChild(v *fsm.View, k *access.Key) client.ChildKey {
 	x := client.ChildKey{
-		ID: k.ID, Name: k.Name, Parent: k.Parent, Hint: k.Hint, Status: string(access.Of(v).Standing(k, now())),
-		ExpiresAt: momentOrNull(k.ExpiresAt), CreatedAt: momentOrNull(k.CreatedAt),
+		ID: k.ID, Name: k.Name, Parent: k.Parent, Hint: k.Hint, Status: string(access.Of(v).Standing(k, Now())),
+		ExpiresAt: MomentOrNull(k.ExpiresAt), CreatedAt: MomentOrNull(k.CreatedAt),
 	}
 	for _, b := range v.Assignments(k.Account, k.ID) {
-		x.Budgets = append(x.Budgets, wireBudget(b))
+		x.Budgets = append(x.Budgets, WireBudget(b))
 	}
 	return x
 }

@@ -40,7 +40,7 @@ func (c *childPace) take(parent *access.Key, now time.Time) error {
 	}
 	owed := max(0, c.rested[holder].Sub(now)) + childInterval
 	if wait := owed - childBurst*childInterval; wait > 0 {
-		p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many child keys: the limit is %d at once, then one a second; retry, or reuse a key", childBurst)
+		p := NewProblem(http.StatusTooManyRequests, CodeOverloaded, "too many child keys: the limit is %d at once, then one a second; retry, or reuse a key", childBurst)
 		return p.WithRetryAfter(wait)
 	}
 	c.rested[holder] = now.Add(owed)

@@ -11,23 +11,23 @@ import (
 )
 
 func TestAKeyReadsItsBalanceAndManagesItsChildren(t *testing.T) {
-	w := newWalk(t)
-	ask, ada := w.holders(t), w.ada(people.Ordinary, "search")
-	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
-	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"usd","limit":4,"cadence":"month"},{"entity":"eng","capability":"usd","limit":999,"cadence":"month"}]}`)
-	top := w.call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).json["secret"].(string)
-	child := decoded[client.ChildKey](t, ask(top, "POST", "keys", `{"name":"subtask","budgets":[{"capability":"usd","limit":2,"cadence":"never"}],"ttl_ms":60000}`).Body)
-	grandchild, sibling := decoded[client.ChildKey](t, ask(child.Secret, "POST", "keys", "").Body), decoded[client.ChildKey](t, ask(top, "POST", "keys", "").Body)
+	w := NewWalk(t)
+	ask, ada := w.Holders(t), w.Ada(people.Ordinary, "search")
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"usd","limit":4,"cadence":"month"},{"entity":"eng","capability":"usd","limit":999,"cadence":"month"}]}`)
+	top := w.Call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).JSON["secret"].(string)
+	child := Decoded[client.ChildKey](t, ask(top, "POST", "keys", `{"name":"subtask","budgets":[{"capability":"usd","limit":2,"cadence":"never"}],"ttl_ms":60000}`).Body)
+	grandchild, sibling := Decoded[client.ChildKey](t, ask(child.Secret, "POST", "keys", "").Body), Decoded[client.ChildKey](t, ask(top, "POST", "keys", "").Body)
 	for key, want := range map[string]string{
 		top:          "key laptop 9/9, member Ada 20/20, shared search 4",
 		child.Secret: "key subtask 2/2, parent laptop 9/9, member Ada 20/20",
 	} {
-		if got := summary(decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items); got != want {
+		if got := summary(Decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items); got != want {
 			t.Errorf("balance: %s, want %s", got, want)
 		}
 	}
-	if r := w.call(ada, "GET", "/v1/accounts/acme/keys/"+grandchild.ID, ""); r.json["parent"] != child.ID || r.json["member"] != "mem_test" {
-		t.Errorf("its member sees %s", r.body)
+	if r := w.Call(ada, "GET", "/v1/accounts/acme/keys/"+grandchild.ID, ""); r.JSON["parent"] != child.ID || r.JSON["member"] != "mem_test" {
+		t.Errorf("its member sees %s", r.Body)
 	}
 	for _, c := range []struct {
 		key, method, path string
@@ -36,22 +36,22 @@ func TestAKeyReadsItsBalanceAndManagesItsChildren(t *testing.T) {
 		{sibling.Secret, "DELETE", "keys/" + child.ID, 404, 3},
 		{grandchild.Secret, "GET", "keys/" + child.ID, 404, 3},
 		{child.Secret, "DELETE", "keys/" + child.ID, 404, 3},
-		{top, "DELETE", "keys/" + w.victims["keys"], 404, 3},
+		{top, "DELETE", "keys/" + w.Victims["keys"], 404, 3},
 		{top, "DELETE", "keys/" + child.ID, 204, 1},
 		{top, "GET", "keys/" + child.ID, 200, 1},
 		{grandchild.Secret, "GET", "balance", 401, 1},
 	} {
 		r, list := ask(c.key, c.method, c.path, ""), ask(top, "GET", "keys", "").Body
-		if live := len(decoded[items[client.ChildKey]](t, list).Items); r.Status != c.status || live != c.live || strings.Contains(string(list), "secret") {
+		if live := len(Decoded[items[client.ChildKey]](t, list).Items); r.Status != c.status || live != c.live || strings.Contains(string(list), "secret") {
 			t.Errorf("%s %s: %d %s, want %d; then %s, want %d", c.method, c.path, r.Status, r.Body, c.status, list, c.live)
 		}
 	}
 }
 
 func TestWhatAHolderIsRefused(t *testing.T) {
-	w := newWalk(t)
-	ask := w.holders(t)
-	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).json["secret"].(string)
+	w := NewWalk(t)
+	ask := w.Holders(t)
+	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).JSON["secret"].(string)
 	refused := func(r client.HolderResponse, status int, words string) {
 		t.Helper()
 		if r.Status != status || !strings.Contains(string(r.Body), words) {
@@ -66,13 +66,13 @@ func TestWhatAHolderIsRefused(t *testing.T) {
 		refused(ask(key, "POST", "keys", body), 400, words)
 	}
 	refused(ask("", "GET", "balance", ""), 401, "API key")
-	refused(ask(w.root, "GET", "balance", ""), 401, "API key")
+	refused(ask(w.Root, "GET", "balance", ""), 401, "API key")
 	refused(ask(key, "PUT", "balance", ""), 405, "GET")
 	refused(ask(key, "GET", "../../v1/accounts/acme/requests", ""), 404, "nothing")
-	refused(Holders(w.config())(t.Context(), "globex", client.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
-	w.must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"forbid_child_keys":true}`)
+	refused(Holders(w.Config())(t.Context(), "globex", client.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
+	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"forbid_child_keys":true}`)
 	refused(ask(key, "POST", "keys", ""), 403, "forbids child keys")
-	w.must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"ips":{"allow":["10.0.0.0/8"]}}`)
+	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"ips":{"allow":["10.0.0.0/8"]}}`)
 	refused(ask(key, "GET", "balance", ""), 403, "192.0.2.1")
 }
 
@@ -103,13 +103,13 @@ func TestChildKeysAreMadeAtALimitedPace(t *testing.T) {
 }
 
 func TestAHolderCannotFillTheLogOrTheRequests(t *testing.T) {
-	w := newWalk(t)
-	ask := w.holders(t)
-	top := decoded[client.Key](t, w.must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).body)
-	child := decoded[client.ChildKey](t, ask(top.Secret, "POST", "keys", "").Body)
+	w := NewWalk(t)
+	ask := w.Holders(t)
+	top := Decoded[client.Key](t, w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).Body)
+	child := Decoded[client.ChildKey](t, ask(top.Secret, "POST", "keys", "").Body)
 	more := `{"assignment":"` + top.Budgets[0].Assignment + `","amount":1}`
-	wantStatus(t, "a child's request", w.call(child.Secret, "POST", requests, more), 403)
-	wantStatus(t, "its parent's", w.call(top.Secret, "POST", requests, more), 200)
+	WantStatus(t, "a child's request", w.Call(child.Secret, "POST", RequestsPath, more), 403)
+	WantStatus(t, "its parent's", w.Call(top.Secret, "POST", RequestsPath, more), 200)
 
 	for _, c := range []struct {
 		method, path, body string

@@ -16,37 +16,37 @@ import (
 // maxHomeKeys bounds the keys of a member's home.
 const maxHomeKeys = 100
 
-func (a *api) homeRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/me", id: "get-home", tag: "members",
-		summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", reach: ofAccount, needs: anyMember}, a.getHome)
+func (a *API) homeRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/me", ID: "get-home", Tag: "members",
+		Summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", Reach: OfAccount, Needs: AnyMember}, a.getHome)
 }
 
 // home is where a member's calls come from.
 type home struct {
 	owner  *client.Owner
 	keys   []*access.Key
-	places []string // where the member may make keys
-	lists  [][]held // the budgets of each key itself, then those above each key and each place
+	places []string       // where the member may make keys
+	lists  [][]HeldBudget // the budgets of each key itself, then those above each key and each place
 }
 
 // homeOf returns the home of the caller, or nil if the caller is no member.
-func homeOf(v *fsm.View, who *identity, account string) *home {
-	if wireOwner(v, account, who.actor.ID) == nil || !who.is(who.actor.ID) {
+func homeOf(v *fsm.View, who *Identity, account string) *home {
+	if WireOwner(v, account, who.Actor().ID) == nil || !who.Is(who.Actor().ID) {
 		return nil
 	}
-	return homeWith(v, who.in(account), nil)
+	return homeWith(v, who.In(account), nil)
 }
 
 // homeWith returns the home of the member with some rights. seesKey selects its keys; nil: all.
 func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) *home {
 	s, account := people.Of(v), rights.Account
-	h := &home{owner: wireOwner(v, account, rights.ID)}
+	h := &home{owner: WireOwner(v, account, rights.ID)}
 	from := append(s.Places(v, rights, people.KeyOwn), h.owner.Email)
 	for k := range access.Of(v).Owned(account, h.owner.ID) {
 		if seesKey != nil && !seesKey(k.ID) {
 			continue
 		}
-		h.keys, h.lists = append(h.keys, k), append(h.lists, heldOfKey(v, k, client.OfKey))
+		h.keys, h.lists = append(h.keys, k), append(h.lists, HeldOfKey(v, k, client.OfKey))
 		if from = append(from, k.Entity); len(h.keys) == maxHomeKeys {
 			break
 		}
@@ -61,7 +61,7 @@ func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) 
 			h.places = append(h.places, id)
 		}
 		if may || slices.ContainsFunc(h.keys, func(k *access.Key) bool { return k.Entity == id }) {
-			h.lists = append(h.lists, heldAbove(v, account, id, id, h.owner.ID))
+			h.lists = append(h.lists, HeldAbove(v, account, id, id, h.owner.ID))
 		}
 	}
 	return h
@@ -71,8 +71,8 @@ type homeInput struct {
 	Account string `path:"account"`
 }
 
-func (a *api) getHome(ctx context.Context, in *homeInput) (*answer[client.Home], error) {
-	who := whoAsks(ctx)
+func (a *API) getHome(ctx context.Context, in *homeInput) (*Response[client.Home], error) {
+	who := Caller(ctx)
 	if err := mayReadHome(&who); err != nil {
 		return nil, err
 	}
@@ -81,22 +81,22 @@ func (a *api) getHome(ctx context.Context, in *homeInput) (*answer[client.Home],
 		return nil, err
 	}
 	if h == nil {
-		return nil, notFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
+		return nil, NotFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
 	}
-	return &answer[client.Home]{Index: index, Body: out}, nil
+	return &Response[client.Home]{Index: index, Body: out}, nil
 }
 
-func mayReadHome(who *identity) error {
-	if t := who.own; t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
-		return forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
+func mayReadHome(who *Identity) error {
+	if t := who.PersonalToken(); t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
+		return Forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
 	}
 	return nil
 }
 
 // readHome reads the budgets, keys and spend of the home that find returns, if that is not nil.
-func (a *api) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, h *home, out client.Home, err error) {
+func (a *API) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, h *home, out client.Home, err error) {
 	out = client.Home{Budgets: []client.Allowance{}, Keys: []client.HomeKey{}, Places: []client.KeyPlace{}}
-	index, lists, err := a.allowances(ctx, func(v *fsm.View) [][]held {
+	index, lists, err := a.Allowances(ctx, func(v *fsm.View) [][]HeldBudget {
 		if h = find(v); h == nil {
 			return nil
 		}
@@ -111,7 +111,7 @@ func (a *api) readHome(ctx context.Context, account string, find func(*fsm.View)
 	}
 	for i, k := range h.keys {
 		x := client.HomeKey{Budgets: lists[i]}
-		if x.Key, err = a.wireKey(k); err != nil {
+		if x.Key, err = a.WireKey(k); err != nil {
 			return 0, nil, out, err
 		}
 		if x.Spend, err = a.spendOf(account, fsm.UsageQuery{Entity: k.ID}); err != nil {
@@ -119,12 +119,12 @@ func (a *api) readHome(ctx context.Context, account string, find func(*fsm.View)
 		}
 		out.Keys = append(out.Keys, x)
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for _, id := range h.places {
-			out.Places = append(out.Places, wirePlace(v.Entity(account, id)))
+			out.Places = append(out.Places, WirePlace(v.Entity(account, id)))
 		}
 		for i, k := range h.keys {
-			out.Keys[i].Place, out.Keys[i].Children = wirePlace(v.Entity(account, k.Entity)), len(access.Of(v).Children(k, now()))
+			out.Keys[i].Place, out.Keys[i].Children = WirePlace(v.Entity(account, k.Entity)), len(access.Of(v).Children(k, Now()))
 		}
 	})
 	return index, h, out, nil
@@ -144,18 +144,18 @@ func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
 		}
 		seen[x.Assignment] = true
 	}
-	return orNone(append(own, shared...))
+	return OrNone(append(own, shared...))
 }
 
 // spendOf returns the sums of this day and this month that match a query.
-func (a *api) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
+func (a *API) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
 	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
 	var zone string
-	a.machine.View(func(v *fsm.View) { zone = v.Account(account).Timezone })
+	a.Machine().View(func(v *fsm.View) { zone = v.Account(account).Timezone })
 	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
 		q.Bucket = fsm.Bucket(every)
-		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(now())
-		rows, _, err := report.Stored(context.Background(), a.machine, account)(q)
+		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(Now())
+		rows, _, err := report.Stored(context.Background(), a.Machine(), account)(q)
 		if err != nil {
 			return out, err
 		}

@@ -18,16 +18,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) identityProviderRoutes() {
+func (a *API) identityProviderRoutes() {
 	const path, one = "/v1/accounts/{account}/identity-providers", "/v1/accounts/{account}/identity-providers/{id}"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-identity-providers", tag: "signing in",
-		summary: "List an account's identity providers, without their secrets", reach: ofAccount, needs: "account:read"}, a.listIdentityProviders)
-	handle(a, route{method: http.MethodGet, path: one, id: "get-identity-provider", tag: "signing in",
-		summary: "Get an identity provider, without its secret", reach: ofAccount, needs: "account:read"}, a.getIdentityProvider)
-	handle(a, route{method: http.MethodPut, path: one, id: "put-identity-provider", tag: "signing in",
-		summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", reach: ofAccount, needs: "account:write"}, a.putIdentityProvider)
-	handle(a, route{method: http.MethodDelete, path: one, id: "delete-identity-provider", tag: "signing in",
-		summary: "Delete an identity provider, and the roles granted through its groups", reach: ofAccount, needs: "account:write"}, a.deleteIdentityProvider)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-identity-providers", Tag: "signing in",
+		Summary: "List an account's identity providers, without their secrets", Reach: OfAccount, Needs: "account:read"}, a.listIdentityProviders)
+	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-identity-provider", Tag: "signing in",
+		Summary: "Get an identity provider, without its secret", Reach: OfAccount, Needs: "account:read"}, a.getIdentityProvider)
+	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-identity-provider", Tag: "signing in",
+		Summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", Reach: OfAccount, Needs: "account:write"}, a.putIdentityProvider)
+	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "delete-identity-provider", Tag: "signing in",
+		Summary: "Delete an identity provider, and the roles granted through its groups", Reach: OfAccount, Needs: "account:write"}, a.deleteIdentityProvider)
 }
 
 // defaultGroupsClaim is where most providers list a person's groups.
@@ -45,18 +45,18 @@ const discoveryWait = 8 * time.Second
 // clientSecretField is where a provider's secret is sealed for.
 func clientSecretField(id string) string { return "identity-provider/" + id + "/client-secret" }
 
-func (a *api) listIdentityProviders(_ context.Context, in *accountInput) (*answer[client.List[client.IdentityProvider]], error) {
+func (a *API) listIdentityProviders(_ context.Context, in *AccountInput) (*Response[client.List[client.IdentityProvider]], error) {
 	out := client.List[client.IdentityProvider]{Items: []client.IdentityProvider{}}
-	index, err := a.view(func(v *fsm.View) error {
+	index, err := a.View(func(v *fsm.View) error {
 		for _, p := range people.Of(v).Providers(in.Account) {
 			out.Items = append(out.Items, a.wireIdentityProvider(p))
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
-	return &answer[client.List[client.IdentityProvider]]{Index: index, Body: out}, err
+	return &Response[client.List[client.IdentityProvider]]{Index: index, Body: out}, err
 }
 
-func (a *api) getIdentityProvider(_ context.Context, in *keyInput) (*answer[client.IdentityProvider], error) {
+func (a *API) getIdentityProvider(_ context.Context, in *ObjectInput) (*Response[client.IdentityProvider], error) {
 	return a.readIdentityProvider(in.Account, in.ID)
 }
 
@@ -66,18 +66,18 @@ type putIdentityProviderInput struct {
 	Body    client.IdentityProvider
 }
 
-func (a *api) putIdentityProvider(ctx context.Context, in *putIdentityProviderInput) (*answer[client.IdentityProvider], error) {
-	x, who := &in.Body, whoAsks(ctx)
+func (a *API) putIdentityProvider(ctx context.Context, in *putIdentityProviderInput) (*Response[client.IdentityProvider], error) {
+	x, who := &in.Body, Caller(ctx)
 	p := people.Provider{
 		Account: in.Account, ID: in.ID, Issuer: x.Issuer, ClientID: x.ClientID, GroupsClaim: cmp.Or(x.GroupsClaim, defaultGroupsClaim), Domains: []string{},
 	}
 	if wrong := wrongIssuer(x.Issuer); wrong != "" {
-		return nil, invalidField("issuer", "%s", wrong)
+		return nil, InvalidField("issuer", "%s", wrong)
 	}
 	for i, d := range x.Domains {
 		d = strings.ToLower(d)
 		if d == "" || len(d) > maxDomainBytes || strings.ContainsAny(d, "@*/: ") {
-			return nil, invalidField("domains", "has %q in place %d, which is not a domain; write the part of the emails after the @, such as acme.test", d, i+1)
+			return nil, InvalidField("domains", "has %q in place %d, which is not a domain; write the part of the emails after the @, such as acme.test", d, i+1)
 		}
 		p.Domains = append(p.Domains, d)
 	}
@@ -88,20 +88,20 @@ func (a *api) putIdentityProvider(ctx context.Context, in *putIdentityProviderIn
 	switch {
 	case x.ClientSecret != "":
 		var err error
-		if p.Sealed, err = a.seal(ctx, x.ClientSecret, in.Account, clientSecretField(in.ID)); err != nil {
+		if p.Sealed, err = a.Seal(ctx, x.ClientSecret, in.Account, clientSecretField(in.ID)); err != nil {
 			return nil, err
 		}
 	case old != nil && old.Issuer == p.Issuer && old.ClientID == p.ClientID: // else the secret would be told to another
 		p.Sealed = old.Sealed
 	default:
-		return nil, invalidField("client_secret", "is required for a new issuer or client")
+		return nil, InvalidField("client_secret", "is required for a new issuer or client")
 	}
 	if old == nil || old.Issuer != p.Issuer || x.ClientSecret != "" { // roles can be changed while the provider is down
 		if err := a.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.propose(ctx, people.Body(people.PutProvider{By: who.by(in.Account), Provider: p})); err != nil {
+	if err := a.Propose(ctx, people.Body(people.PutProvider{By: who.By(in.Account), Provider: p})); err != nil {
 		return nil, err
 	}
 	return a.readIdentityProvider(in.Account, in.ID)
@@ -125,47 +125,47 @@ func wrongIssuer(issuer string) string {
 
 // checkIssuer reads an issuer's discovery document, so that a mistake shows now and not at every sign-in. Of
 // a response, the error repeats only the issuer that it names.
-func (a *api) checkIssuer(ctx context.Context, account, issuer string) error {
-	if err := a.allowOwner(ctx, account); err != nil {
+func (a *API) checkIssuer(ctx context.Context, account, issuer string) error {
+	if err := a.AllowOwner(ctx, account); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, discoveryWait)
 	defer cancel()
 	found, err := oidc.NewProvider(a.outsideContext(ctx), issuer)
 	if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok && e.Discovered != "" {
-		return invalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
+		return InvalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return invalidField("issuer", "cannot be reached (%v); check the address, and --outbound-allow on the nodes if it is private", e.Err)
+		return InvalidField("issuer", "cannot be reached (%v); check the address, and --outbound-allow on the nodes if it is private", e.Err)
 	}
 	if err != nil || found.Endpoint().AuthURL == "" || found.Endpoint().TokenURL == "" {
-		return invalidField("issuer", "has no OpenID Connect discovery document at %s/.well-known/openid-configuration; copy the issuer from the provider's settings", strings.TrimSuffix(issuer, "/"))
+		return InvalidField("issuer", "has no OpenID Connect discovery document at %s/.well-known/openid-configuration; copy the issuer from the provider's settings", strings.TrimSuffix(issuer, "/"))
 	}
 	return nil
 }
 
-func (a *api) deleteIdentityProvider(ctx context.Context, in *keyInput) (*done, error) {
-	if err := a.allowOwner(ctx, in.Account); err != nil {
+func (a *API) deleteIdentityProvider(ctx context.Context, in *ObjectInput) (*Done, error) {
+	if err := a.AllowOwner(ctx, in.Account); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, people.Body(people.DeleteProvider{Account: in.Account, ID: in.ID})); err != nil {
+	if err := a.Propose(ctx, people.Body(people.DeleteProvider{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
-func (a *api) identityProvider(account, id string) (p *people.Provider) {
-	a.machine.View(func(v *fsm.View) { p = people.Of(v).Provider(account, id) })
+func (a *API) identityProvider(account, id string) (p *people.Provider) {
+	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Provider(account, id) })
 	return p
 }
 
-func (a *api) readIdentityProvider(account, id string) (*answer[client.IdentityProvider], error) {
-	var out answer[client.IdentityProvider]
+func (a *API) readIdentityProvider(account, id string) (*Response[client.IdentityProvider], error) {
+	var out Response[client.IdentityProvider]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		p := people.Of(v).Provider(account, id)
 		if p == nil {
-			return notFound("account %q has no identity provider %q", account, id)
+			return NotFound("account %q has no identity provider %q", account, id)
 		}
 		out.Body = a.wireIdentityProvider(p)
 		return nil
@@ -173,12 +173,12 @@ func (a *api) readIdentityProvider(account, id string) (*answer[client.IdentityP
 	return &out, err
 }
 
-func (a *api) wireIdentityProvider(p *people.Provider) client.IdentityProvider {
+func (a *API) wireIdentityProvider(p *people.Provider) client.IdentityProvider {
 	x := client.IdentityProvider{
-		ID: p.ID, Issuer: p.Issuer, ClientID: p.ClientID, SecretSet: len(p.Sealed) > 0, Domains: slices.Clone(orNone(p.Domains)), GroupsClaim: p.GroupsClaim,
-		Roles: []client.GroupRole{}, CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
+		ID: p.ID, Issuer: p.Issuer, ClientID: p.ClientID, SecretSet: len(p.Sealed) > 0, Domains: slices.Clone(OrNone(p.Domains)), GroupsClaim: p.GroupsClaim,
+		Roles: []client.GroupRole{}, CreatedAt: MomentOrNull(p.CreatedAt), UpdatedAt: MomentOrNull(p.UpdatedAt),
 	}
-	if a.outside.PublicURL != "" {
+	if a.Outside().PublicURL != "" {
 		x.RedirectURI = a.redirectURI(p.Account, p.ID)
 	}
 	for _, r := range p.Roles {

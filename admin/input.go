@@ -14,12 +14,12 @@ import (
 
 // readInput checks a request's query against op, and reads and checks its body. An empty body
 // counts as an empty object. The result fits op's schema.
-func (a *api) readInput(rt *route, op *huma.Operation, w http.ResponseWriter, r *http.Request) ([]byte, error) {
+func (a *API) readInput(rt *Route, op *huma.Operation, w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	wrong := checkQuery(op, r.URL)
 	var body []byte
 	if takesBody(op) {
 		var err error
-		if body, err = readBody(w, r, cmp.Or(rt.maxBody, maxBodyBytes)); err != nil {
+		if body, err = readBody(w, r, cmp.Or(rt.MaxBody, maxBodyBytes)); err != nil {
 			return nil, err
 		}
 		if len(bytes.TrimSpace(body)) == 0 {
@@ -30,16 +30,16 @@ func (a *api) readInput(rt *route, op *huma.Operation, w http.ResponseWriter, r 
 		}
 	}
 	if len(wrong) > 0 {
-		return nil, invalidFields(wrong)
+		return nil, InvalidFields(wrong)
 	}
 	return body, nil
 }
 
-// readBody reads at most limit bytes within bodyTimeout. The server lifts the deadline at the end
+// readBody reads at most limit bytes within BodyTimeout. The server lifts the deadline at the end
 // of the body, so a write that waits for the cluster is not cut off.
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
-	tooLarge := newProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "a request body may have at most %d bytes", limit)
-	http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // only recorders in tests do not support it
+	tooLarge := NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "a request body may have at most %d bytes", limit)
+	http.NewResponseController(w).SetReadDeadline(time.Now().Add(BodyTimeout)) // only recorders in tests do not support it
 	body, err := []byte(nil), error(nil)
 	if r.ContentLength <= limit {
 		body, err = io.ReadAll(io.LimitReader(r.Body, limit+1))
@@ -50,10 +50,10 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 		return nil, tooLarge
 	}
 	if err != nil {
-		return nil, invalidFields([]client.FieldError{{Field: "body", Message: "was not received completely"}})
+		return nil, InvalidFields([]client.FieldError{{Field: "body", Message: "was not received completely"}})
 	}
 	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return nil, invalidField("Content-Encoding", "is %q, which is not accepted: send the body uncompressed", encoding)
+		return nil, InvalidField("Content-Encoding", "is %q, which is not accepted: send the body uncompressed", encoding)
 	}
 	return body, nil
 }

@@ -16,8 +16,8 @@ import (
 )
 
 func TestBadInputIsRefusedByName(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	const (
 		entities    = "/v1/accounts/acme/entities"
 		assignments = "/v1/accounts/acme/assignments"
@@ -174,36 +174,36 @@ func TestBadInputIsRefusedByName(t *testing.T) {
 		{"OPTIONS", "/v1/accounts", ``, 405, ""},
 	} {
 		name := c.method + " " + c.path + " " + c.body[:min(len(c.body), 200)]
-		r := p.call(p.root, c.method, c.path, c.body)
-		if r.status != c.status {
-			t.Errorf("%s: %d %s, want %d", name, r.status, r.body, c.status)
+		r := p.Call(p.Root, c.method, c.path, c.body)
+		if r.Status != c.status {
+			t.Errorf("%s: %d %s, want %d", name, r.Status, r.Body, c.status)
 			continue
 		}
 		code := map[int]string{400: "invalid_request", 404: "not_found", 405: "method_not_allowed", 409: "conflict"}[c.status]
-		if r.json["code"] != code || r.header.Get("Content-Type") != "application/problem+json" || r.json["status"] != float64(c.status) {
-			t.Errorf("%s: %s %s, want a problem with code %s", name, r.header.Get("Content-Type"), r.body, code)
+		if r.JSON["code"] != code || r.Header.Get("Content-Type") != "application/problem+json" || r.JSON["status"] != float64(c.status) {
+			t.Errorf("%s: %s %s, want a problem with code %s", name, r.Header.Get("Content-Type"), r.Body, code)
 		}
-		if r.json["type"] != "about:blank" || r.json["title"] != http.StatusText(c.status) || r.json["detail"] == "" {
-			t.Errorf("%s: %s, want type, title and detail", name, r.body)
+		if r.JSON["type"] != "about:blank" || r.JSON["title"] != http.StatusText(c.status) || r.JSON["detail"] == "" {
+			t.Errorf("%s: %s, want type, title and detail", name, r.Body)
 		}
-		if r.field() != c.field {
-			t.Errorf("%s: names %q, want %q: %s", name, r.field(), c.field, r.body)
+		if r.Field() != c.field {
+			t.Errorf("%s: names %q, want %q: %s", name, r.Field(), c.field, r.Body)
 		}
-		if r.header.Get("Bursar-Index") == "" {
+		if r.Header.Get("Bursar-Index") == "" {
 			t.Errorf("%s: no Bursar-Index", name)
 		}
 	}
 }
 
 func TestAnEmptyParameterCountsAsLeftOut(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for _, path := range []string{
 		"/tree?entity_types=&capabilities=&search=&subtree=&depth=&min_utilization=&scope=&sort_by=&order=&after=&limit=",
 		"/ledger?entity=&key=&from=&to=&unattributed=", "/usage?group_by=&bucket=&from=&to=", "/refusals?entity=&key=&code=&limit=",
 	} {
 		whole, _, _ := strings.Cut(path, "?")
-		if got, want := p.must("GET", "/v1/accounts/acme"+path, "").body, p.must("GET", "/v1/accounts/acme"+whole, "").body; !bytes.Equal(got, want) {
+		if got, want := p.Must("GET", "/v1/accounts/acme"+path, "").Body, p.Must("GET", "/v1/accounts/acme"+whole, "").Body; !bytes.Equal(got, want) {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}
 	}
@@ -211,8 +211,8 @@ func TestAnEmptyParameterCountsAsLeftOut(t *testing.T) {
 
 // Without a token nobody is told which paths and methods there are.
 func TestWhoHasNoTokenIsToldNothing(t *testing.T) {
-	p := newPlane(t)
-	service := p.token(fsm.RoleService, "")
+	p := NewPlane(t)
+	service := p.Token(fsm.RoleService, "")
 	for _, c := range []struct {
 		method, path string
 		open         bool // needs no token
@@ -236,11 +236,11 @@ func TestWhoHasNoTokenIsToldNothing(t *testing.T) {
 			if c.open {
 				status, code = 405, "method_not_allowed"
 			}
-			r := p.call(token, c.method, c.path, "")
-			if r.status != status || r.json["code"] != code || r.header.Get("Bursar-Index") == "" {
-				t.Errorf("%s %s with token %.9q: %d %s, want %d", c.method, c.path, token, r.status, r.body, status)
+			r := p.Call(token, c.method, c.path, "")
+			if r.Status != status || r.JSON["code"] != code || r.Header.Get("Bursar-Index") == "" {
+				t.Errorf("%s %s with token %.9q: %d %s, want %d", c.method, c.path, token, r.Status, r.Body, status)
 			}
-			if r.status == 401 && r.header.Get("WWW-Authenticate") != "Bearer" {
+			if r.Status == 401 && r.Header.Get("WWW-Authenticate") != "Bearer" {
 				t.Errorf("%s %s: no WWW-Authenticate", c.method, c.path)
 			}
 		}
@@ -249,9 +249,9 @@ func TestWhoHasNoTokenIsToldNothing(t *testing.T) {
 
 // OPTIONS * has a path of its own, which net/http would answer by itself.
 func TestOptionsOfTheServerNeedsAToken(t *testing.T) {
-	p := newPlane(t)
-	for token, status := range map[string]int{"bt_nobody": 401, p.root: 404} {
-		c, err := net.Dial("tcp", p.server.Listener.Addr().String())
+	p := NewPlane(t)
+	for token, status := range map[string]int{"bt_nobody": 401, p.Root: 404} {
+		c, err := net.Dial("tcp", p.Server.Listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -269,39 +269,39 @@ func TestOptionsOfTheServerNeedsAToken(t *testing.T) {
 }
 
 func TestARequiredFieldSaysWhatItWants(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for _, c := range []struct{ path, field, message string }{
 		{"/v1/cluster/nodes/n2/forfeit", "charge", "is required: true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent"},
 		{"/v1/tokens", "role", "is required: one of root, admin, auditor, service, backup"},
 		{"/v1/accounts/acme/entities/team-a/move", "parent", "is required: the new parent"},
 		{"/v1/tokens", "name", "is required"},
 	} {
-		r := p.call(p.root, "POST", c.path, `{}`)
-		if want := fmt.Sprintf(`{"field":%q,"message":%q}`, c.field, c.message); r.status != 400 || !strings.Contains(string(r.body), want) {
-			t.Errorf("%s: %d %s, want %s", c.path, r.status, r.body, want)
+		r := p.Call(p.Root, "POST", c.path, `{}`)
+		if want := fmt.Sprintf(`{"field":%q,"message":%q}`, c.field, c.message); r.Status != 400 || !strings.Contains(string(r.Body), want) {
+			t.Errorf("%s: %d %s, want %s", c.path, r.Status, r.Body, want)
 		}
 	}
 }
 
 // A file that an infrastructure tool applies again changes nothing, backfill and all.
 func TestApplyingTheSameAssignmentsAgainIsFine(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	const body = `{"assignments":[{"entity":"team-a","capability":"usd","limit":5,"cadence":"month","backfill":true}]}`
-	first := p.must("PUT", "/v1/accounts/acme/assignments", body)
-	if !strings.Contains(string(first.body), `"backfill":true`) {
-		t.Errorf("not answered as it was sent: %s", first.body)
+	first := p.Must("PUT", "/v1/accounts/acme/assignments", body)
+	if !strings.Contains(string(first.Body), `"backfill":true`) {
+		t.Errorf("not answered as it was sent: %s", first.Body)
 	}
-	again := p.must("PUT", "/v1/accounts/acme/assignments", body)
-	if string(again.body) != string(first.body) {
-		t.Errorf("applied again: %s, want %s", again.body, first.body)
+	again := p.Must("PUT", "/v1/accounts/acme/assignments", body)
+	if string(again.Body) != string(first.Body) {
+		t.Errorf("applied again: %s, want %s", again.Body, first.Body)
 	}
 }
 
 // A conflict about amounts or counts says them, and every one says what to do.
 func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	const (
 		entities    = "/v1/accounts/acme/entities"
 		assignments = "/v1/accounts/acme/assignments"
@@ -312,11 +312,11 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 	pool := func(limit string) string {
 		return `{"assignments":[{"entity":"team-a","capability":"usd","limit":` + limit + `,"cadence":"month"}]}`
 	}
-	p.must("PUT", assignments, pool("100"))
-	p.must("PUT", assignments, allocate("alice", 60))
-	p.must("PUT", assignments, allocate("bob", 40))
-	p.must("POST", entities+"/bob/archive", "")
-	p.must("PUT", assignments, allocate("alice", 70))
+	p.Must("PUT", assignments, pool("100"))
+	p.Must("PUT", assignments, allocate("alice", 60))
+	p.Must("PUT", assignments, allocate("bob", 40))
+	p.Must("POST", entities+"/bob/archive", "")
+	p.Must("PUT", assignments, allocate("alice", 70))
 	for _, c := range []struct {
 		name, method, path, body string
 		numbers                  map[string]any
@@ -333,41 +333,41 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 		{"a built-in", "PUT", "/v1/capabilities", `{"capabilities":[{"id":"usd","unit":"USD","decimals":2}]}`, map[string]any{"decimals": 9.0, "requested": 2.0}, "choose another id"},
 		{"a live node", "POST", "/v1/cluster/nodes/n2/forfeit", `{"charge":true}`, nil, "remove it"},
 	} {
-		r := p.call(p.root, c.method, c.path, c.body)
-		numbers, _ := r.json["numbers"].(map[string]any)
-		if r.status != 409 || !maps.Equal(numbers, c.numbers) || !strings.Contains(string(r.body), c.todo) {
-			t.Errorf("%s: %d %s, want numbers %v and %q", c.name, r.status, r.body, c.numbers, c.todo)
+		r := p.Call(p.Root, c.method, c.path, c.body)
+		numbers, _ := r.JSON["numbers"].(map[string]any)
+		if r.Status != 409 || !maps.Equal(numbers, c.numbers) || !strings.Contains(string(r.Body), c.todo) {
+			t.Errorf("%s: %d %s, want numbers %v and %q", c.name, r.Status, r.Body, c.numbers, c.todo)
 		}
 	}
 }
 
 func TestMethodNotAllowedSaysWhatIs(t *testing.T) {
-	p := newPlane(t)
-	r := p.call(p.root, "PATCH", "/v1/accounts/acme", "")
-	if allow := r.header.Get("Allow"); !strings.Contains(allow, "GET") || !strings.Contains(allow, "PUT") {
+	p := NewPlane(t)
+	r := p.Call(p.Root, "PATCH", "/v1/accounts/acme", "")
+	if allow := r.Header.Get("Allow"); !strings.Contains(allow, "GET") || !strings.Contains(allow, "PUT") {
 		t.Errorf("Allow = %q, want GET and PUT", allow)
 	}
 }
 
 func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	fits := `{"name":"` + strings.Repeat(" ", maxBodyBytes-11) + `"}`
-	if r := p.call(p.root, "PUT", "/v1/accounts/acme", fits); r.status != 400 || r.field() != "name" {
-		t.Errorf("%d bytes: %d, want 400 naming name", len(fits), r.status)
+	if r := p.Call(p.Root, "PUT", "/v1/accounts/acme", fits); r.Status != 400 || r.Field() != "name" {
+		t.Errorf("%d bytes: %d, want 400 naming name", len(fits), r.Status)
 	}
 	over := fits + " "
-	if r := p.call(p.root, "PUT", "/v1/accounts/acme", over); r.status != 413 || r.json["code"] != "too_large" {
-		t.Errorf("%d bytes: %d %.100s, want 413 too_large", len(over), r.status, r.body)
+	if r := p.Call(p.Root, "PUT", "/v1/accounts/acme", over); r.Status != 413 || r.JSON["code"] != "too_large" {
+		t.Errorf("%d bytes: %d %.100s, want 413 too_large", len(over), r.Status, r.Body)
 	}
 	// A caller that sends all before it reads gets the answer, not a broken connection.
-	c, err := net.Dial("tcp", p.server.Listener.Addr().String())
+	c, err := net.Dial("tcp", p.Server.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(20 * time.Second))
 	const size = 4 * maxBodyBytes
-	head := fmt.Sprintf("PUT /v1/accounts/acme HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n", p.root, size)
+	head := fmt.Sprintf("PUT /v1/accounts/acme HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n", p.Root, size)
 	if _, err := io.WriteString(c, head+strings.Repeat(" ", size)); err != nil {
 		t.Fatalf("the connection broke while the body was being sent: %v", err)
 	}
@@ -375,9 +375,9 @@ func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
 		t.Errorf("a body of %d bytes: %v, %v, want 413", size, res, err)
 	}
 	// Without a declared length it is found out while reading.
-	req, _ := http.NewRequest("PUT", p.server.URL+"/v1/accounts/acme", struct{ *strings.Reader }{strings.NewReader(over)})
-	req.Header.Set("Authorization", "Bearer "+p.root)
-	res, err := p.server.Client().Do(req)
+	req, _ := http.NewRequest("PUT", p.Server.URL+"/v1/accounts/acme", struct{ *strings.Reader }{strings.NewReader(over)})
+	req.Header.Set("Authorization", "Bearer "+p.Root)
+	res, err := p.Server.Client().Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -388,41 +388,41 @@ func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
 }
 
 func TestBodyIsJSONWhateverItIsCalled(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for _, ct := range []string{"application/json", "application/json; charset=utf-8", "application/x-www-form-urlencoded", "text/plain", ""} {
-		r := p.callWith(p.root, "PUT", "/v1/accounts/acme", `{"name":"Acme"}`, map[string]string{"Content-Type": ct})
-		if r.status != 200 {
-			t.Errorf("Content-Type %q: %d %s, want 200", ct, r.status, r.body)
+		r := p.CallWith(p.Root, "PUT", "/v1/accounts/acme", `{"name":"Acme"}`, map[string]string{"Content-Type": ct})
+		if r.Status != 200 {
+			t.Errorf("Content-Type %q: %d %s, want 200", ct, r.Status, r.Body)
 		}
 	}
 }
 
 func TestACompressedBodyIsRefusedByItsHeader(t *testing.T) {
-	p := newPlane(t)
-	r := p.callWith(p.root, "PUT", "/v1/accounts/acme", "\x1f\x8b", map[string]string{"Content-Encoding": "gzip"})
-	if r.status != 400 || r.field() != "Content-Encoding" {
-		t.Errorf("%d %s", r.status, r.body)
+	p := NewPlane(t)
+	r := p.CallWith(p.Root, "PUT", "/v1/accounts/acme", "\x1f\x8b", map[string]string{"Content-Encoding": "gzip"})
+	if r.Status != 400 || r.Field() != "Content-Encoding" {
+		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }
 
 func TestBulkTakesUpToAThousand(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	var items []string
 	for i := range 1000 {
 		items = append(items, fmt.Sprintf(`{"id":"u%04d","type":"user","parent":"team-a"}`, i))
 	}
-	r := p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[`+strings.Join(items, ",")+`]}`)
-	if got := len(r.json["entities"].([]any)); got != 1000 {
+	r := p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[`+strings.Join(items, ",")+`]}`)
+	if got := len(r.JSON["entities"].([]any)); got != 1000 {
 		t.Errorf("%d entities answered, want 1000", got)
 	}
 	// All or none: the last one is wrong.
 	items[999] = `{"id":"new-last","type":"user","parent":"nobody"}`
 	items[0] = `{"id":"new-first","type":"user","parent":"team-a"}`
-	if r := p.call(p.root, "PUT", "/v1/accounts/acme/entities", `{"entities":[`+strings.Join(items, ",")+`]}`); r.status != 400 || r.field() != "entities[999].parent" {
-		t.Errorf("%d %.200s, want 400 naming entities[999].parent", r.status, r.body)
+	if r := p.Call(p.Root, "PUT", "/v1/accounts/acme/entities", `{"entities":[`+strings.Join(items, ",")+`]}`); r.Status != 400 || r.Field() != "entities[999].parent" {
+		t.Errorf("%d %.200s, want 400 naming entities[999].parent", r.Status, r.Body)
 	}
-	if r := p.call(p.root, "GET", "/v1/accounts/acme/entities/new-first", ""); r.status != 404 {
-		t.Errorf("a refused bulk write left an entity: %s", r.body)
+	if r := p.Call(p.Root, "GET", "/v1/accounts/acme/entities/new-first", ""); r.Status != 404 {
+		t.Errorf("a refused bulk write left an entity: %s", r.Body)
 	}
 }

@@ -12,25 +12,25 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) invoiceRoutes() {
+func (a *API) invoiceRoutes() {
 	const path = "/v1/accounts/{account}/invoice"
-	handle(a, route{method: http.MethodGet, path: path, id: "get-invoice-settings", tag: "statements",
-		summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", reach: ofAccount, needs: "statement:read"}, a.getInvoice)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-invoice-settings", tag: "statements",
-		summary: "Replace the invoice settings; finalized statements do not change", reach: ofAccount, needs: "statement:write"}, a.putInvoice)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-invoice-settings", Tag: "statements",
+		Summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", Reach: OfAccount, Needs: "statement:read"}, a.getInvoice)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements",
+		Summary: "Replace the invoice settings; finalized statements do not change", Reach: OfAccount, Needs: "statement:write"}, a.putInvoice)
 }
 
 type getInvoiceInput struct {
 	Account string `path:"account"`
 }
 
-func (a *api) getInvoice(_ context.Context, in *getInvoiceInput) (*answer[client.InvoiceSettings], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) getInvoice(_ context.Context, in *getInvoiceInput) (*Response[client.InvoiceSettings], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.machine.InvoiceSettings(in.Account)
-	return &answer[client.InvoiceSettings]{Index: index, Body: wireInvoiceSettings(&s)}, err
+	s, err := a.Machine().InvoiceSettings(in.Account)
+	return &Response[client.InvoiceSettings]{Index: index, Body: wireInvoiceSettings(&s)}, err
 }
 
 type putInvoiceInput struct {
@@ -38,18 +38,18 @@ type putInvoiceInput struct {
 	Body    client.InvoiceSettings
 }
 
-func (a *api) putInvoice(ctx context.Context, in *putInvoiceInput) (*answer[client.InvoiceSettings], error) {
+func (a *API) putInvoice(ctx context.Context, in *putInvoiceInput) (*Response[client.InvoiceSettings], error) {
 	s, err := domainInvoiceSettings(&in.Body)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := currency.ParseISO(s.Currency); err != nil {
-		return nil, invalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
+		return nil, InvalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
 	}
 	if err := a.domainRates(in.Account, &in.Body, &s); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, fsm.PutInvoice{Account: in.Account, Settings: s}); err != nil {
+	if err := a.Propose(ctx, fsm.PutInvoice{Account: in.Account, Settings: s}); err != nil {
 		return nil, err
 	}
 	return a.getInvoice(ctx, &getInvoiceInput{in.Account})
@@ -78,7 +78,7 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 	lag, layout := int(time.Duration(s.CloseLagMS)*time.Millisecond/time.Hour), wireLayout(s.Layout)
 	w := client.InvoiceSettings{
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
-		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: momentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
+		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: MomentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
 	}
 	for _, m := range s.Markups {
 		w.Markups = append(w.Markups, client.Markup{Entity: m.Entity, Model: m.Model, Percent: wireRate(m.Rate)})
@@ -90,7 +90,7 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 }
 
 func wireParty(p *fsm.Party) client.Party {
-	return client.Party{Name: p.Name, Address: orNone(p.Address), TaxID: p.TaxID, Contact: p.Contact}
+	return client.Party{Name: p.Name, Address: OrNone(p.Address), TaxID: p.TaxID, Contact: p.Contact}
 }
 
 func domainParty(p *client.Party) fsm.Party {

@@ -15,26 +15,26 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-func (a *api) keyRoutes() {
+func (a *API) keyRoutes() {
 	const path, one = "/v1/accounts/{account}/keys", "/v1/accounts/{account}/keys/{id}"
-	handle(a, route{method: http.MethodPost, path: path, id: "create-key", tag: "keys",
-		summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", reach: ofAccount, needs: "key:write", at: "body.entity", own: people.KeyOwn}, a.createKey)
-	handle(a, route{method: http.MethodGet, path: path, id: "list-keys", tag: "keys",
-		summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", reach: ofAccount, needs: "key:read", at: "query.entity", parts: true, own: people.KeyOwn}, a.listKeys)
-	handle(a, route{method: http.MethodGet, path: one, id: "get-key", tag: "keys",
-		summary: "Get an API key, without its secret", reach: ofAccount, needs: "key:read", at: "path.id", own: people.KeyOwn}, a.getKey)
-	handle(a, route{method: http.MethodPut, path: one, id: "put-key", tag: "keys",
-		summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", reach: ofAccount, needs: "key:write", at: "path.id"}, a.putKey)
-	handle(a, route{method: http.MethodDelete, path: one, id: "revoke-key", tag: "keys",
-		summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", reach: ofAccount, needs: "key:write", at: "path.id", own: people.KeyOwn}, a.revokeKey)
-	handle(a, route{method: http.MethodPost, path: one + "/rotate", id: "rotate-key", tag: "keys",
-		summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", reach: ofAccount, needs: "key:write", at: "path.id", own: people.KeyOwn}, a.rotateKey)
-	handle(a, route{method: http.MethodPost, path: one + "/disable", id: "disable-key", tag: "keys",
-		summary: "Disable a key until it is enabled again", reach: ofAccount, needs: "key:write", at: "path.id"}, a.disableKey(true))
-	handle(a, route{method: http.MethodPost, path: one + "/enable", id: "enable-key", tag: "keys",
-		summary: "Enable a disabled key", reach: ofAccount, needs: "key:write", at: "path.id"}, a.disableKey(false))
-	handle(a, route{method: http.MethodPost, path: one + "/hand-over", id: "hand-over-key", tag: "keys",
-		summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", reach: ofAccount, needs: "key:write", at: "path.id"}, a.handOverKey)
+	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "create-key", Tag: "keys",
+		Summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", Reach: OfAccount, Needs: "key:write", At: "body.entity", Own: people.KeyOwn}, a.createKey)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-keys", Tag: "keys",
+		Summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", Reach: OfAccount, Needs: "key:read", At: "query.entity", Parts: true, Own: people.KeyOwn}, a.listKeys)
+	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-key", Tag: "keys",
+		Summary: "Get an API key, without its secret", Reach: OfAccount, Needs: "key:read", At: "path.id", Own: people.KeyOwn}, a.getKey)
+	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-key", Tag: "keys",
+		Summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.putKey)
+	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "revoke-key", Tag: "keys",
+		Summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", Reach: OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.RevokeKey)
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-key", Tag: "keys",
+		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.rotateKey)
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/disable", ID: "disable-key", Tag: "keys",
+		Summary: "Disable a key until it is enabled again", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(true))
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/enable", ID: "enable-key", Tag: "keys",
+		Summary: "Enable a disabled key", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(false))
+	Handle(a, Route{Method: http.MethodPost, Path: one + "/hand-over", ID: "hand-over-key", Tag: "keys",
+		Summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.handOverKey)
 }
 
 type createKeyInput struct {
@@ -42,17 +42,17 @@ type createKeyInput struct {
 	Body    client.Key
 }
 
-func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client.Key], error) {
+func (a *API) createKey(ctx context.Context, in *createKeyInput) (*Response[client.Key], error) {
 	x := &in.Body
 	switch {
 	case x.Name == "":
-		return nil, invalidField("name", "is required: say what the key is for")
+		return nil, InvalidField("name", "is required: say what the key is for")
 	case x.Entity == "":
-		return nil, invalidField("entity", "is required: the id of the entity that the key is for")
+		return nil, InvalidField("entity", "is required: the id of the entity that the key is for")
 	}
-	secret, digest := newSecret()
-	make := access.MakeKey{Seed: newSeed(), Budgets: domainBudgets(x.Budgets), Key: access.Key{
-		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: whoAsks(ctx).actor.ID,
+	secret, digest := NewKeySecret()
+	make := access.MakeKey{Seed: NewKeySeed(), Budgets: DomainBudgets(x.Budgets), Key: access.Key{
+		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: Caller(ctx).Actor().ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
 	}}
 	var err error
@@ -63,7 +63,7 @@ func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client
 		return nil, err
 	}
 	if len(x.Policies) > 0 {
-		if err := a.allow(ctx, in.Account, "policy:write", x.Entity); err != nil {
+		if err := a.Allow(ctx, in.Account, "policy:write", x.Entity); err != nil {
 			return nil, err
 		}
 	}
@@ -71,9 +71,9 @@ func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client
 		return nil, err
 	}
 	if make.Policies = x.Policies; x.ExpiresAt != nil {
-		make.Key.ExpiresAt = expiryOf(*x.ExpiresAt)
+		make.Key.ExpiresAt = ExpiryOf(*x.ExpiresAt)
 	}
-	if err := a.propose(ctx, access.Body(make)); err != nil {
+	if err := a.Propose(ctx, access.Body(make)); err != nil {
 		return nil, err
 	}
 	out, err := a.readKey(in.Account, make.Key.ID)
@@ -90,31 +90,31 @@ type listKeysInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listKeys(ctx context.Context, in *listKeysInput) (*answer[client.List[client.Key]], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) listKeys(ctx context.Context, in *listKeysInput) (*Response[client.List[client.Key]], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	who := whoAsks(ctx)
-	keys, next, err := listPart(ctx, a, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.is(k.Member) || may(k.ID) },
+	who := Caller(ctx)
+	keys, next, err := ListPart(ctx, a, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.Is(k.Member) || may(k.ID) },
 		func(after string, limit int) ([]access.Key, string, error) {
-			return access.List(a.machine, in.Account, in.Entity, after, limit, now())
+			return access.List(a.Machine(), in.Account, in.Entity, after, limit, Now())
 		})
 	if err != nil {
 		return nil, err
 	}
 	var failed error
-	page := listOf(keys, next, func(k *access.Key) client.Key {
-		x, err := a.wireKey(k)
+	page := ListOf(keys, next, func(k *access.Key) client.Key {
+		x, err := a.WireKey(k)
 		if failed == nil {
 			failed = err
 		}
 		return x
 	})
-	return &answer[client.List[client.Key]]{Index: index, Body: page}, failed
+	return &Response[client.List[client.Key]]{Index: index, Body: page}, failed
 }
 
-func (a *api) getKey(_ context.Context, in *keyInput) (*answer[client.Key], error) {
+func (a *API) getKey(_ context.Context, in *ObjectInput) (*Response[client.Key], error) {
 	return a.readKey(in.Account, in.ID)
 }
 
@@ -125,16 +125,16 @@ type putKeyInput struct {
 	Body    client.Key
 }
 
-func (a *api) putKey(ctx context.Context, in *putKeyInput) (*answer[client.Key], error) {
+func (a *API) putKey(ctx context.Context, in *putKeyInput) (*Response[client.Key], error) {
 	now, err := a.readKey(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	x := &in.Body
 	if x.Entity != "" && x.Entity != now.Body.Entity {
-		return nil, conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
+		return nil, Conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
 	}
-	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: domainBudgets(x.Budgets), Seed: newSeed()}
+	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: DomainBudgets(x.Budgets), Seed: NewKeySeed()}
 	if x.Name != "" {
 		change.Name = &x.Name
 	}
@@ -145,11 +145,11 @@ func (a *api) putKey(ctx context.Context, in *putKeyInput) (*answer[client.Key],
 	if _, ok := given["expires_at"]; ok {
 		change.ExpiresAt = new(int64)
 		if x.ExpiresAt != nil {
-			*change.ExpiresAt = expiryOf(*x.ExpiresAt)
+			*change.ExpiresAt = ExpiryOf(*x.ExpiresAt)
 		}
 	}
 	if _, ok := given["policies"]; ok {
-		if err := a.allow(ctx, in.Account, "policy:write", in.ID); err != nil {
+		if err := a.Allow(ctx, in.Account, "policy:write", in.ID); err != nil {
 			return nil, err
 		}
 		if change.Borrowed, err = a.borrowed(ctx, in.Account, x.Policies...); err != nil {
@@ -158,15 +158,15 @@ func (a *api) putKey(ctx context.Context, in *putKeyInput) (*answer[client.Key],
 		change.Policies = &x.Policies
 	}
 	if len(x.Budgets) > 0 {
-		if err := a.allow(ctx, in.Account, "assignment:write", in.ID); err != nil {
+		if err := a.Allow(ctx, in.Account, "assignment:write", in.ID); err != nil {
 			return nil, err
 		}
 	}
 	return a.writeKey(ctx, in.Account, in.ID, change)
 }
 
-func (a *api) disableKey(disabled bool) func(context.Context, *keyInput) (*answer[client.Key], error) {
-	return func(ctx context.Context, in *keyInput) (*answer[client.Key], error) {
+func (a *API) disableKey(disabled bool) func(context.Context, *ObjectInput) (*Response[client.Key], error) {
+	return func(ctx context.Context, in *ObjectInput) (*Response[client.Key], error) {
 		return a.writeKey(ctx, in.Account, in.ID, access.ChangeKey{Account: in.Account, ID: in.ID, Disabled: &disabled})
 	}
 }
@@ -177,8 +177,8 @@ type rotateKeyInput struct {
 	Body    client.Rotation
 }
 
-func (a *api) rotateKey(ctx context.Context, in *rotateKeyInput) (*answer[client.Key], error) {
-	secret, digest := newSecret()
+func (a *API) rotateKey(ctx context.Context, in *rotateKeyInput) (*Response[client.Key], error) {
+	secret, digest := NewKeySecret()
 	out, err := a.writeKey(ctx, in.Account, in.ID, access.RotateKey{
 		Account: in.Account, ID: in.ID, Digest: digest, Hint: access.Hint(secret), OverlapMS: in.Body.OverlapMS,
 	})
@@ -188,65 +188,65 @@ func (a *api) rotateKey(ctx context.Context, in *rotateKeyInput) (*answer[client
 	return out, err
 }
 
-func (a *api) revokeKey(ctx context.Context, in *keyInput) (*done, error) {
+func (a *API) RevokeKey(ctx context.Context, in *ObjectInput) (*Done, error) {
 	var key *access.Key
-	a.machine.View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
+	a.Machine().View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
 	// The member's next token would get a new one, without what admins have set on this.
 	if key != nil && key.SignIn {
-		if err := a.allow(ctx, in.Account, people.Write("key"), key.ID); err != nil {
+		if err := a.Allow(ctx, in.Account, people.Write("key"), key.ID); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.propose(ctx, access.Body(access.RevokeKey{Account: in.Account, ID: in.ID})); err != nil {
+	if err := a.Propose(ctx, access.Body(access.RevokeKey{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
-func (a *api) writeKey(ctx context.Context, account, id string, c access.Command) (*answer[client.Key], error) {
-	if err := a.propose(ctx, access.Body(c)); err != nil {
+func (a *API) writeKey(ctx context.Context, account, id string, c access.Command) (*Response[client.Key], error) {
+	if err := a.Propose(ctx, access.Body(c)); err != nil {
 		return nil, err
 	}
 	return a.readKey(account, id)
 }
 
-func (a *api) readKey(account, id string) (*answer[client.Key], error) {
+func (a *API) readKey(account, id string) (*Response[client.Key], error) {
 	var key *access.Key
-	index, err := a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+	index, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		if key = access.Of(v).Key(account, id); key == nil {
-			return notFound("no key %q in account %q", id, account)
+			return NotFound("no key %q in account %q", id, account)
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	x, err := a.wireKey(key)
-	return &answer[client.Key]{Index: index, Body: x}, err
+	x, err := a.WireKey(key)
+	return &Response[client.Key]{Index: index, Body: x}, err
 }
 
-// wireKey converts a key for the wire, with its budgets. The ledger knows when it was last used.
-func (a *api) wireKey(k *access.Key) (client.Key, error) {
+// WireKey converts a key for the wire, with its budgets. The ledger knows when it was last used.
+func (a *API) WireKey(k *access.Key) (client.Key, error) {
 	x := client.Key{
-		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: orNull(k.Member), ExpiresAt: momentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
-		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: momentOrNull(k.RotatedAt),
-		CreatedAt: momentOrNull(k.CreatedAt), UpdatedAt: momentOrNull(k.UpdatedAt),
+		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: OrNull(k.Member), ExpiresAt: MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
+		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: MomentOrNull(k.RotatedAt),
+		CreatedAt: MomentOrNull(k.CreatedAt), UpdatedAt: MomentOrNull(k.UpdatedAt),
 	}
-	if until := k.OldUntil(); until > now() {
-		x.OldUntil = momentOrNull(until)
+	if until := k.OldUntil(); until > Now() {
+		x.OldUntil = MomentOrNull(until)
 	}
-	a.machine.View(func(v *fsm.View) {
-		x.Status, x.Owner = string(access.Of(v).Standing(k, now())), wireOwner(v, k.Account, k.Member)
+	a.Machine().View(func(v *fsm.View) {
+		x.Status, x.Owner = string(access.Of(v).Standing(k, Now())), WireOwner(v, k.Account, k.Member)
 		x.Misplaced, x.OwnerStatus = misplaced(v, k), ownerStatus(v, k)
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {
 			x.Policies = append(x.Policies, b.Policy)
 		}
 		for _, b := range v.Assignments(k.Account, k.ID) {
 			if b.Policy == "" && len(b.Scope) == 0 && b.Mode == fsm.Cap { // all others are shown among the assignments
-				x.Budgets = append(x.Budgets, wireBudget(b))
+				x.Budgets = append(x.Budgets, WireBudget(b))
 			}
 		}
 	})
@@ -255,15 +255,15 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 		lines = fsm.LedgerFilter{Key: k.ID}
 	}
 	lines.SkipWrittenOff = true
-	last, next, err := a.machine.ListLedger(k.Account, lines, 0, 1)
-	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < maxLedgerReads; reads++ {
-		last, next, err = a.machine.ListLedger(k.Account, lines, next, 1)
+	last, next, err := a.Machine().ListLedger(k.Account, lines, 0, 1)
+	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < MaxLedgerReads; reads++ {
+		last, next, err = a.Machine().ListLedger(k.Account, lines, next, 1)
 	}
 	if _, sealed := errors.AsType[*segment.UnavailableError](err); sealed {
 		return x, nil // a key can be managed while the archive is down
 	}
 	if len(last) > 0 {
-		x.LastUsedAt = momentOrNull(last[0].Event.At)
+		x.LastUsedAt = MomentOrNull(last[0].Event.At)
 	}
 	return x, err
 }

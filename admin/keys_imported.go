@@ -17,48 +17,48 @@ import (
 // A secret selects its account, and a digest does not prove that the caller has the secret. A tenant that
 // could import one would get the requests, and so the prompts, of the secret's real owner. So both routes
 // are for those who run the cluster.
-func (a *api) importedKeyRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/keys/import", id: "import-key", tag: "keys",
-		summary: "Create an API key from the SHA-256 of a secret that another gateway issued", reach: ofAll}, a.importKey)
-	handle(a, route{method: http.MethodPost, path: "/v1/keys/lookup", id: "look-up-keys", tag: "keys",
-		summary: "Find the keys of secrets by their SHA-256, in all accounts", reach: ofAll, reads: true}, a.lookUpKeys)
+func (a *API) importedKeyRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/keys/import", ID: "import-key", Tag: "keys",
+		Summary: "Create an API key from the SHA-256 of a secret that another gateway issued", Reach: OfAll}, a.importKey)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/keys/lookup", ID: "look-up-keys", Tag: "keys",
+		Summary: "Find the keys of secrets by their SHA-256, in all accounts", Reach: OfAll, Reads: true}, a.lookUpKeys)
 }
 
 func digestOf(field, text string) ([sha256.Size]byte, error) {
 	digest, err := hex.DecodeString(text)
 	if err != nil || len(digest) != sha256.Size {
-		return [sha256.Size]byte{}, invalidField(field, "must be a SHA-256: 64 hex digits")
+		return [sha256.Size]byte{}, InvalidField(field, "must be a SHA-256: 64 hex digits")
 	}
 	return [sha256.Size]byte(digest), nil
 }
 
-func (a *api) importKey(ctx context.Context, in *struct{ Body client.KeyImport }) (*answer[client.Key], error) {
+func (a *API) importKey(ctx context.Context, in *struct{ Body client.KeyImport }) (*Response[client.Key], error) {
 	x := &in.Body
 	digest, err := digestOf("sha256", x.SHA256)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.view(func(v *fsm.View) error {
+	if _, err := a.View(func(v *fsm.View) error {
 		if id, taken := access.Of(v).ByDigest(digest); taken {
-			return conflict("this secret belongs to key %q of account %q already", id.ID, id.Account)
+			return Conflict("this secret belongs to key %q of account %q already", id.ID, id.Account)
 		}
 		return nil
 	}); err != nil {
 		return nil, err
 	}
-	c := access.MakeKey{Seed: newSeed(), Budgets: domainBudgets(x.Budgets), Policies: x.Policies, Key: access.Key{
-		ID: access.IDPrefix + ulid.Make().String(), Account: x.Account, Name: x.Name, Entity: x.Entity, By: whoAsks(ctx).actor.ID,
+	c := access.MakeKey{Seed: NewKeySeed(), Budgets: DomainBudgets(x.Budgets), Policies: x.Policies, Key: access.Key{
+		ID: access.IDPrefix + ulid.Make().String(), Account: x.Account, Name: x.Name, Entity: x.Entity, By: Caller(ctx).Actor().ID,
 		Hint: access.ImportedHint(x.EndsWith), Secrets: []access.Secret{{Digest: digest}}, Disabled: x.Disabled,
 	}}
 	if x.ExpiresAt != nil {
-		c.Key.ExpiresAt = expiryOf(*x.ExpiresAt)
+		c.Key.ExpiresAt = ExpiryOf(*x.ExpiresAt)
 	}
 	return a.writeKey(ctx, x.Account, c.Key.ID, c)
 }
 
-func (a *api) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*answer[client.List[client.KeyMatch]], error) {
+func (a *API) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*Response[client.List[client.KeyMatch]], error) {
 	found := []client.KeyMatch{}
-	index, err := a.view(func(v *fsm.View) error {
+	index, err := a.View(func(v *fsm.View) error {
 		for i, text := range in.Body.SHA256 {
 			digest, err := digestOf(fmt.Sprintf("sha256[%d]", i), text)
 			if err != nil {
@@ -70,5 +70,5 @@ func (a *api) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup })
 		}
 		return nil
 	})
-	return &answer[client.List[client.KeyMatch]]{Index: index, Body: client.List[client.KeyMatch]{Items: found}}, err
+	return &Response[client.List[client.KeyMatch]]{Index: index, Body: client.List[client.KeyMatch]{Items: found}}, err
 }

@@ -11,71 +11,71 @@ import (
 )
 
 func TestKeyLifecycle(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	made := p.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice","expires_at":null,"budgets":[{"capability":"usd","limit":5000000000,"cadence":"month"}]}`)
-	id, secret := made.json["id"].(string), made.json["secret"].(string)
-	if _, ok := access.Digest([]byte(secret)); !ok || !strings.HasPrefix(id, "key_") || made.json["status"] != "active" {
-		t.Fatalf("POST: %s", made.body)
+	p := NewPlane(t)
+	p.Company()
+	made := p.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice","expires_at":null,"budgets":[{"capability":"usd","limit":5000000000,"cadence":"month"}]}`)
+	id, secret := made.JSON["id"].(string), made.JSON["secret"].(string)
+	if _, ok := access.Digest([]byte(secret)); !ok || !strings.HasPrefix(id, "key_") || made.JSON["status"] != "active" {
+		t.Fatalf("POST: %s", made.Body)
 	}
-	if e := p.must("GET", "/v1/accounts/acme/entities/"+id, ""); e.json["type"] != "key" || e.json["parent"] != "alice" {
-		t.Errorf("its entity: %s", e.body)
+	if e := p.Must("GET", "/v1/accounts/acme/entities/"+id, ""); e.JSON["type"] != "key" || e.JSON["parent"] != "alice" {
+		t.Errorf("its entity: %s", e.Body)
 	}
-	if got := p.must("GET", "/v1/accounts/acme/assignments?entity="+id, "").items("capability"); !slices.Equal(got, []string{"usd"}) {
+	if got := p.Must("GET", "/v1/accounts/acme/assignments?entity="+id, "").Items("capability"); !slices.Equal(got, []string{"usd"}) {
 		t.Errorf("its budgets: %v", got)
 	}
 
 	one := "/v1/accounts/acme/keys/" + id
-	got := p.must("GET", one, "")
-	if got.json["secret"] != nil || got.json["last_used_at"] != nil {
-		t.Errorf("GET: %s", got.body)
+	got := p.Must("GET", one, "")
+	if got.JSON["secret"] != nil || got.JSON["last_used_at"] != nil {
+		t.Errorf("GET: %s", got.Body)
 	}
 	// What the server answers can be sent back, and changes nothing.
-	if back := p.must("PUT", one, string(got.body)); string(back.body) != string(got.body) {
-		t.Errorf("sent back: %s\nwas: %s", back.body, got.body)
+	if back := p.Must("PUT", one, string(got.Body)); string(back.Body) != string(got.Body) {
+		t.Errorf("sent back: %s\nwas: %s", back.Body, got.Body)
 	}
 	until := time.Now().Add(time.Hour).UTC().Format("2006-01-02T15:04:05Z")
-	p.must("PUT", one, fmt.Sprintf(`{"expires_at":%q}`, until))
-	if r := p.must("PUT", one, `{"name":"cd"}`); r.json["name"] != "cd" || r.json["expires_at"] != until {
-		t.Errorf("a new name: %s", r.body)
+	p.Must("PUT", one, fmt.Sprintf(`{"expires_at":%q}`, until))
+	if r := p.Must("PUT", one, `{"name":"cd"}`); r.JSON["name"] != "cd" || r.JSON["expires_at"] != until {
+		t.Errorf("a new name: %s", r.Body)
 	}
-	if r := p.must("PUT", one, `{"expires_at":null}`); r.json["name"] != "cd" || r.json["expires_at"] != nil {
-		t.Errorf("no expiry: %s", r.body)
+	if r := p.Must("PUT", one, `{"expires_at":null}`); r.JSON["name"] != "cd" || r.JSON["expires_at"] != nil {
+		t.Errorf("no expiry: %s", r.Body)
 	}
-	if r := p.call(p.root, "PUT", one, `{"entity":"bob"}`); r.status != 409 {
-		t.Errorf("another entity: %d %s, want 409", r.status, r.body)
+	if r := p.Call(p.Root, "PUT", one, `{"entity":"bob"}`); r.Status != 409 {
+		t.Errorf("another entity: %d %s, want 409", r.Status, r.Body)
 	}
 
-	turned := p.must("POST", one+"/rotate", `{"overlap_ms":60000}`)
-	if turned.json["secret"] == secret || turned.json["id"] != id || turned.json["old_secrets_until"] == nil {
-		t.Errorf("rotate: %s", turned.body)
+	turned := p.Must("POST", one+"/rotate", `{"overlap_ms":60000}`)
+	if turned.JSON["secret"] == secret || turned.JSON["id"] != id || turned.JSON["old_secrets_until"] == nil {
+		t.Errorf("rotate: %s", turned.Body)
 	}
-	if r := p.must("POST", one+"/disable", ""); r.json["status"] != "disabled" {
-		t.Errorf("disable: %s", r.body)
+	if r := p.Must("POST", one+"/disable", ""); r.JSON["status"] != "disabled" {
+		t.Errorf("disable: %s", r.Body)
 	}
-	if r := p.must("POST", one+"/enable", ""); r.json["status"] != "active" {
-		t.Errorf("enable: %s", r.body)
+	if r := p.Must("POST", one+"/enable", ""); r.JSON["status"] != "active" {
+		t.Errorf("enable: %s", r.Body)
 	}
-	p.must("DELETE", one, "")
-	p.must("DELETE", one, "") // safe to repeat
-	if r := p.must("GET", "/v1/accounts/acme/keys?entity=alice", ""); !slices.Equal(r.items("status"), []string{"revoked"}) {
-		t.Errorf("after it was revoked: %s", r.body)
+	p.Must("DELETE", one, "")
+	p.Must("DELETE", one, "") // safe to repeat
+	if r := p.Must("GET", "/v1/accounts/acme/keys?entity=alice", ""); !slices.Equal(r.Items("status"), []string{"revoked"}) {
+		t.Errorf("after it was revoked: %s", r.Body)
 	}
-	if r := p.call(p.root, "POST", one+"/enable", ""); r.status != 200 && r.status != 409 || r.json["status"] == "active" {
-		t.Errorf("enabled again: %s", r.body)
+	if r := p.Call(p.Root, "POST", one+"/enable", ""); r.Status != 200 && r.Status != 409 || r.JSON["status"] == "active" {
+		t.Errorf("enabled again: %s", r.Body)
 	}
-	for _, r := range []reply{p.must("GET", "/v1/accounts/acme/keys", ""), p.must("GET", "/v1/audit", "")} {
-		for _, s := range []string{secret, turned.json["secret"].(string)} {
-			if digest, _ := access.Digest([]byte(s)); strings.Contains(string(r.body), s) || strings.Contains(string(r.body), fmt.Sprintf("%x", digest)) {
-				t.Errorf("a list has a secret or its digest: %s", r.body)
+	for _, r := range []Reply{p.Must("GET", "/v1/accounts/acme/keys", ""), p.Must("GET", "/v1/audit", "")} {
+		for _, s := range []string{secret, turned.JSON["secret"].(string)} {
+			if digest, _ := access.Digest([]byte(s)); strings.Contains(string(r.Body), s) || strings.Contains(string(r.Body), fmt.Sprintf("%x", digest)) {
+				t.Errorf("a list has a secret or its digest: %s", r.Body)
 			}
 		}
 	}
 }
 
 func TestWrongKeysAreRefusedByField(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for _, tc := range []struct{ body, field string }{
 		{`{"entity":"alice"}`, "name"},
 		{`{"name":"ci"}`, "entity"},
@@ -86,11 +86,11 @@ func TestWrongKeysAreRefusedByField(t *testing.T) {
 		{`{"name":"ci","entity":"alice","budgets":[{"capability":"usd","limit":-1,"cadence":"day"}]}`, "budgets[0].limit"},
 		{`{"name":"ci","entity":"alice","colour":"red"}`, "colour"},
 	} {
-		if r := p.call(p.root, "POST", "/v1/accounts/acme/keys", tc.body); r.status != 400 || r.field() != tc.field {
-			t.Errorf("%s: %d %s, want 400 on %s", tc.body, r.status, r.body, tc.field)
+		if r := p.Call(p.Root, "POST", "/v1/accounts/acme/keys", tc.body); r.Status != 400 || r.Field() != tc.field {
+			t.Errorf("%s: %d %s, want 400 on %s", tc.body, r.Status, r.Body, tc.field)
 		}
 	}
-	if r := p.must("GET", "/v1/accounts/acme/keys", ""); len(r.items("id")) != 0 {
-		t.Errorf("something was made: %s", r.body)
+	if r := p.Must("GET", "/v1/accounts/acme/keys", ""); len(r.Items("id")) != 0 {
+		t.Errorf("something was made: %s", r.Body)
 	}
 }

@@ -17,24 +17,24 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// maxLedgerReads bounds the reads of the store for one page. Each looks at a bounded number of
+// MaxLedgerReads bounds the reads of the store for one page. Each looks at a bounded number of
 // lines, and a narrow filter may match none of them.
-const maxLedgerReads = 16
+const MaxLedgerReads = 16
 
-func (a *api) ledgerRoutes() {
-	rt := route{method: http.MethodGet, path: "/v1/accounts/{account}/ledger", id: "list-ledger", tag: "ledger",
-		summary: "The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match",
-		reach:   ofAccount, needs: "ledger:read", at: "query.entity,key", own: people.KeyOwn}
-	op := a.operation(&rt)
+func (a *API) ledgerRoutes() {
+	rt := Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger", ID: "list-ledger", Tag: "ledger",
+		Summary: "The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match",
+		Reach:   OfAccount, Needs: "ledger:read", At: "query.entity,key", Own: people.KeyOwn}
+	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content: map[string]*huma.MediaType{
-			typeJSON:   {Schema: schemaOf[client.List[client.LedgerLine]](a)},
-			typeNDJSON: {Schema: schemaOf[client.LedgerLine](a)},
-			typeCSV:    {Schema: &huma.Schema{Type: huma.TypeString}},
+			TypeJSON:   {Schema: SchemaOf[client.List[client.LedgerLine]](a)},
+			TypeNDJSON: {Schema: SchemaOf[client.LedgerLine](a)},
+			TypeCSV:    {Schema: &huma.Schema{Type: huma.TypeString}},
 		},
 	}
-	register(a, &rt, op, a.listLedger)
+	Register(a, &rt, op, a.listLedger)
 	a.segmentRoutes()
 	a.writeOffRoutes()
 }
@@ -72,44 +72,44 @@ func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 		return f, err
 	}
 	var err error
-	f.From, f.To, err = span(in.From, in.To)
+	f.From, f.To, err = TimeRange(in.From, in.To)
 	return f, err
 }
 
-func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, error) {
+func (a *API) listLedger(ctx context.Context, in *listLedgerInput) (*Stream, error) {
 	filter, err := in.filter()
 	if err != nil {
 		return nil, err
 	}
-	after, err := seqAfter(in.After)
+	after, err := SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
 	var names lineNames
 	var writtenOff []fsm.WriteOff
-	index, err := a.view(func(v *fsm.View) error {
-		names, writtenOff = lineNames{members: membersOf(v)}, v.WriteOffs(in.Account, &filter)
-		return mustHaveAccount(v, in.Account)
+	index, err := a.View(func(v *fsm.View) error {
+		names, writtenOff = lineNames{Nodes: NodesOf(v)}, v.WriteOffs(in.Account, &filter)
+		return MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
 	}
-	names.people = a.machine.Names(in.Account)
+	names.people = a.Machine().Names(in.Account)
 	if contentType := streamType(in.Accept); contentType != "" {
-		if err := a.exported(ctx, "ledger.export", in.Account, contentType); err != nil {
+		if err := a.NoteExport(ctx, "ledger.export", in.Account, contentType); err != nil {
 			return nil, err
 		}
 		export, err := a.streamLedger(in, filter, after, names, contentType, index)
 		return statingWriteOffs(export, writtenOff), err
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
-	for range maxLedgerReads {
+	for range MaxLedgerReads {
 		var lines []fsm.Line
-		lines, after, err = a.machine.ListLedger(in.Account, filter, after, in.Limit-len(list.Items))
+		lines, after, err = a.Machine().ListLedger(in.Account, filter, after, in.Limit-len(list.Items))
 		if err != nil {
 			return nil, err
 		}
-		names.nameCharged(a.machine, lines)
+		names.nameCharged(a.Machine(), lines)
 		for i := range lines {
 			list.Items = append(list.Items, wireLine(&lines[i], &names))
 		}
@@ -117,10 +117,10 @@ func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, err
 			break
 		}
 	}
-	list.Next = orNull(seqCursor(after))
-	return statingWriteOffs(newStream(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", typeJSON)
-		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
+	list.Next = OrNull(SeqCursor(after))
+	return statingWriteOffs(NewStream(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", TypeJSON)
+		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
 		json.NewEncoder(w).Encode(list) // fails only if the caller has gone
 	}), writtenOff), nil
 }
@@ -131,11 +131,11 @@ func streamType(accept string) string {
 	for part := range strings.SplitSeq(accept, ",") {
 		name, _, _ := strings.Cut(part, ";")
 		switch strings.ToLower(strings.TrimSpace(name)) {
-		case typeCSV:
-			return typeCSV
-		case typeNDJSON:
-			return typeNDJSON
-		case typeJSON, "application/*", "*/*":
+		case TypeCSV:
+			return TypeCSV
+		case TypeNDJSON:
+			return TypeNDJSON
+		case TypeJSON, "application/*", "*/*":
 			return ""
 		}
 	}
@@ -144,7 +144,7 @@ func streamType(accept string) string {
 
 // lineNames has names for the numbers in ledger lines.
 type lineNames struct {
-	members
+	Nodes
 	assignments map[uint64]string // ids by number; a deleted assignment has none
 	people      *fsm.Names
 }
@@ -175,7 +175,7 @@ func (n *lineNames) charges(lines []fsm.Charge) []client.LedgerCharge {
 	out := make([]client.LedgerCharge, len(lines))
 	for i, l := range lines {
 		out[i] = client.LedgerCharge{
-			Assignment: orNull(n.assignments[l.Budget.Assignment]), AssignmentNumber: l.Budget.Assignment, PeriodStart: moment(l.Budget.Start),
+			Assignment: OrNull(n.assignments[l.Budget.Assignment]), AssignmentNumber: l.Budget.Assignment, PeriodStart: Moment(l.Budget.Start),
 			Amount: l.Amount, Drawn: l.Drawn, DrawnOn: int(l.On),
 		}
 	}
@@ -190,12 +190,12 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 		metadata = map[string]string{}
 	}
 	w := client.LedgerLine{
-		Seq: l.Seq, EventID: e.ID, Kind: l.Kind, Account: e.Account, Entities: orNone(e.Entities), Chain: orNone(e.Chain),
-		Key: orNull(e.Key), Member: orNull(e.Member), Model: orNull(e.Model), Usage: amountsOf(e.Usage),
+		Seq: l.Seq, EventID: e.ID, Kind: l.Kind, Account: e.Account, Entities: OrNone(e.Entities), Chain: OrNone(e.Chain),
+		Key: OrNull(e.Key), Member: OrNull(e.Member), Model: OrNull(e.Model), Usage: AmountsOf(e.Usage),
 		ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
-		At: moment(e.At), ReceivedAt: moment(e.ReceivedAt), SettledAt: moment(l.Settled), Node: names.Name(e.Node), NodeNumber: int(e.Node), Index: l.Index,
-		Reservation: orNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
-		Correction: orNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfEvent(e),
+		At: Moment(e.At), ReceivedAt: Moment(e.ReceivedAt), SettledAt: Moment(l.Settled), Node: names.Name(e.Node), NodeNumber: int(e.Node), Index: l.Index,
+		Reservation: OrNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
+		Correction: OrNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfEvent(e),
 		Charges: names.charges(e.Charges), BodyHash: hex.EncodeToString(e.Hash[:]),
 	}
 	if l.Hash != ([32]byte{}) {

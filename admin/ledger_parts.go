@@ -28,7 +28,7 @@ func wireBill(w *client.LedgerLine, e *fsm.Event) {
 	for i := range b.Parts {
 		p := &b.Parts[i]
 		part := wirePricing(p.Pricing)
-		part.Model, part.ServiceTier, part.Conditions, part.Usage = p.Model, p.Tier.String(), wireConditions(&p.Conditions), amountsOf(p.Usage)
+		part.Model, part.ServiceTier, part.Conditions, part.Usage = p.Model, p.Tier.String(), wireConditions(&p.Conditions), AmountsOf(p.Usage)
 		w.Parts = append(w.Parts, part)
 	}
 }
@@ -38,7 +38,7 @@ func wirePricing(p *fsm.Pricing) client.LedgerPart {
 	if p == nil {
 		return client.LedgerPart{PriceTerms: []client.PriceTerm{}}
 	}
-	w := client.LedgerPart{PriceModel: orNull(p.Model), PriceTerms: wireTerms(p.Terms), Unpriced: p.Unpriced}
+	w := client.LedgerPart{PriceModel: OrNull(p.Model), PriceTerms: wireTerms(p.Terms), Unpriced: p.Unpriced}
 	if p.Version != 0 {
 		version := int64(p.Version)
 		w.PriceVersion = &version

@@ -19,27 +19,27 @@ import (
 const partPrices = `{"small":{"input_cost_per_token":%[1]de-9},"large":{"input_cost_per_token":%[1]de-8}}`
 
 // bill records a call of bob with 10 tokens of a model, priced as a node prices it.
-func (p *plane) bill(id, model string, b fsm.Billing) {
-	p.t.Helper()
+func (p *Plane) bill(id, model string, b fsm.Billing) {
+	p.T.Helper()
 	at := time.Now().UnixMilli()
 	e := fsm.Event{
 		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"bob"}, Chain: []string{"bob", "acme"}, At: at, ReceivedAt: at, Node: 1,
 		Model: model, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 10}, {Capability: fsm.CapRequests, Amount: 1}}, Billing: &b,
 	}
 	var edition fsm.PriceEdition
-	p.machine.View(func(v *fsm.View) { edition = v.PriceEditionAt(at) })
-	book, err := p.machine.Book(edition)
+	p.Machine.View(func(v *fsm.View) { edition = v.PriceEditionAt(at) })
+	book, err := p.Machine.Book(edition)
 	pricer := fsm.Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: func(string) uint8 { return 0 }}
 	if err != nil || e.JoinParts() != nil || pricer.Price(&e) != nil {
-		p.t.Fatalf("%+v cannot be priced: %v", e, err)
+		p.T.Fatalf("%+v cannot be priced: %v", e, err)
 	}
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
 }
 
-func planeWithParts(t *testing.T) *plane {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 1))
+func planeWithParts(t *testing.T) *Plane {
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 1))
 	p.bill("plain", "small", fsm.Billing{})
 	p.bill("named", "own", fsm.Billing{Conditions: fsm.Conditions{PriceAs: []string{"large"}}})
 	p.bill("advised", "small", fsm.Billing{Parts: []fsm.CallPart{{
@@ -49,18 +49,18 @@ func planeWithParts(t *testing.T) *plane {
 	return p
 }
 
-func (p *plane) ledgerLines() []client.LedgerLine {
+func (p *Plane) ledgerLines() []client.LedgerLine {
 	var list client.List[client.LedgerLine]
-	if err := json.Unmarshal(p.must("GET", "/v1/accounts/acme/ledger?order=asc", "").body, &list); err != nil {
-		p.t.Fatal(err)
+	if err := json.Unmarshal(p.Must("GET", "/v1/accounts/acme/ledger?order=asc", "").Body, &list); err != nil {
+		p.T.Fatal(err)
 	}
 	return list.Items
 }
 
 func TestPartsAndDoubtsAreShownAndHashed(t *testing.T) {
 	p := planeWithParts(t)
-	p.must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 2))
-	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"advised","kind":"reprice","price_version":2}`)
+	p.Must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 2))
+	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"advised","kind":"reprice","price_version":2}`)
 	lines, prev := p.ledgerLines(), ""
 	for i := range lines {
 		if hash, err := lines[i].ChainHash(prev); err != nil || hash != *lines[i].Hash {
@@ -90,7 +90,7 @@ func TestPartsAndDoubtsAreShownAndHashed(t *testing.T) {
 			t.Errorf("%s can be changed under the same hash", name)
 		}
 	}
-	records, err := csv.NewReader(bytes.NewReader(p.callWith(p.root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": typeCSV}).body)).ReadAll()
+	records, err := csv.NewReader(bytes.NewReader(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": TypeCSV}).Body)).ReadAll()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,13 +103,13 @@ func TestPartsAndDoubtsAreShownAndHashed(t *testing.T) {
 func TestUncertainLinesAreFoundAndSummed(t *testing.T) {
 	p := planeWithParts(t)
 	for query, want := range map[string][]string{"uncertain=true": {"odd"}, "model=large": {"advised"}} {
-		if got := p.must("GET", "/v1/accounts/acme/ledger?"+query, "").items("event_id"); !slices.Equal(got, want) {
+		if got := p.Must("GET", "/v1/accounts/acme/ledger?"+query, "").Items("event_id"); !slices.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", query, got, want)
 		}
 	}
 	for _, path := range []string{"/v1/accounts/acme/uncertain", "/v1/uncertain"} {
 		var got client.Uncertain
-		if err := json.Unmarshal(p.must("GET", path, "").body, &got); err != nil {
+		if err := json.Unmarshal(p.Must("GET", path, "").Body, &got); err != nil {
 			t.Fatal(err)
 		}
 		if got.Events != 1 || got.Truncated || len(got.Reasons) != 2 || got.Reasons[1].Reason != "usage.foo" ||
@@ -122,8 +122,8 @@ func TestUncertainLinesAreFoundAndSummed(t *testing.T) {
 func TestWhatIfJudgesTheModelOfEachPart(t *testing.T) {
 	p := planeWithParts(t)
 	to := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
-	r := p.must("POST", "/v1/accounts/acme/simulations", `{"to":"`+to+`","policies":[{"id":"no-large","policy":{"models":{"block":["large"]}},"bindings":{"entities":["bob"]}}]}`)
-	if r.json["calls"] != 4.0 || r.json["refused"] != 1.0 {
-		t.Errorf("want one refused call: %s", r.body)
+	r := p.Must("POST", "/v1/accounts/acme/simulations", `{"to":"`+to+`","policies":[{"id":"no-large","policy":{"models":{"block":["large"]}},"bindings":{"entities":["bob"]}}]}`)
+	if r.JSON["calls"] != 4.0 || r.JSON["refused"] != 1.0 {
+		t.Errorf("want one refused call: %s", r.Body)
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) segmentRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/ledger/segments", id: "list-ledger-segments", tag: "ledger",
-		summary: "The files that hold the account's sealed ledger lines, oldest first", reach: ofAccount, needs: "ledger:read"}, a.listSegments)
+func (a *API) segmentRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/segments", ID: "list-ledger-segments", Tag: "ledger",
+		Summary: "The files that hold the account's sealed ledger lines, oldest first", Reach: OfAccount, Needs: "ledger:read"}, a.listSegments)
 }
 
 type listSegmentsInput struct {
@@ -20,24 +20,24 @@ type listSegmentsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listSegments(_ context.Context, in *listSegmentsInput) (*answer[client.List[client.LedgerSegment]], error) {
-	after, err := seqAfter(in.After)
+func (a *API) listSegments(_ context.Context, in *listSegmentsInput) (*Response[client.List[client.LedgerSegment]], error) {
+	after, err := SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	segments, next, err := a.machine.ListSegments(in.Account, after, in.Limit)
-	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: orNull(seqCursor(next))}
-	mark := a.cluster.Status().Segments.Mark
+	segments, next, err := a.Machine().ListSegments(in.Account, after, in.Limit)
+	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: OrNull(SeqCursor(next))}
+	mark := a.Cluster().Status().Segments.Mark
 	for i := range segments {
 		s := &segments[i]
 		list.Items = append(list.Items, client.LedgerSegment{
 			From: s.File.From, Through: s.File.Through, Bytes: s.File.Bytes, Hash: hex.EncodeToString(s.File.Hash[:]), Archived: s.Archive != "" && s.Archive == mark,
-			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: moment(s.FirstAt), LastAt: moment(s.LastAt), WrittenOff: s.WrittenOff,
+			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: Moment(s.FirstAt), LastAt: Moment(s.LastAt), WrittenOff: s.WrittenOff,
 		})
 	}
-	return &answer[client.List[client.LedgerSegment]]{Index: index, Body: list}, err
+	return &Response[client.List[client.LedgerSegment]]{Index: index, Body: list}, err
 }

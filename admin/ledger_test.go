@@ -16,11 +16,11 @@ import (
 )
 
 func TestLedgerLineIsTheContractsShape(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.settle("evt-1", p.assignment("team-a", "tokens"), 12000)
-	r := p.must("GET", "/v1/accounts/acme/ledger", "")
-	line := r.json["items"].([]any)[0].(map[string]any)
+	p := NewPlane(t)
+	p.Company()
+	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 12000)
+	r := p.Must("GET", "/v1/accounts/acme/ledger", "")
+	line := r.JSON["items"].([]any)[0].(map[string]any)
 	for _, k := range []string{"seq", "event_id", "kind", "account", "entities", "chain", "key", "member", "model", "usage", "price_version",
 		"price_model", "price_terms", "service_tier", "basis", "unpriced", "at", "received_at", "settled_at", "node", "index", "reservation", "overage", "late", "unattributed", "metadata",
 		"corrects", "correction", "reason", "node_number", "charges", "body_hash", "hash"} {
@@ -31,16 +31,16 @@ func TestLedgerLineIsTheContractsShape(t *testing.T) {
 	if line["event_id"] != "evt-1" || line["node"] != "n1" || line["overage"] != true || line["key"] != nil || line["model"] != "gpt-4o" {
 		t.Errorf("line = %v", line)
 	}
-	if r.header.Get("Content-Type") != "application/json" {
-		t.Errorf("Content-Type = %s", r.header.Get("Content-Type"))
+	if r.Header.Get("Content-Type") != "application/json" {
+		t.Errorf("Content-Type = %s", r.Header.Get("Content-Type"))
 	}
 }
 
 func TestLedgerFilters(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.settle("evt-1", p.assignment("team-a", "tokens"), 5)
-	p.settle("evt-2", p.assignment("bob", "usd"), 6)
+	p := NewPlane(t)
+	p.Company()
+	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 5)
+	p.Settle("evt-2", p.Assignment("bob", "usd"), 6)
 	for _, c := range []struct {
 		query string
 		want  []string
@@ -62,7 +62,7 @@ func TestLedgerFilters(t *testing.T) {
 		{"?from=2020-01-01T00:00:00Z", []string{"evt-2", "evt-1"}},
 		{"?to=2020-01-01T00:00:00Z", []string{}},
 	} {
-		if got := p.must("GET", "/v1/accounts/acme/ledger"+c.query, "").items("event_id"); !slices.Equal(got, c.want) {
+		if got := p.Must("GET", "/v1/accounts/acme/ledger"+c.query, "").Items("event_id"); !slices.Equal(got, c.want) {
 			t.Errorf("ledger%s = %v, want %v", c.query, got, c.want)
 		}
 	}
@@ -70,21 +70,21 @@ func TestLedgerFilters(t *testing.T) {
 
 // More lines than a stream holds at once: it must still send each once.
 func TestLedgerStreamsEveryLineOnce(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	a := p.assignment("team-a", "tokens")
-	const n = 2*streamPage + 7
+	p := NewPlane(t)
+	p.Company()
+	a := p.Assignment("team-a", "tokens")
+	const n = 2*StreamPage + 7
 	for i := range n {
-		p.settle(fmt.Sprintf("evt-%04d", i), a, int64(i))
+		p.Settle(fmt.Sprintf("evt-%04d", i), a, int64(i))
 	}
 	const path = "/v1/accounts/acme/ledger?order=asc"
 
-	r := p.callWith(p.root, "GET", path, "", map[string]string{"Accept": "application/x-ndjson"})
-	if r.status != 200 || r.header.Get("Content-Type") != "application/x-ndjson" || r.header.Get("Bursar-Index") == "" {
-		t.Fatalf("ndjson: %d %v", r.status, r.header)
+	r := p.CallWith(p.Root, "GET", path, "", map[string]string{"Accept": "application/x-ndjson"})
+	if r.Status != 200 || r.Header.Get("Content-Type") != "application/x-ndjson" || r.Header.Get("Bursar-Index") == "" {
+		t.Fatalf("ndjson: %d %v", r.Status, r.Header)
 	}
 	count, sum := 0, int64(0)
-	for lines := bufio.NewScanner(bytes.NewReader(r.body)); lines.Scan(); count++ {
+	for lines := bufio.NewScanner(bytes.NewReader(r.Body)); lines.Scan(); count++ {
 		var l client.LedgerLine
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
 			t.Fatal(err)
@@ -98,11 +98,11 @@ func TestLedgerStreamsEveryLineOnce(t *testing.T) {
 		t.Errorf("%d lines with %d tokens, want %d with %d", count, sum, n, n*(n-1)/2)
 	}
 
-	r = p.callWith(p.root, "GET", path, "", map[string]string{"Accept": "text/csv;q=1, */*;q=0.1"})
-	if r.status != 200 || r.header.Get("Content-Type") != "text/csv" {
-		t.Fatalf("csv: %d %v", r.status, r.header)
+	r = p.CallWith(p.Root, "GET", path, "", map[string]string{"Accept": "text/csv;q=1, */*;q=0.1"})
+	if r.Status != 200 || r.Header.Get("Content-Type") != "text/csv" {
+		t.Fatalf("csv: %d %v", r.Status, r.Header)
 	}
-	records, err := csv.NewReader(bytes.NewReader(r.body)).ReadAll()
+	records, err := csv.NewReader(bytes.NewReader(r.Body)).ReadAll()
 	if err != nil || len(records) != n+1 {
 		t.Fatalf("%d records, %v, want %d and a header", len(records), err, n)
 	}
@@ -116,8 +116,8 @@ func TestLedgerStreamsEveryLineOnce(t *testing.T) {
 
 func TestStreamTypeFollowsAccept(t *testing.T) {
 	for accept, want := range map[string]string{
-		"": "", "*/*": "", "application/json": "", "text/html": "", "text/csv": typeCSV, "TEXT/CSV; charset=utf-8": typeCSV,
-		"application/x-ndjson": typeNDJSON, "text/html, application/x-ndjson;q=0.9, */*": typeNDJSON, "application/json, text/csv": "",
+		"": "", "*/*": "", "application/json": "", "text/html": "", "text/csv": TypeCSV, "TEXT/CSV; charset=utf-8": TypeCSV,
+		"application/x-ndjson": TypeNDJSON, "text/html, application/x-ndjson;q=0.9, */*": TypeNDJSON, "application/json, text/csv": "",
 	} {
 		if got := streamType(accept); got != want {
 			t.Errorf("streamType(%q) = %q, want %q", accept, got, want)
@@ -130,7 +130,7 @@ func TestLineSaysWhatItsCostIsMadeOf(t *testing.T) {
 		Version: 3, Model: "gpt-*", Unpriced: true,
 		Terms: []price.Term{{Usage: price.CachedTokens, Field: 2, Quantity: 800, Price: price.Decimal{Coef: 125, Scale: 8}}},
 	}}}, &lineNames{})
-	got := mustJSON(t, []any{line.PriceVersion, line.PriceModel, line.PriceTerms, line.ServiceTier, line.Unpriced, line.SettledAt})
+	got := MustJSON(t, []any{line.PriceVersion, line.PriceModel, line.PriceTerms, line.ServiceTier, line.Unpriced, line.SettledAt})
 	const want = `[3,"gpt-*",[{"usage":"cached_tokens","field":"cache_read_input_token_cost","quantity":800,"decimals":0,"price":"0.00000125"}],"batch",true,"1970-01-01T00:00:00.007Z"]`
 	if string(got) != want {
 		t.Errorf("%s, want\n%s", got, want)

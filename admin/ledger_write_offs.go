@@ -18,15 +18,15 @@ const (
 	maxHeaderRanges  = 64 // more end in ",..."
 )
 
-func (a *api) writeOffRoutes() {
+func (a *API) writeOffRoutes() {
 	const path = "/v1/accounts/{account}/ledger/write-offs"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-write-offs", tag: "ledger",
-		summary: "The account's lost ledger lines that were written off, oldest first", reach: ofAccount, needs: "ledger:read"}, a.listWriteOffs)
-	handle(a, route{method: http.MethodPost, path: path, id: "write-off-segment", tag: "ledger",
-		summary: "Accept that a segment is permanently lost; needs an owner's permissions", reach: ofAccount, needs: "ledger:write"}, a.writeOffSegment)
-	handle(a, route{method: http.MethodPost, path: "/v1/cluster/write-offs", id: "write-off-cluster-segment", tag: "cluster",
-		summary: "Accept that a file of old sums or audit entries is permanently lost", reach: ofAll},
-		func(ctx context.Context, in *struct{ Body client.WriteOffRequest }) (*done, error) {
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-write-offs", Tag: "ledger",
+		Summary: "The account's lost ledger lines that were written off, oldest first", Reach: OfAccount, Needs: "ledger:read"}, a.listWriteOffs)
+	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "write-off-segment", Tag: "ledger",
+		Summary: "Accept that a segment is permanently lost; needs an owner's permissions", Reach: OfAccount, Needs: "ledger:write"}, a.writeOffSegment)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/write-offs", ID: "write-off-cluster-segment", Tag: "cluster",
+		Summary: "Accept that a file of old sums or audit entries is permanently lost", Reach: OfAll},
+		func(ctx context.Context, in *struct{ Body client.WriteOffRequest }) (*Done, error) {
 			return a.writeOff(ctx, segment.Rows, &in.Body)
 		})
 }
@@ -35,13 +35,13 @@ type listWriteOffsInput struct {
 	Account string `path:"account"`
 }
 
-func (a *api) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*answer[client.List[client.WriteOff]], error) {
+func (a *API) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*Response[client.List[client.WriteOff]], error) {
 	list := client.List[client.WriteOff]{Items: []client.WriteOff{}}
-	index, err := a.view(func(v *fsm.View) error {
+	index, err := a.View(func(v *fsm.View) error {
 		list.Items = append(list.Items, wireWriteOffs(v.WriteOffs(in.Account, &fsm.LedgerFilter{}))...)
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
-	return &answer[client.List[client.WriteOff]]{Index: index, Body: list}, err
+	return &Response[client.List[client.WriteOff]]{Index: index, Body: list}, err
 }
 
 type writeOffInput struct {
@@ -49,12 +49,12 @@ type writeOffInput struct {
 	Body    client.WriteOffRequest
 }
 
-func (a *api) writeOffSegment(ctx context.Context, in *writeOffInput) (*done, error) {
-	_, err := a.view(func(v *fsm.View) error {
-		if who := whoAsks(ctx); who.token == nil && !people.Of(v).Rules(v, who.in(in.Account)) { // the guard has judged a token's role
-			return forbidden("a write-off cannot be undone, so it needs an owner's permissions")
+func (a *API) writeOffSegment(ctx context.Context, in *writeOffInput) (*Done, error) {
+	_, err := a.View(func(v *fsm.View) error {
+		if who := Caller(ctx); who.Token() == nil && !people.Of(v).Rules(v, who.In(in.Account)) { // the guard has judged a token's role
+			return Forbidden("a write-off cannot be undone, so it needs an owner's permissions")
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
@@ -63,25 +63,25 @@ func (a *api) writeOffSegment(ctx context.Context, in *writeOffInput) (*done, er
 }
 
 // writeOff first asks every node and the archive for the file, so that no line that exists is written off.
-func (a *api) writeOff(ctx context.Context, account string, r *client.WriteOffRequest) (*done, error) {
-	s, err := a.machine.SegmentNamed(account, r.Segment)
+func (a *API) writeOff(ctx context.Context, account string, r *client.WriteOffRequest) (*Done, error) {
+	s, err := a.Machine().SegmentNamed(account, r.Segment)
 	if err == nil && !s.WrittenOff {
 		err = a.confirmLost(ctx, &s.File)
 	}
 	if err == nil {
-		err = a.propose(ctx, fsm.WriteOffSegment{File: s.File, Reason: r.Reason})
+		err = a.Propose(ctx, fsm.WriteOffSegment{File: s.File, Reason: r.Reason})
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
-func (a *api) confirmLost(ctx context.Context, f *segment.File) error {
-	if err := a.machine.ConfirmLost(ctx, f); err != nil {
+func (a *API) confirmLost(ctx context.Context, f *segment.File) error {
+	if err := a.Machine().ConfirmLost(ctx, f); err != nil {
 		return err
 	}
-	_, err := a.view(func(v *fsm.View) error {
+	_, err := a.View(func(v *fsm.View) error {
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 && (n.Dead || n.Drained) {
 				return &fsm.Error{Code: fsm.CodeConflict, Message: "a node is down, and may have the segment: an operator must start it or remove it first"}
@@ -94,13 +94,13 @@ func (a *api) confirmLost(ctx context.Context, f *segment.File) error {
 
 func wireWriteOffs(all []fsm.WriteOff) (out []client.WriteOff) {
 	for _, w := range all {
-		out = append(out, client.WriteOff{FromSeq: w.From, ThroughSeq: w.Through, FirstAt: moment(w.FirstAt), LastAt: moment(w.LastAt)})
+		out = append(out, client.WriteOff{FromSeq: w.From, ThroughSeq: w.Through, FirstAt: Moment(w.FirstAt), LastAt: Moment(w.LastAt)})
 	}
 	return out
 }
 
 // statingWriteOffs adds headerWrittenOff to a response.
-func statingWriteOffs(s *stream, all []fsm.WriteOff) *stream {
+func statingWriteOffs(s *Stream, all []fsm.WriteOff) *Stream {
 	if s == nil || len(all) == 0 {
 		return s
 	}
@@ -111,7 +111,7 @@ func statingWriteOffs(s *stream, all []fsm.WriteOff) *stream {
 	if len(all) > maxHeaderRanges {
 		ranges = append(ranges, "...")
 	}
-	return newStream(func(w http.ResponseWriter, r *http.Request) {
+	return NewStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerWrittenOff, strings.Join(ranges, ","))
 		s.ServeHTTP(w, r)
 	})

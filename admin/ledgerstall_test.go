@@ -14,8 +14,8 @@ import (
 )
 
 // record settles n events of acme, of about a kilobyte each in an export.
-func (p *plane) record(n int) {
-	p.t.Helper()
+func (p *Plane) record(n int) {
+	p.T.Helper()
 	at := time.Now().UnixMilli()
 	part := fsm.Part{Node: 1, Boot: 1}
 	for i := range n {
@@ -25,7 +25,7 @@ func (p *plane) record(n int) {
 			Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}}, Metadata: map[string]string{"note": strings.Repeat("x", 300)},
 		})
 	}
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{part}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{part}})
 }
 
 // stalled is the answer of a caller who reads one piece and then nothing more: a write then lasts
@@ -50,8 +50,8 @@ func (w *stalled) Write(p []byte) (int, error) {
 	if w.set < 2 {
 		return len(p), nil
 	}
-	if left := time.Until(w.deadline); left <= 0 || left > writeTimeout {
-		w.t.Errorf("the write to a caller who does not read ends in %v, want at most %v", left, writeTimeout)
+	if left := time.Until(w.deadline); left <= 0 || left > WriteTimeout {
+		w.t.Errorf("the write to a caller who does not read ends in %v, want at most %v", left, WriteTimeout)
 	}
 	return 0, os.ErrDeadlineExceeded
 }
@@ -59,20 +59,20 @@ func (w *stalled) Write(p []byte) (int, error) {
 // A stream to a caller who has stopped reading ends with the deadline of one piece, and what it held is free:
 // its place, and the store's version that it read from.
 func TestAnExportIsCutOffWhenItsCallerStopsReading(t *testing.T) {
-	p := newPlane(t)
-	p.record(2*streamPage + 1)
-	for _, accept := range []string{typeNDJSON, typeCSV} {
+	p := NewPlane(t)
+	p.record(2*StreamPage + 1)
+	for _, accept := range []string{TypeNDJSON, TypeCSV} {
 		for range maxStreams/2 + 1 {
 			w := &stalled{t: t, header: http.Header{}}
 			req, err := http.NewRequest(http.MethodGet, "/v1/accounts/acme/ledger", nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			req.Header.Set("Authorization", "Bearer "+p.root)
+			req.Header.Set("Authorization", "Bearer "+p.Root)
 			req.Header.Set("Accept", accept)
 			cut := func() (cut any) {
 				defer func() { cut = recover() }()
-				p.server.Config.Handler.ServeHTTP(w, req)
+				p.Server.Config.Handler.ServeHTTP(w, req)
 				return nil
 			}()
 			if cut != http.ErrAbortHandler {
@@ -83,39 +83,39 @@ func TestAnExportIsCutOffWhenItsCallerStopsReading(t *testing.T) {
 			}
 		}
 	}
-	if r := p.callWith(p.root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": typeNDJSON}); r.status != 200 || strings.Count(string(r.body), "\n") != 2*streamPage+1 {
-		t.Errorf("afterwards: %d", r.status)
+	if r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": TypeNDJSON}); r.Status != 200 || strings.Count(string(r.Body), "\n") != 2*StreamPage+1 {
+		t.Errorf("afterwards: %d", r.Status)
 	}
 }
 
 // Callers who have stopped reading take the places of streams, and of nothing else; what is read of the ledger meanwhile is a page each.
 func TestStalledExportsKeepNobodyElseWaiting(t *testing.T) {
-	p := newPlane(t)
-	p.record(2 * streamPage)
+	p := NewPlane(t)
+	p.record(2 * StreamPage)
 	before := liveHeap()
 	var conns []net.Conn
 	for range maxStreams {
-		conn, err := net.Dial("tcp", p.server.Listener.Addr().String())
+		conn, err := net.Dial("tcp", p.Server.Listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
 		conn.(*net.TCPConn).SetReadBuffer(4 << 10)
 		conns = append(conns, conn)
-		fmt.Fprintf(conn, "GET /v1/accounts/acme/ledger HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nAccept: application/x-ndjson\r\n\r\n", p.root)
+		fmt.Fprintf(conn, "GET /v1/accounts/acme/ledger HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nAccept: application/x-ndjson\r\n\r\n", p.Root)
 		line, err := bufio.NewReaderSize(conn, 16).ReadString('\n') // it has begun
 		if err != nil || !strings.Contains(line, "200") {
 			t.Fatalf("%q, %v", line, err)
 		}
 	}
 	export := func() int {
-		return p.callWith(p.root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": typeCSV}).status
+		return p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": TypeCSV}).Status
 	}
 	if got := export(); got != http.StatusTooManyRequests {
 		t.Errorf("one more export is answered %d, want 429", got)
 	}
-	p.must("GET", "/v1/accounts/acme/ledger?limit=1000", "")
-	p.must("GET", "/v1/accounts/acme/usage?bucket=month", "")
+	p.Must("GET", "/v1/accounts/acme/ledger?limit=1000", "")
+	p.Must("GET", "/v1/accounts/acme/usage?bucket=month", "")
 	p.record(1)
 	if grown := int64(liveHeap()) - int64(before); grown > maxStreams*8<<20 {
 		t.Errorf("%d stalled exports hold %d MiB", maxStreams, grown>>20)

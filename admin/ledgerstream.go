@@ -20,16 +20,16 @@ type lineWriter interface {
 }
 
 // streamLedger answers with every matching line.
-func (a *api) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*stream, error) {
-	return a.streamPages(contentType, index, func(w io.Writer) func() (bool, error) {
+func (a *API) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*Stream, error) {
+	return a.StreamPages(contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
-		if contentType == typeCSV {
+		if contentType == TypeCSV {
 			c := newCSVWriter(w, names.people.Used())
 			c.inert, out = in.Spreadsheet, c
 		}
 		return func() (bool, error) {
-			lines, next, err := a.machine.ListLedger(in.Account, filter, after, streamPage)
-			names.nameCharged(a.machine, lines)
+			lines, next, err := a.Machine().ListLedger(in.Account, filter, after, StreamPage)
+			names.nameCharged(a.Machine(), lines)
 			for i := range lines {
 				if err == nil {
 					line := wireLine(&lines[i], &names)
@@ -79,7 +79,7 @@ func newCSVWriter(w io.Writer, names bool) *csvWriter {
 
 func (c *csvWriter) write(l *client.LedgerLine) error {
 	c.row = append(c.row[:0], strconv.FormatUint(l.Seq, 10), l.EventID, l.Kind, l.Account,
-		strings.Join(l.Entities, " "), strings.Join(l.Chain, " "), orEmpty(l.Key), orEmpty(l.Member), orEmpty(l.Model))
+		strings.Join(l.Entities, " "), strings.Join(l.Chain, " "), OrEmpty(l.Key), OrEmpty(l.Member), OrEmpty(l.Model))
 	for _, capability := range csvUsage {
 		amount := ""
 		if n, ok := l.Usage[capability]; ok {
@@ -111,10 +111,10 @@ func (c *csvWriter) write(l *client.LedgerLine) error {
 	if err != nil {
 		return err
 	}
-	c.row = append(c.row, string(usage), version, orEmpty(l.PriceModel), string(terms), l.ServiceTier, l.Basis, strconv.FormatBool(l.Unpriced),
-		l.At.Format(time.RFC3339Nano), l.ReceivedAt.Format(time.RFC3339Nano), l.SettledAt.Format(time.RFC3339Nano), l.Node, strconv.FormatUint(l.Index, 10), orEmpty(l.Reservation),
+	c.row = append(c.row, string(usage), version, OrEmpty(l.PriceModel), string(terms), l.ServiceTier, l.Basis, strconv.FormatBool(l.Unpriced),
+		l.At.Format(time.RFC3339Nano), l.ReceivedAt.Format(time.RFC3339Nano), l.SettledAt.Format(time.RFC3339Nano), l.Node, strconv.FormatUint(l.Index, 10), OrEmpty(l.Reservation),
 		strconv.FormatBool(l.Overage), strconv.FormatBool(l.Late), strconv.FormatBool(l.Unattributed), string(metadata),
-		corrects, orEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, orEmpty(l.Hash))
+		corrects, OrEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, OrEmpty(l.Hash))
 	c.row = append(c.row, l.PriceSource, strconv.FormatUint(l.PriceRevision, 10), l.RequestedModel, csvJSON(l.Conditions), strconv.FormatBool(l.CostStated),
 		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage), csvJSON(l.Subjects))
 	if c.names {

@@ -35,45 +35,45 @@ var menus = []struct {
 	{"settings", nil, []people.Permission{"account:read", "token:read", "content:read"}},
 }
 
-func (a *api) meRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/me", id: "get-me", tag: "members",
-		summary: "Get the caller, their permissions in each account, and the console pages that they can open", reach: ofAny, needs: anyMember}, a.getMe)
+func (a *API) meRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/me", ID: "get-me", Tag: "members",
+		Summary: "Get the caller, their permissions in each account, and the console pages that they can open", Reach: OfAny, Needs: AnyMember}, a.getMe)
 }
 
-func (a *api) getMe(ctx context.Context, _ *struct{}) (*answer[client.Me], error) {
-	who := whoAsks(ctx)
-	out := answer[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
-	if who.token != nil {
-		t := wireToken(who.token)
+func (a *API) getMe(ctx context.Context, _ *struct{}) (*Response[client.Me], error) {
+	who := Caller(ctx)
+	out := Response[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
+	if who.Token() != nil {
+		t := wireToken(who.Token())
 		out.Body.Token = &t
 	}
-	if p := who.person; p != nil {
+	if p := who.Person(); p != nil {
 		out.Body.Person, out.Body.Factors = &client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, factorsOf(p)
 	}
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
-		out.Body.Operator = who.operates(v)
-		if who.token != nil && who.bound() == "" {
+	out.Index, err = a.View(func(v *fsm.View) error {
+		out.Body.Operator = who.Operates(v)
+		if who.Token() != nil && who.Bound() == "" {
 			return nil // it may do the same in every account
 		}
-		for _, account := range who.accounts() {
-			if r := who.in(account); r != nil {
+		for _, account := range who.Accounts() {
+			if r := who.In(account); r != nil {
 				out.Body.Accounts = append(out.Body.Accounts, myAccount(v, r))
 			}
 		}
 		return nil
 	})
 	a.addAddresses(ctx, &out.Body)
-	out.Body.SendsMail = a.outside.Mail != nil
+	out.Body.SendsMail = a.Outside().Mail != nil
 	return &out, err
 }
 
 // addAddresses says where the caller's programs reach the cluster.
-func (a *api) addAddresses(ctx context.Context, me *client.Me) {
-	r := browserOf(ctx).r
-	me.GatewayURL = reachedAt(a.outside.GatewayURL, r)
+func (a *API) addAddresses(ctx context.Context, me *client.Me) {
+	r := BrowserOf(ctx).Request()
+	me.GatewayURL = ReachedAt(a.Outside().GatewayURL, r)
 	if me.Token != nil || slices.ContainsFunc(me.Accounts, func(x client.MyAccount) bool { return slices.Contains(x.Permissions[x.Account], "token:write") }) {
-		me.DataURL = reachedAt(a.outside.DataURL, r)
+		me.DataURL = ReachedAt(a.Outside().DataURL, r)
 	}
 }
 

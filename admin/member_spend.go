@@ -22,10 +22,10 @@ const (
 	membersPerView = 256
 )
 
-func (a *api) memberSpendRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/member-spend", id: "list-member-spend", tag: "members",
-		summary: "List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs",
-		reach:   ofAccount, needs: "member:read", at: anywhere}, a.listMemberSpend)
+func (a *API) memberSpendRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/member-spend", ID: "list-member-spend", Tag: "members",
+		Summary: "List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs",
+		Reach:   OfAccount, Needs: "member:read", At: Anywhere}, a.listMemberSpend)
 }
 
 type listMemberSpendInput struct {
@@ -51,12 +51,12 @@ type spendRow struct {
 	last   int64  // as in memberSums
 }
 
-func (a *api) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*answer[client.List[client.MemberSpend]], error) {
+func (a *API) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*Response[client.List[client.MemberSpend]], error) {
 	offset, err := strconv.Atoi(cmp.Or(in.After, "0"))
 	if err != nil || offset < 0 {
-		return nil, invalidField("after", "is not a cursor of this list")
+		return nil, InvalidField("after", "is not a cursor of this list")
 	}
-	zone, index, err := a.accountZone(in.Account)
+	zone, index, err := a.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -80,30 +80,30 @@ func (a *api) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*a
 		return nil, err
 	}
 	slices.SortFunc(rows, in.compare) // the times are exact now
-	who := whoAsks(ctx)
-	a.machine.View(func(v *fsm.View) {
+	who := Caller(ctx)
+	a.Machine().View(func(v *fsm.View) {
 		for _, r := range rows {
-			r.Member, _ = memberSeen(ctx, v, r.stored)
-			r.Member.ReadOnly = who.token == nil && !people.Of(v).MayRule(v, who.in(in.Account), r.stored)
+			r.Member, _ = MemberSeen(ctx, v, r.stored)
+			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
 			page.Items = append(page.Items, r.MemberSpend)
 		}
 	})
-	return &answer[client.List[client.MemberSpend]]{Index: index, Body: page}, nil
+	return &Response[client.List[client.MemberSpend]]{Index: index, Body: page}, nil
 }
 
 // sumsOfMembers returns the sums by email. It reads a row for each member and day with calls, and no line.
-func (a *api) sumsOfMembers(ctx context.Context, account, zone string) (map[string]memberSums, error) {
+func (a *API) sumsOfMembers(ctx context.Context, account, zone string) (map[string]memberSums, error) {
 	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal()
-	today, tomorrow := day.Period(now())
-	first, _ := day.Period(today - (lastCallDays-1)*dayMS + dayMS/2)
-	month, _ := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Normal().Period(now())
+	today, tomorrow := day.Period(Now())
+	first, _ := day.Period(today - (lastCallDays-1)*DayMS + DayMS/2)
+	month, _ := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Normal().Period(Now())
 	sums := map[string]memberSums{}
-	spans := []usageSpan{{fsm.BucketDay, first, today}, {fsm.BucketHour, today, tomorrow}}
+	spans := []UsageSpan{{fsm.BucketDay, first, today}, {fsm.BucketHour, today, tomorrow}}
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Limit: fsm.MaxPage}
-	return sums, usageSource(report.Stored(ctx, a.machine, account)).each(ctx, spans, q, func(row *fsm.UsageRow) error {
-		s, usd := sums[row.Member], amountsOf(row.Usage)[fsm.CapUSD]
-		if row.Bucket >= month && !addExactly(&s.month, usd) || row.Bucket >= today && !addExactly(&s.today, usd) {
-			return errSumTooLarge(fsm.CapUSD)
+	return sums, UsageSource(report.Stored(ctx, a.Machine(), account)).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		s, usd := sums[row.Member], AmountsOf(row.Usage)[fsm.CapUSD]
+		if row.Bucket >= month && !AddExactly(&s.month, usd) || row.Bucket >= today && !AddExactly(&s.today, usd) {
+			return ErrSumTooLarge(fsm.CapUSD)
 		}
 		if row.Events > 0 {
 			s.last = max(s.last, row.Bucket)
@@ -114,23 +114,23 @@ func (a *api) sumsOfMembers(ctx context.Context, account, zone string) (map[stri
 }
 
 // spendRows returns the members that the caller may see and that match the search.
-func (a *api) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
+func (a *API) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
 	var ids []string
-	a.machine.View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(in.Account) })
-	who, search := whoAsks(ctx), strings.ToLower(in.Search)
+	a.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(in.Account) })
+	who, search := Caller(ctx), strings.ToLower(in.Search)
 	for some := range slices.Chunk(ids, membersPerView) {
-		a.machine.View(func(v *fsm.View) {
+		a.Machine().View(func(v *fsm.View) {
 			for _, id := range some {
 				m := people.Of(v).Member(in.Account, id)
 				if m == nil || m.Removed {
 					continue
 				}
-				x, seen := memberSeen(ctx, v, m)
+				x, seen := MemberSeen(ctx, v, m)
 				if !seen || search != "" && fold.RankOf(search, x.Email, x.Name) == fold.None {
 					continue
 				}
 				r := spendRow{MemberSpend: client.MemberSpend{Member: x}, stored: m, name: strings.ToLower(cmp.Or(x.Name, x.Email))}
-				if seesActivity(ctx, v, m) || who.is(id) && mayReadHome(&who) == nil {
+				if seesActivity(ctx, v, m) || who.Is(id) && mayReadHome(&who) == nil {
 					s := sums[strings.ToLower(x.Email)]
 					r.Today, r.Month, r.last = &s.today, &s.month, s.last
 				}
@@ -142,9 +142,9 @@ func (a *api) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[
 }
 
 // addLimits gives each row whose spend is shown the member's own hard dollar budget that has the least remaining.
-func (a *api) addLimits(rows []spendRow) {
+func (a *API) addLimits(rows []spendRow) {
 	for some := range slices.Chunk(rows, membersPerView) {
-		a.machine.View(func(v *fsm.View) {
+		a.Machine().View(func(v *fsm.View) {
 			for i := range some {
 				if some[i].Today != nil {
 					some[i].addLimit(v)
@@ -158,33 +158,33 @@ func (r *spendRow) addLimit(v *fsm.View) {
 	m := r.stored
 	rights := &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants} // as if they were active
 	for _, h := range slices.Concat(homeWith(v, rights, nil).lists...) {
-		limitsAllTheirCalls := h.of == client.OfMember && h.Capability == fsm.CapUSD && len(h.Models) == 0
+		limitsAllTheirCalls := h.Whose() == client.OfMember && h.Capability == fsm.CapUSD && len(h.Models) == 0
 		if !limitsAllTheirCalls || h.Unlimited || h.Enforcement == fsm.Soft {
 			continue
 		}
-		start, _ := h.Cadence.Period(now())
+		start, _ := h.Cadence.Period(Now())
 		if b := v.Budget(h.Assignment, start); r.Limit == nil || b.Limit-b.Used < *r.Limit-*r.Used {
-			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, wireCadence(h.Cadence).Every
+			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, WireCadence(h.Cadence).Every
 		}
 	}
 }
 
 // addLastCalls finds the exact time within the hour or day that the sums have named.
-func (a *api) addLastCalls(account string, rows []spendRow) error {
+func (a *API) addLastCalls(account string, rows []spendRow) error {
 	const linesRead = 4 // the latest may be corrections, or out of order
 	for i := range rows {
 		r := &rows[i]
 		if r.last == 0 {
 			continue
 		}
-		lines, _, err := a.machine.ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + dayMS, SkipWrittenOff: true}, 0, linesRead)
+		lines, _, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + DayMS, SkipWrittenOff: true}, 0, linesRead)
 		if err != nil {
 			return err
 		}
 		for j := range lines {
 			r.last = max(r.last, lines[j].Event.At)
 		}
-		r.LastCall = momentOrNull(r.last)
+		r.LastCall = MomentOrNull(r.last)
 	}
 	return nil
 }

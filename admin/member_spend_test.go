@@ -15,19 +15,19 @@ import (
 )
 
 func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
-	_, bobs := w.colleague("bob", "search")
-	w.colleague("cy", "search")
-	zed, _ := w.colleague("zed", "zebra")
-	w.must("PUT", "/v1/accounts/acme/members/"+zed+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
-	w.must("POST", "/v1/accounts/acme/assignments/"+bobs+"/raises", `{"amount":5}`)
-	w.spent("cy@acme.test", "large", 900, 40)
-	w.spent("bob@acme.test", "large", 3, 0)
-	w.spent("zed@acme.test", "small", 7, 0)
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	_, bobs := w.Colleague("bob", "search")
+	w.Colleague("cy", "search")
+	zed, _ := w.Colleague("zed", "zebra")
+	w.Must("PUT", "/v1/accounts/acme/members/"+zed+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
+	w.Must("POST", "/v1/accounts/acme/assignments/"+bobs+"/raises", `{"amount":5}`)
+	w.Spent("cy@acme.test", "large", 900, 40)
+	w.Spent("bob@acme.test", "large", 3, 0)
+	w.Spent("zed@acme.test", "small", 7, 0)
 	list := func(token, query string) (names string, items []client.MemberSpend) {
 		for after := ""; ; {
-			page := decoded[client.List[client.MemberSpend]](t, w.call(token, "GET", "/v1/accounts/acme/member-spend?limit=2&"+query+after, "").body)
+			page := Decoded[client.List[client.MemberSpend]](t, w.Call(token, "GET", "/v1/accounts/acme/member-spend?limit=2&"+query+after, "").Body)
 			if items = append(items, page.Items...); page.Next == nil {
 				break
 			}
@@ -45,11 +45,11 @@ func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
 		"sort_by=limit":           "bob cy zed quagga",
 		"search=Y":                "cy",
 	} {
-		if got, _ := list(w.root, query); got != want {
+		if got, _ := list(w.Root, query); got != want {
 			t.Errorf("%q: %s, want %s", query, got, want)
 		}
 	}
-	got, items := list(w.ada(people.ProjectAdmin, "search"), "sort_by=last_call")
+	got, items := list(w.Ada(people.ProjectAdmin, "search"), "sort_by=last_call")
 	if got != "bob Ada cy zed" {
 		t.Fatalf("the project's admin sees %s", got)
 	}
@@ -60,75 +60,75 @@ func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
 	if other.Today != nil || other.Month != nil || other.Limit != nil || other.LastCall != nil {
 		t.Errorf("the admin reads the spend of a member who also works elsewhere: %+v", other)
 	}
-	wantStatus(t, "a cursor of another list", w.call(w.root, "GET", "/v1/accounts/acme/member-spend?after=mem_1", ""), 400)
+	WantStatus(t, "a cursor of another list", w.Call(w.Root, "GET", "/v1/accounts/acme/member-spend?after=mem_1", ""), 400)
 }
 
 // fileFor files a request as a waiting call of a colleague does.
-func (w *walk) fileFor(name, member, assignment string) {
-	budget, _ := w.machine.Assignment("acme", assignment)
-	w.apply(request.Body(request.Command{File: &request.Request{
+func (w *Walk) fileFor(name, member, assignment string) {
+	budget, _ := w.Machine.Assignment("acme", assignment)
+	w.Apply(request.Body(request.Command{File: &request.Request{
 		ID: "req_" + name, Account: "acme", Number: budget.Num, Amount: 5, Limit: budget.Limit, Until: time.Now().Add(time.Hour).UnixMilli(),
 		By: "key_" + name, ByType: fsm.ActorKey, KeyOwner: member, Call: &request.Call{Model: "large", Amount: 14},
 	}}))
 }
 
 func TestARoleThatOnlyApprovesSeesTheCallAndWhatTheBudgetBought(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/roles/approver", `{"tier":"project","permissions":["request:approve"]}`)
-	w.must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(eachMember, "{", `{"approval_limits":{"usd":10},`, 1))
-	lead := w.ada("approver", "search")
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/roles/approver", `{"tier":"project","permissions":["request:approve"]}`)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(EachMember, "{", `{"approval_limits":{"usd":10},`, 1))
+	lead := w.Ada("approver", "search")
 	for name, entity := range map[string]string{"bob": "search", "zed": "zebra"} {
-		member, budget := w.colleague(name, entity)
-		w.spent(name+"@acme.test", name+"s-model", 3, 0)
+		member, budget := w.Colleague(name, entity)
+		w.Spent(name+"@acme.test", name+"s-model", 3, 0)
 		w.fileFor(name, member, budget)
 	}
-	seen := decoded[client.List[client.Request]](t, w.call(lead, "GET", requests, "").body).Items
+	seen := Decoded[client.List[client.Request]](t, w.Call(lead, "GET", RequestsPath, "").Body).Items
 	if len(seen) != 1 || *seen[0].Call != (client.RefusedCall{Model: "large", Amount: 14}) {
 		t.Fatalf("the lead sees %+v", seen)
 	}
-	spend := decoded[client.RequestSpend](t, w.call(lead, "GET", requests+"/req_bob/spend", "").body)
+	spend := Decoded[client.RequestSpend](t, w.Call(lead, "GET", RequestsPath+"/req_bob/spend", "").Body)
 	if len(spend.Today.Items) != 1 || *spend.Today.Items[0].ID != "bobs-model" || spend.Month.Total.Usage["usd"] != 3 {
 		t.Errorf("bob's spend is %+v", spend)
 	}
-	wantStatus(t, "another project's member", w.call(lead, "GET", requests+"/req_zed/spend", ""), 404)
-	wantStatus(t, "the approval", w.call(lead, "POST", requests+"/req_bob/approve", ""), 200)
-	wantStatus(t, "after it", w.call(lead, "GET", requests+"/req_bob/spend", ""), 404)
+	WantStatus(t, "another project's member", w.Call(lead, "GET", RequestsPath+"/req_zed/spend", ""), 404)
+	WantStatus(t, "the approval", w.Call(lead, "POST", RequestsPath+"/req_bob/approve", ""), 200)
+	WantStatus(t, "after it", w.Call(lead, "GET", RequestsPath+"/req_bob/spend", ""), 404)
 }
 
 func TestARemovalEndsTheMembersRequestAndForecast(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
-	bob, bobs := w.colleague("bob", "search")
-	cy, cys := w.colleague("cy", "search")
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	bob, bobs := w.Colleague("bob", "search")
+	cy, cys := w.Colleague("cy", "search")
 	w.fileFor("bob", bob, bobs)
 	w.fileFor("cy", cy, cys)
-	w.must("DELETE", "/v1/accounts/acme/members/"+bob, "")
-	if got := w.must("GET", "/v1/accounts/acme/tree?subjects=true&live_keys=true", "").items("assignment"); slices.Contains(got, bobs) || !slices.Contains(got, cys) {
+	w.Must("DELETE", "/v1/accounts/acme/members/"+bob, "")
+	if got := w.Must("GET", "/v1/accounts/acme/tree?subjects=true&live_keys=true", "").Items("assignment"); slices.Contains(got, bobs) || !slices.Contains(got, cys) {
 		t.Errorf("the budgets that can run out are %v, of which bob's is %s", got, bobs)
 	}
-	w.must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`)
-	if got := w.must("GET", requests+"?state=pending", "").items("id"); !slices.Equal(got, []string{"req_cy"}) {
+	w.Must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`)
+	if got := w.Must("GET", RequestsPath+"?state=pending", "").Items("id"); !slices.Equal(got, []string{"req_cy"}) {
 		t.Errorf("pending are %v", got)
 	}
-	wantStatus(t, "an approval", w.call(w.root, "POST", requests+"/req_bob/approve", ""), 409)
+	WantStatus(t, "an approval", w.Call(w.Root, "POST", RequestsPath+"/req_bob/approve", ""), 409)
 }
 
 func TestSpendByKeyNamesThePersonBehindEachLogin(t *testing.T) {
-	w := newWalk(t)
+	w := NewWalk(t)
 	for _, name := range []string{"bob", "cy"} {
-		w.colleague(name, "search")
-		w.event(name, "gpt", "key_"+name, "search", "eng", "acme")
+		w.Colleague(name, "search")
+		w.Event(name, "gpt", "key_"+name, "search", "eng", "acme")
 	}
 	var owners []string
-	for _, item := range decoded[client.Top](t, w.must("GET", "/v1/accounts/acme/usage/top?group_by=key", "").body).Items {
+	for _, item := range Decoded[client.Top](t, w.Must("GET", "/v1/accounts/acme/usage/top?group_by=key", "").Body).Items {
 		owners = append(owners, item.Owner+" "+item.Name)
 	}
 	if want := []string{"bob Sign-in", "cy Sign-in"}; !slices.Equal(owners, want) {
 		t.Errorf("the keys are %q, want %q", owners, want)
 	}
-	w.must("PUT", "/v1/accounts/acme/roles/mapper", `{"tier":"project","permissions":["entity:read"]}`)
+	w.Must("PUT", "/v1/accounts/acme/roles/mapper", `{"tier":"project","permissions":["entity:read"]}`)
 	for role, want := range map[string]string{people.ProjectAdmin: "bob", "mapper": ""} {
-		names := decoded[client.List[client.Name]](t, w.call(w.holding(role, "search"), "POST", "/v1/accounts/acme/names", `{"ids":["key_bob"]}`).body).Items
+		names := Decoded[client.List[client.Name]](t, w.Call(w.Holding(role, "search"), "POST", "/v1/accounts/acme/names", `{"ids":["key_bob"]}`).Body).Items
 		if len(names) != 1 || names[0].Owner != want {
 			t.Errorf("%s gets %+v, want the owner %q", role, names, want)
 		}
@@ -136,14 +136,14 @@ func TestSpendByKeyNamesThePersonBehindEachLogin(t *testing.T) {
 }
 
 func TestTheKeyOfARunThatHasEndedStillNamesItsMember(t *testing.T) {
-	w := newWalk(t)
-	w.colleague("bob", "search")
-	w.apply(access.Body(access.MakeChild{ID: "key_run", Name: "run sh", Digest: TokenDigest("run"), Trusted: &access.TrustedParent{
+	w := NewWalk(t)
+	w.Colleague("bob", "search")
+	w.Apply(access.Body(access.MakeChild{ID: "key_run", Name: "run sh", Digest: TokenDigest("run"), Trusted: &access.TrustedParent{
 		Account: "acme", Key: "key_bob", Until: time.Now().Add(time.Hour).UnixMilli(),
 	}}))
 	expect := func(want string) {
 		t.Helper()
-		names := decoded[client.List[client.Name]](t, w.must("POST", "/v1/accounts/acme/names", `{"ids":["key_run"]}`).body).Items
+		names := Decoded[client.List[client.Name]](t, w.Must("POST", "/v1/accounts/acme/names", `{"ids":["key_run"]}`).Body).Items
 		if len(names) != 1 || names[0].Owner+" "+names[0].Name != want {
 			t.Errorf("the key is %+v, want %s", names, want)
 		}
@@ -154,29 +154,29 @@ func TestTheKeyOfARunThatHasEndedStillNamesItsMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	var index uint64
-	w.machine.View(func(v *fsm.View) { index = v.Index() })
-	if _, err := w.machine.Apply([]fsm.Entry{{Index: index + 1, Term: 1, Data: sweep}}); err != nil {
+	w.Machine.View(func(v *fsm.View) { index = v.Index() })
+	if _, err := w.Machine.Apply([]fsm.Entry{{Index: index + 1, Term: 1, Data: sweep}}); err != nil {
 		t.Fatal(err)
 	}
 	expect("bob Sign-in")
 }
 
 func TestAMemberSeesTheModelsThatTheyMayUseAtTheirProvidersPrices(t *testing.T) {
-	w := newWalk(t)
-	bob, _ := w.colleague("bob", "search")
-	w.must("PUT", "/v1/prices", `{
+	w := NewWalk(t)
+	bob, _ := w.Colleague("bob", "search")
+	w.Must("PUT", "/v1/prices", `{
 		"big":{"litellm_provider":"openai","input_cost_per_token":2e-6,"output_cost_per_token":8e-6},
 		"big-pro":{"litellm_provider":"openai","input_cost_per_token":1e-4,"output_cost_per_token":4e-4},
 		"big-2026-01-01":{"litellm_provider":"openai","input_cost_per_token":2e-6,"output_cost_per_token":8e-6},
 		"embed":{"litellm_provider":"openai","input_cost_per_token":1e-7,"output_cost_per_token":0},
 		"poet":{"litellm_provider":"anthropic","input_cost_per_token":3e-6,"output_cost_per_token":15e-6},
 		"unserved":{"litellm_provider":"mistral","input_cost_per_token":1e-6,"output_cost_per_token":1e-6}}`)
-	w.must("PUT", "/v1/accounts/acme/providers/first", `{"kind":"openai","base_url":"https://api.openai.com/v1","models":["big*","embed*"],"price_factor":"0.5"}`)
-	w.must("PUT", "/v1/accounts/acme/providers/second", `{"kind":"anthropic","base_url":"https://llm.acme.test","aliases":{"writer":"poet","local":"homemade"},"aliases_only":true}`)
-	w.must("PUT", "/v1/accounts/acme/policies/cheap", `{"models":{"block":["*-pro"]}}`)
-	w.must("PUT", "/v1/accounts/acme/policies/cheap/bindings", `{"entities":["eng"]}`)
+	w.Must("PUT", "/v1/accounts/acme/providers/first", `{"kind":"openai","base_url":"https://api.openai.com/v1","models":["big*","embed*"],"price_factor":"0.5"}`)
+	w.Must("PUT", "/v1/accounts/acme/providers/second", `{"kind":"anthropic","base_url":"https://llm.acme.test","aliases":{"writer":"poet","local":"homemade"},"aliases_only":true}`)
+	w.Must("PUT", "/v1/accounts/acme/policies/cheap", `{"models":{"block":["*-pro"]}}`)
+	w.Must("PUT", "/v1/accounts/acme/policies/cheap/bindings", `{"entities":["eng"]}`)
 	var got []string
-	for _, m := range decoded[client.Activity](t, w.must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").body).Models.Items {
+	for _, m := range Decoded[client.Activity](t, w.Must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body).Models.Items {
 		if m.Input == nil {
 			got = append(got, m.Model+" "+m.Path)
 		} else {
@@ -191,10 +191,10 @@ func TestAMemberSeesTheModelsThatTheyMayUseAtTheirProvidersPrices(t *testing.T) 
 
 // The console's own test opens these pages in a browser.
 func TestEveryPermissionOpensAPageWhereItCounts(t *testing.T) {
-	w := newWalk(t)
+	w := NewWalk(t)
 	menusOf := func(p people.Permission, tier, entity string) []string {
-		w.must("PUT", "/v1/accounts/acme/roles/at-"+tier, fmt.Sprintf(`{"tier":%q,"permissions":[%q]}`, tier, p))
-		return decoded[client.Me](t, w.call(w.ada("at-"+tier, entity), "GET", "/v1/me", "").body).Accounts[0].Menus
+		w.Must("PUT", "/v1/accounts/acme/roles/at-"+tier, fmt.Sprintf(`{"tier":%q,"permissions":[%q]}`, tier, p))
+		return Decoded[client.Me](t, w.Call(w.Ada("at-"+tier, entity), "GET", "/v1/me", "").Body).Accounts[0].Menus
 	}
 	for _, p := range people.Permissions {
 		if menus := menusOf(p, "account", "acme"); len(menus) == 0 && p != "entity:read" { // it only names places for other permissions

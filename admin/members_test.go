@@ -21,12 +21,12 @@ import (
 
 // Somebody who may read a part of an account sees that part in every list, without saying which.
 func TestAProjectsAdminSeesHisPart(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"usd","limit":10000,"cadence":"month"}]}`)
-	w.event("mine", "gpt", "alice", "search", "eng", "acme")
-	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice"}`).json["id"].(string)
-	w.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"project_admin","entity":"search"},{"role":"member","entity":"zebra"}]}`)
-	admin := w.holding(people.ProjectAdmin, "search")
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"usd","limit":10000,"cadence":"month"}]}`)
+	w.Event("mine", "gpt", "alice", "search", "eng", "acme")
+	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice"}`).JSON["id"].(string)
+	w.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"project_admin","entity":"search"},{"role":"member","entity":"zebra"}]}`)
+	admin := w.Holding(people.ProjectAdmin, "search")
 	for _, c := range []struct {
 		path, field string
 		want        []string
@@ -45,32 +45,32 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 		{"entities/alice/chain", "id", []string{"acme", "eng", "search", "alice"}},
 		{"policies", "id", []string{}},
 	} {
-		r := w.call(admin, "GET", "/v1/accounts/acme/"+c.path, "")
-		got := r.items(c.field)
+		r := w.Call(admin, "GET", "/v1/accounts/acme/"+c.path, "")
+		got := r.Items(c.field)
 		slices.Sort(got)
 		want := slices.Sorted(slices.Values(c.want))
-		if r.status != 200 || !slices.Equal(got, want) {
-			t.Errorf("%s: %d %v, want %v\n%s", c.path, r.status, got, want, r.body)
+		if r.Status != 200 || !slices.Equal(got, want) {
+			t.Errorf("%s: %d %v, want %v\n%s", c.path, r.Status, got, want, r.Body)
 		}
 	}
-	both := w.tokenOf("acme", w.newMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"}, people.Grant{Role: people.ProjectAdmin, Entity: "zebra"}))
-	if r := w.call(both, "GET", "/v1/accounts/acme/ledger", ""); r.status != 403 || !strings.Contains(string(r.body), "name one with ?entity=: search, zebra") {
-		t.Errorf("the ledger for somebody with two projects: %d %s", r.status, r.body)
+	both := w.TokenOf("acme", w.NewMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"}, people.Grant{Role: people.ProjectAdmin, Entity: "zebra"}))
+	if r := w.Call(both, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), "name one with ?entity=: search, zebra") {
+		t.Errorf("the ledger for somebody with two projects: %d %s", r.Status, r.Body)
 	}
-	member := w.holding(people.Ordinary, "search")
-	if r := w.call(member, "GET", "/v1/accounts/acme/ledger", ""); r.status != 403 || !strings.Contains(string(r.body), "your own usage is on") {
-		t.Errorf("the ledger for a member: %d %s", r.status, r.body)
+	member := w.Holding(people.Ordinary, "search")
+	if r := w.Call(member, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), "your own usage is on") {
+		t.Errorf("the ledger for a member: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
-	w := newWalk(t)
-	member := w.ada(people.Ordinary, "search")
-	theirs := w.must("POST", "/v1/accounts/acme/keys", `{"name":"shared","entity":"search"}`).json["id"].(string)
-	made := w.call(member, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"search"}`)
-	own, _ := made.json["id"].(string)
-	if made.status != 200 || made.json["member"] != "mem_test" {
-		t.Fatalf("%d %s", made.status, made.body)
+	w := NewWalk(t)
+	member := w.Ada(people.Ordinary, "search")
+	theirs := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"shared","entity":"search"}`).JSON["id"].(string)
+	made := w.Call(member, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"search"}`)
+	own, _ := made.JSON["id"].(string)
+	if made.Status != 200 || made.JSON["member"] != "mem_test" {
+		t.Fatalf("%d %s", made.Status, made.Body)
 	}
 	for _, c := range []struct {
 		method, path, body string
@@ -89,11 +89,11 @@ func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
 		{"GET", "ledger", "", 403},
 		{"DELETE", "keys/" + own, "", 204},
 	} {
-		if r := w.call(member, c.method, "/v1/accounts/acme/"+c.path, c.body); r.status != c.want {
-			t.Errorf("%s %s %s: %d %s, want %d", c.method, c.path, c.body, r.status, r.body, c.want)
+		if r := w.Call(member, c.method, "/v1/accounts/acme/"+c.path, c.body); r.Status != c.want {
+			t.Errorf("%s %s %s: %d %s, want %d", c.method, c.path, c.body, r.Status, r.Body, c.want)
 		}
 	}
-	if got := w.call(member, "GET", "/v1/accounts/acme/keys", "").items("id"); !slices.Equal(got, []string{own}) {
+	if got := w.Call(member, "GET", "/v1/accounts/acme/keys", "").Items("id"); !slices.Equal(got, []string{own}) {
 		t.Errorf("he sees the keys %v, want his own", got)
 	}
 }
@@ -101,8 +101,8 @@ func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
 // An org's admin makes projects and gives them budgets. He does not reach into them, and nobody below the
 // account makes tokens or raises what was given to him.
 func TestEachTierDoesItsOwnWork(t *testing.T) {
-	w := newWalk(t)
-	owner, org, project := w.holding(people.Owner, "acme"), w.holding(people.OrgAdmin, "eng"), w.holding(people.ProjectAdmin, "search")
+	w := NewWalk(t)
+	owner, org, project := w.Holding(people.Owner, "acme"), w.Holding(people.OrgAdmin, "eng"), w.Holding(people.ProjectAdmin, "search")
 	for _, c := range []struct {
 		who, method, path, body string
 		want                    int
@@ -134,91 +134,91 @@ func TestEachTierDoesItsOwnWork(t *testing.T) {
 		{owner, "PUT", "/v1/prices", `{}`, 403},
 		{owner, "GET", "/v1/cluster", "", 403},
 	} {
-		if r := w.call(c.who, c.method, c.path, c.body); r.status != c.want {
-			t.Errorf("%s %s %s: %d %s, want %d", c.method, c.path, c.body, r.status, r.body, c.want)
+		if r := w.Call(c.who, c.method, c.path, c.body); r.Status != c.want {
+			t.Errorf("%s %s %s: %d %s, want %d", c.method, c.path, c.body, r.Status, r.Body, c.want)
 		}
 	}
-	if r := w.call(org, "POST", "/v1/accounts/acme/explain", `{"member":"`+w.victims["members"]+`","action":"key:write","entity":"zebra-user"}`); r.status != 200 {
-		t.Errorf("%d %s", r.status, r.body)
+	if r := w.Call(org, "POST", "/v1/accounts/acme/explain", `{"member":"`+w.Victims["members"]+`","action":"key:write","entity":"zebra-user"}`); r.Status != 200 {
+		t.Errorf("%d %s", r.Status, r.Body)
 	} else {
-		sameJSON(t, r, `{"allowed":false,"decided_by":"role","place":{"ok":true,"path":["acme","eng","zebra","zebra-user"]},
+		SameJSON(t, r, `{"allowed":false,"decided_by":"role","place":{"ok":true,"path":["acme","eng","zebra","zebra-user"]},
 			"role":{"ok":false,"needs":"key:write","at":"zebra","held":[{"role":"keeper","entity":"zebra"}],"given_by":["project_admin"]},"status":"invited"}`)
 	}
 }
 
 func TestMeSaysWhatTheCallerMayDo(t *testing.T) {
-	w := newWalk(t)
-	member := w.ada(people.Ordinary, "search")
-	sameJSON(t, w.call(member, "GET", "/v1/me", ""), `{"factors":[],"person":{"email":"ada@acme.test","name":"Ada"},"accounts":[{"account":"acme","member":"mem_test","roles":[{"role":"member","entity":"search"}],
+	w := NewWalk(t)
+	member := w.Ada(people.Ordinary, "search")
+	SameJSON(t, w.Call(member, "GET", "/v1/me", ""), `{"factors":[],"person":{"email":"ada@acme.test","name":"Ada"},"accounts":[{"account":"acme","member":"mem_test","roles":[{"role":"member","entity":"search"}],
 		"permissions":{"search":["request:write","key:own"]},"menus":["home","refusals","keys","requests"]}]}`)
-	if r := w.must("GET", "/v1/me", ""); r.json["token"] == nil {
-		t.Errorf("a token: %s", r.body)
+	if r := w.Must("GET", "/v1/me", ""); r.JSON["token"] == nil {
+		t.Errorf("a token: %s", r.Body)
 	}
 }
 
 // A request may be judged just before its sender is suspended, loses his role or his token, and reach the
 // log just after. It must not take effect then.
 func TestNothingTakesEffectAfterTheRightToItIsGone(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	id := f.must("GET", "/v1/accounts/acme/members", "").items("id")[0]
-	f.must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
-	f.must("POST", "/v1/accounts/acme/members", `{"email":"other@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	id := f.Must("GET", "/v1/accounts/acme/members", "").Items("id")[0]
+	f.Must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
+	f.Must("POST", "/v1/accounts/acme/members", `{"email":"other@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
 	secret, digest := NewToken()
-	f.apply(fsm.PutToken{Token: fsm.Token{ID: "tok_brief", Name: "brief", Role: fsm.RoleAdmin, Digest: digest}})
-	rename := func() reply { return ada.do(0, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`) }
-	if r := rename(); r.status != 200 {
-		t.Fatalf("%d %s", r.status, r.body)
+	f.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_brief", Name: "brief", Role: fsm.RoleAdmin, Digest: digest}})
+	rename := func() Reply { return ada.Do(0, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`) }
+	if r := rename(); r.Status != 200 {
+		t.Fatalf("%d %s", r.Status, r.Body)
 	}
 	before := func(change fsm.Body) {
-		f.cluster.setPropose(func() {
-			f.cluster.setPropose(nil)
-			f.apply(change)
+		f.Cluster.SetPropose(func() {
+			f.Cluster.SetPropose(nil)
+			f.Apply(change)
 		})
 	}
 	before(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: id, Grants: []people.Grant{{Role: people.Owner, Entity: "acme"}, {Role: people.Auditor, Entity: "acme"}}}))
-	if r := rename(); r.status != 409 {
-		t.Errorf("after a change of his roles: %d %s", r.status, r.body)
+	if r := rename(); r.Status != 409 {
+		t.Errorf("after a change of his roles: %d %s", r.Status, r.Body)
 	}
-	if r := rename(); r.status != 200 {
-		t.Errorf("sent again: %d %s", r.status, r.body)
+	if r := rename(); r.Status != 200 {
+		t.Errorf("sent again: %d %s", r.Status, r.Body)
 	}
 	before(fsm.DeleteToken{ID: "tok_brief"})
-	if r := f.call(secret, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`); r.status != 403 {
-		t.Errorf("after its revocation, a token: %d %s", r.status, r.body)
+	if r := f.Call(secret, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`); r.Status != 403 {
+		t.Errorf("after its revocation, a token: %d %s", r.Status, r.Body)
 	}
 }
 
 // The page of one customer's admin gives no roles in another customer's part, whatever its maker may do there.
 func TestAnEmbeddedViewGivesNoRoles(t *testing.T) {
-	w := newWalk(t)
-	secret := w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["member:read","member:write"]}`).json["token"].(string)
+	w := NewWalk(t)
+	secret := w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["member:read","member:write"]}`).JSON["token"].(string)
 	for _, entity := range []string{"zebra", "search"} {
-		r := w.call(secret, "POST", "/v1/accounts/acme/members", `{"email":"eve@evil.test","roles":[{"role":"project_admin","entity":"`+entity+`"}]}`)
-		if r.status != 403 {
-			t.Errorf("a role at %s: %d %s", entity, r.status, r.body)
+		r := w.Call(secret, "POST", "/v1/accounts/acme/members", `{"email":"eve@evil.test","roles":[{"role":"project_admin","entity":"`+entity+`"}]}`)
+		if r.Status != 403 {
+			t.Errorf("a role at %s: %d %s", entity, r.Status, r.Body)
 		}
 	}
 }
 
 // Each of these once got somebody past the limits of his part.
 func TestNobodyGetsPastHisPartByADetour(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra","capability":"output_tokens","limit":5,"cadence":"day"}]}`)
-	budget := w.assignment("zebra", "output_tokens").ID
-	project := w.holding(people.ProjectAdmin, "search")
-	w.call(project, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+budget+`","type":"user","parent":"search"}]}`)
-	w.must("PUT", "/v1/accounts/acme/roles/clerk", `{"name":"Clerk","tier":"account","permissions":["member:read","member:write"]}`)
-	w.must("PUT", "/v1/accounts/acme/policies/plan", `{"concurrent":3}`)
-	w.must("PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":["search"]}`)
-	view := w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["policy:read","policy:write"]}`).json["token"].(string)
-	for what, r := range map[string]reply{
-		"an entity is named like another project's budget":  w.call(project, "DELETE", "/v1/accounts/acme/assignments/"+budget, ""),
-		"a clerk takes the token that removes owners":       w.call(w.holding("clerk", "acme"), "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`),
-		"a view unbinds the policy that limits its own top": w.call(view, "PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":[]}`),
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra","capability":"output_tokens","limit":5,"cadence":"day"}]}`)
+	budget := w.Assignment("zebra", "output_tokens").ID
+	project := w.Holding(people.ProjectAdmin, "search")
+	w.Call(project, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+budget+`","type":"user","parent":"search"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/roles/clerk", `{"name":"Clerk","tier":"account","permissions":["member:read","member:write"]}`)
+	w.Must("PUT", "/v1/accounts/acme/policies/plan", `{"concurrent":3}`)
+	w.Must("PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":["search"]}`)
+	view := w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["policy:read","policy:write"]}`).JSON["token"].(string)
+	for what, r := range map[string]Reply{
+		"an entity is named like another project's budget":  w.Call(project, "DELETE", "/v1/accounts/acme/assignments/"+budget, ""),
+		"a clerk takes the token that removes owners":       w.Call(w.Holding("clerk", "acme"), "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`),
+		"a view unbinds the policy that limits its own top": w.Call(view, "PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":[]}`),
 	} {
-		if r.status != 403 {
-			t.Errorf("%s: %d %s", what, r.status, r.body)
+		if r.Status != 403 {
+			t.Errorf("%s: %d %s", what, r.Status, r.Body)
 		}
 	}
 }
@@ -243,34 +243,34 @@ func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
 	}
 	ctx, hangUp := context.WithCancel(t.Context())
 	hangUp()
-	a := newAPI(Config{Outside: Outside{Mail: sender}, Logger: slog.New(slog.DiscardHandler)})
-	if a.mailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
+	a := NewAPI(Config{Outside: Outside{Mail: sender}, Logger: slog.New(slog.DiscardHandler)})
+	if a.MailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
 		t.Error("the mail server was not tried, so the caller gets the link")
 	}
 }
 
 func TestTakingTheLastVisibleRoleSucceeds(t *testing.T) {
-	f := newFront(t)
-	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
-	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
-	admin := f.browser()
-	admin.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("ada@acme.test", "project_admin", "search"), goodPassword))
-	id := f.must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`).json["id"]
-	if r := admin.must(0, "PUT", fmt.Sprintf("/v1/accounts/acme/members/%s/roles", id), `{"roles":[]}`); r.json["email"] != "bob@acme.test" || len(r.json["roles"].([]any)) != 0 {
-		t.Errorf("%s", r.body)
+	f := NewFront(t)
+	f.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
+	f.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
+	admin := f.NewBrowser()
+	admin.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.Invite("ada@acme.test", "project_admin", "search"), GoodPassword))
+	id := f.Must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`).JSON["id"]
+	if r := admin.Must(0, "PUT", fmt.Sprintf("/v1/accounts/acme/members/%s/roles", id), `{"roles":[]}`); r.JSON["email"] != "bob@acme.test" || len(r.JSON["roles"].([]any)) != 0 {
+		t.Errorf("%s", r.Body)
 	}
 }
 
 func TestMeIsTheTokenThatAsks(t *testing.T) {
-	p := newPlane(t)
-	me := p.call(p.token(fsm.RoleAuditor, "acme"), "GET", "/v1/me", "").json["token"].(map[string]any)
+	p := NewPlane(t)
+	me := p.Call(p.Token(fsm.RoleAuditor, "acme"), "GET", "/v1/me", "").JSON["token"].(map[string]any)
 	if me["role"] != "auditor" || me["account"] != "acme" || me["token"] != nil {
 		t.Errorf("an auditor of acme is told %v", me)
 	}
 }
 
 func TestMeSaysWhereTheGatewayIs(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for _, c := range []struct{ configured, host, want string }{
 		{"", "node-1:7080", ""},
 		{"https://ai.example.com/llm", "node-1:7080", "https://ai.example.com/llm"},
@@ -279,10 +279,10 @@ func TestMeSaysWhereTheGatewayIs(t *testing.T) {
 		{"http://[::]:9060", "bursar.example.com", "http://bursar.example.com:9060"},
 		{"http://[::]:9060", "[::1]:7080", "http://[::1]:9060"},
 	} {
-		config := p.config()
+		config := p.Config()
 		config.Outside.GatewayURL = c.configured
 		r, w := httptest.NewRequest(http.MethodGet, "http://"+c.host+"/v1/me", nil), httptest.NewRecorder()
-		r.Header.Set("Authorization", "Bearer "+p.root)
+		r.Header.Set("Authorization", "Bearer "+p.Root)
 		New(config).ServeHTTP(w, r)
 		var me client.Me
 		if err := json.Unmarshal(w.Body.Bytes(), &me); err != nil || me.GatewayURL != c.want || !me.Operator {
@@ -292,12 +292,12 @@ func TestMeSaysWhereTheGatewayIs(t *testing.T) {
 }
 
 func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.apply(fsm.PutAccount{ID: "globex"})
+	p := NewPlane(t)
+	p.Company()
+	p.Apply(fsm.PutAccount{ID: "globex"})
 	for _, tok := range []fsm.Token{{ID: "tok_admin", Role: fsm.RoleAdmin}, {ID: "tok_auditor", Role: fsm.RoleAuditor, Account: "acme"}, {ID: "tok_globex", Role: fsm.RoleAdmin, Account: "globex"}} {
 		_, tok.Digest = NewToken()
-		p.apply(fsm.PutToken{Token: tok})
+		p.Apply(fsm.PutToken{Token: tok})
 	}
 	const path = `"path":["acme","team-a","alice"]`
 	for body, want := range map[string]string{
@@ -308,31 +308,31 @@ func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
 		`{"token":"tok_globex","action":"key:read","entity":"alice"}`: `{"allowed":false,"decided_by":"place","place":{"ok":false,` + path + `},
 			"role":{"ok":true,"needs":"key:read","at":"alice","held":[{"role":"admin","entity":"acme"}],"given_by":["root","admin","auditor"]}}`,
 	} {
-		sameJSON(t, p.must("POST", "/v1/accounts/acme/explain", body), want)
+		SameJSON(t, p.Must("POST", "/v1/accounts/acme/explain", body), want)
 	}
-	if r := p.call(p.root, "POST", "/v1/accounts/acme/explain", `{"token":"tok_admin","action":"fly","entity":"alice"}`); r.field() != "action" {
-		t.Errorf("%s", r.body)
+	if r := p.Call(p.Root, "POST", "/v1/accounts/acme/explain", `{"token":"tok_admin","action":"fly","entity":"alice"}`); r.Field() != "action" {
+		t.Errorf("%s", r.Body)
 	}
 }
 
 func TestTokensAreListedWithoutSecrets(t *testing.T) {
-	p := newPlane(t)
-	made := p.must("POST", "/v1/tokens", `{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}`)
-	if !strings.HasPrefix(made.json["token"].(string), "bt_") || !strings.HasPrefix(made.json["id"].(string), "tok_") {
-		t.Errorf("POST: %s", made.body)
+	p := NewPlane(t)
+	made := p.Must("POST", "/v1/tokens", `{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}`)
+	if !strings.HasPrefix(made.JSON["token"].(string), "bt_") || !strings.HasPrefix(made.JSON["id"].(string), "tok_") {
+		t.Errorf("POST: %s", made.Body)
 	}
-	list := p.must("GET", "/v1/tokens?account=acme", "")
-	if got := list.items("name"); !slices.Equal(got, []string{"gateway"}) {
+	list := p.Must("GET", "/v1/tokens?account=acme", "")
+	if got := list.Items("name"); !slices.Equal(got, []string{"gateway"}) {
 		t.Errorf("acme's tokens: %v", got)
 	}
-	sameJSON(t, list, `{"items":[{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}],"next":null}`)
-	bound := p.token(fsm.RoleAuditor, "acme")
-	for _, x := range p.call(bound, "GET", "/v1/tokens", "").items("account") {
+	SameJSON(t, list, `{"items":[{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}],"next":null}`)
+	bound := p.Token(fsm.RoleAuditor, "acme")
+	for _, x := range p.Call(bound, "GET", "/v1/tokens", "").Items("account") {
 		if x != "acme" {
 			t.Errorf("acme's auditor sees a token of %s", x)
 		}
 	}
-	if r := p.call(bound, "GET", "/v1/tokens?account=globex", ""); r.status != 404 {
-		t.Errorf("tokens of another account: %d, want 404", r.status)
+	if r := p.Call(bound, "GET", "/v1/tokens?account=globex", ""); r.Status != 404 {
+		t.Errorf("tokens of another account: %d, want 404", r.Status)
 	}
 }

@@ -67,7 +67,7 @@ func BenchmarkLedger(b *testing.B) {
 			for b.Loop() {
 				for i, l := range ledgers {
 					at := time.Now()
-					l.must("GET", reads[name], "")
+					l.Must("GET", reads[name], "")
 					took[i] = append(took[i], time.Since(at))
 				}
 			}
@@ -89,7 +89,7 @@ func (l *longLedger) verifies(t *testing.T) {
 		t.Logf("%s: %d lines in %v, %.0f a second, heap %d MiB more at most", what, lines, took.Round(time.Millisecond), float64(lines)/took.Seconds(), (int64(peak)-int64(before))>>20)
 	}
 	timed("verify", func() uint64 {
-		found, err := report.Verify(t.Context(), l.machine, longAccount, nil)
+		found, err := report.Verify(t.Context(), l.Machine, longAccount, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +99,7 @@ func (l *longLedger) verifies(t *testing.T) {
 		return found.Lines
 	})
 	timed("statement", func() uint64 {
-		draft, err := report.DraftStatement(t.Context(), l.machine, longAccount, fsm.StatementQuery{Month: l.first.Format("2006-01")})
+		draft, err := report.DraftStatement(t.Context(), l.Machine, longAccount, fsm.StatementQuery{Month: l.first.Format("2006-01")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,12 +147,12 @@ func (l *longLedger) exports(t *testing.T) {
 
 // size says how many bytes a line takes on the disk. It closes the ledger.
 func (l *longLedger) size(t *testing.T) {
-	if err := l.machine.Flush(); err != nil {
+	if err := l.Machine.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("disk: %d bytes a line as written", diskBytes(t, l.dir)/int64(l.lines))
-	l.server.Close()
-	if err := l.machine.Close(); err != nil {
+	l.Server.Close()
+	if err := l.Machine.Close(); err != nil {
 		t.Fatal(err)
 	}
 	compactStore(t, l.dir)

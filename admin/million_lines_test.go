@@ -25,7 +25,7 @@ import (
 // days: the calls of bench/testdata in turn, every hundredth with its context fifty times as long, so that the prices above 200k tokens are met.
 // A quarter of the calls read part of their context from a cache. Every model of the map is called, the more popular ones more often (Zipf).
 type longLedger struct {
-	*plane
+	*Plane
 	dir   string // of the state machine
 	api   *client.Admin
 	calls [][2]int64 // input and output tokens
@@ -60,8 +60,8 @@ func newLongLedger(t testing.TB, n int) *longLedger {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { m.Close() })
-	l := &longLedger{plane: planeOver(t, m, func(l net.Listener) net.Listener { return l }), dir: dir, random: rand.New(rand.NewPCG(2023, 11))}
-	if l.api, err = client.NewAdmin([]string{l.server.URL}, l.root); err != nil {
+	l := &longLedger{Plane: PlaneOver(t, m, func(l net.Listener) net.Listener { return l }), dir: dir, random: rand.New(rand.NewPCG(2023, 11))}
+	if l.api, err = client.NewAdmin([]string{l.Server.URL}, l.Root); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(l.api.Close)
@@ -80,60 +80,60 @@ func newLongLedger(t testing.TB, n int) *longLedger {
 		for i := done; i < min(n, done+longBatch); i++ {
 			batch = append(batch, l.event(i, l.first.Add(longSpan/time.Duration(n)*time.Duration(i))))
 		}
-		l.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: batch}}})
+		l.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: batch}}})
 	}
 	l.lines = n
 	return l
 }
 
 func (l *longLedger) readTrace() {
-	l.t.Helper()
+	l.T.Helper()
 	f, err := os.Open("../bench/testdata/azure_code_2000.csv")
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	defer f.Close()
 	records, err := csv.NewReader(f).ReadAll()
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	for _, r := range records[1:] {
 		in, bad := strconv.ParseInt(r[1], 10, 64)
 		out, worse := strconv.ParseInt(r[2], 10, 64)
 		if bad != nil || worse != nil {
-			l.t.Fatal(r)
+			l.T.Fatal(r)
 		}
 		l.calls = append(l.calls, [2]int64{in, out})
 	}
 }
 
 func (l *longLedger) readPrices() {
-	l.t.Helper()
+	l.T.Helper()
 	data, err := os.ReadFile("../fsm/price/testdata/model_prices.json")
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	d := json.NewDecoder(strings.NewReader(string(data)))
 	d.UseNumber()
 	if err := d.Decode(&l.raw); err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	l.names = slices.Sorted(maps.Keys(l.raw))
-	stored, err := l.api.PutPrices(l.t.Context(), data, time.Time{})
+	stored, err := l.api.PutPrices(l.T.Context(), data, time.Time{})
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	l.price = *stored.Version
-	if l.book, err = l.machine.PriceBook(fsm.PriceVersion{Version: l.price}); err != nil {
-		l.t.Fatal(err)
+	if l.book, err = l.Machine.PriceBook(fsm.PriceVersion{Version: l.price}); err != nil {
+		l.T.Fatal(err)
 	}
 }
 
 // makeTree gives the account teams of users, and each level budgets that are only metered.
 func (l *longLedger) makeTree() {
-	l.t.Helper()
-	l.must("PUT", "/v1/accounts/"+longAccount, `{"name":"Trace","timezone":"`+longZone+`"}`)
-	l.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"},{"id":"user"}]}`)
+	l.T.Helper()
+	l.Must("PUT", "/v1/accounts/"+longAccount, `{"name":"Trace","timezone":"`+longZone+`"}`)
+	l.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"},{"id":"user"}]}`)
 	var entities []client.Entity
 	assign := func(entity, capability, every string) client.Assignment {
 		return client.Assignment{Entity: entity, Capability: capability, Cadence: client.Cadence{Every: every, Timezone: longZone}, Scope: []string{}, AlertThresholds: []int{}}
@@ -152,21 +152,21 @@ func (l *longLedger) makeTree() {
 	for path, body := range map[string]any{"entities": client.Entities{Entities: entities}} {
 		data, err := json.Marshal(body)
 		if err != nil {
-			l.t.Fatal(err)
+			l.T.Fatal(err)
 		}
-		l.must("PUT", "/v1/accounts/"+longAccount+"/"+path, string(data))
+		l.Must("PUT", "/v1/accounts/"+longAccount+"/"+path, string(data))
 	}
 	data, err := json.Marshal(client.Assignments{Assignments: assignments})
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
-	l.must("PUT", "/v1/accounts/"+longAccount+"/assignments", string(data))
+	l.Must("PUT", "/v1/accounts/"+longAccount+"/assignments", string(data))
 	l.budgets = map[string][]fsm.Assignment{}
 	var next string
 	for first := true; first || next != ""; first = false {
 		var items []fsm.Assignment
-		if items, next, err = l.machine.ListAssignments(longAccount, fsm.AssignmentFilter{}, next, 1000); err != nil {
-			l.t.Fatal(err)
+		if items, next, err = l.Machine.ListAssignments(longAccount, fsm.AssignmentFilter{}, next, 1000); err != nil {
+			l.T.Fatal(err)
 		}
 		for _, a := range items {
 			l.budgets[a.Entity] = append(l.budgets[a.Entity], a)
@@ -212,7 +212,7 @@ func (l *longLedger) event(i int, at time.Time) fsm.Event {
 	p := &fsm.Pricing{Version: l.price, Model: model.Name}
 	nano, complete, err := model.Cost(q, e.Tier, &p.Terms)
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
 	if p.Unpriced = !complete; complete || nano > 0 {
 		e.Usage = append(e.Usage, fsm.Quantity{Capability: fsm.CapUSD, Amount: nano})

@@ -98,22 +98,22 @@ func TestALongLedgerAddsUpToTheLastNanoDollar(t *testing.T) {
 	}
 	l.verifies(t)
 	l.checkBalances(got)
-	l.checkStatement(months[0], got, l.must("POST", "/v1/accounts/"+longAccount+"/statements", `{"month":"`+months[0]+`","layout":{"depth":0}}`))
-	l.checkStatement(months[1], got, l.must("GET", "/v1/accounts/"+longAccount+"/statements/preview?depth=0&month="+months[1], ""))
+	l.checkStatement(months[0], got, l.Must("POST", "/v1/accounts/"+longAccount+"/statements", `{"month":"`+months[0]+`","layout":{"depth":0}}`))
+	l.checkStatement(months[1], got, l.Must("GET", "/v1/accounts/"+longAccount+"/statements/preview?depth=0&month="+months[1], ""))
 	l.exports(t)
 	l.size(t)
 }
 
 // correct voids and adjusts some events.
 func (l *longLedger) correct() {
-	l.t.Helper()
+	l.T.Helper()
 	for i := range 20 {
 		x := client.Adjustment{EventID: fmt.Sprintf("trace-%07d", i*l.lines/40), Kind: "void"}
 		if i%2 == 1 {
 			x.Kind, x.Usage = "adjust", map[string]int64{"input_tokens": int64(i), "usd": int64(1000 * i)}
 		}
-		if _, err := l.api.Adjust(l.t.Context(), longAccount, x); err != nil {
-			l.t.Fatal(err)
+		if _, err := l.api.Adjust(l.T.Context(), longAccount, x); err != nil {
+			l.T.Fatal(err)
 		}
 		l.lines++
 	}
@@ -128,7 +128,7 @@ type recomputed struct {
 
 // recompute reads the whole ledger as NDJSON and adds it up.
 func (l *longLedger) recompute() *recomputed {
-	l.t.Helper()
+	l.T.Helper()
 	got := &recomputed{by: map[string]sums{}, balances: sums{}, count: map[string]uint64{}}
 	for _, name := range []string{"hour", "day+model", "month+entity", "month+type", "month+member+model", "month+model", "month"} {
 		got.by[name] = sums{}
@@ -140,12 +140,12 @@ func (l *longLedger) recompute() *recomputed {
 		}
 	}
 	seq, input, above := uint64(0), int64(0), 0
-	for line, err := range l.api.StreamLedger(l.t.Context(), longAccount, client.LedgerFilter{OldestFirst: true}) {
+	for line, err := range l.api.StreamLedger(l.T.Context(), longAccount, client.LedgerFilter{OldestFirst: true}) {
 		if err != nil {
-			l.t.Fatal(err)
+			l.T.Fatal(err)
 		}
 		if seq++; line.Seq != seq {
-			l.t.Fatalf("line %d comes after line %d", line.Seq, seq-1)
+			l.T.Fatalf("line %d comes after line %d", line.Seq, seq-1)
 		}
 		if line.Kind == fsm.KindUsage {
 			l.checkPrice(&line)
@@ -157,7 +157,7 @@ func (l *longLedger) recompute() *recomputed {
 		l.sum(got, &line)
 	}
 	if seq != uint64(l.lines) || input != l.input || above == 0 {
-		l.t.Fatalf("%d lines with %d input tokens, %d above 200k; want %d with %d", seq, input, above, l.lines, l.input)
+		l.T.Fatalf("%d lines with %d input tokens, %d above 200k; want %d with %d", seq, input, above, l.lines, l.input)
 	}
 	return got
 }
@@ -234,17 +234,17 @@ func (l *longLedger) checkPrice(line *client.LedgerLine) {
 		nano.Add(nano, big.NewInt(1))
 	}
 	if nano.Cmp(big.NewInt(used["usd"])) != 0 || unpriced != line.Unpriced {
-		l.t.Fatalf("line %d: %s %s %v costs %d (unpriced %v), recomputed %s (%v)", line.Seq, *line.Model, line.ServiceTier, used, used["usd"], line.Unpriced, nano, unpriced)
+		l.T.Fatalf("line %d: %s %s %v costs %d (unpriced %v), recomputed %s (%v)", line.Seq, *line.Model, line.ServiceTier, used, used["usd"], line.Unpriced, nano, unpriced)
 	}
 }
 
 // checkBalances compares what budgets have used, as the API has it for those without end, and as the state machine has it for months gone by.
 func (l *longLedger) checkBalances(got *recomputed) {
-	l.t.Helper()
+	l.T.Helper()
 	said, checked := sums{}, 0
-	for b, err := range l.api.Balances(l.t.Context(), longAccount, client.AssignmentFilter{}) {
+	for b, err := range l.api.Balances(l.T.Context(), longAccount, client.AssignmentFilter{}) {
 		if err != nil {
-			l.t.Fatal(err)
+			l.T.Fatal(err)
 		}
 		if b.Cadence.Every == "never" {
 			said.add(b.Assignment+" 0", "used", b.Used)
@@ -257,21 +257,21 @@ func (l *longLedger) checkBalances(got *recomputed) {
 		}
 		for _, at := range []time.Time{l.first, l.first.AddDate(0, 1, 0)} {
 			start, _ := a.Cadence.Period(at.UnixMilli())
-			l.machine.View(func(v *fsm.View) { said.add(fmt.Sprint(a.ID, " ", start), "used", v.Budget(&a, start).Used) })
+			l.Machine.View(func(v *fsm.View) { said.add(fmt.Sprint(a.ID, " ", start), "used", v.Budget(&a, start).Used) })
 			checked++
 		}
 	}
 	if d := cmp.Diff(got.balances.texts(), said.texts()); d != "" || checked != 1+longTeams+longUsers+2*longTeams {
-		l.t.Errorf("%d balances: (-lines +balances)\n%.2000s", checked, d)
+		l.T.Errorf("%d balances: (-lines +balances)\n%.2000s", checked, d)
 	}
 }
 
 // checkStatement compares a month's statement by model.
-func (l *longLedger) checkStatement(month string, got *recomputed, r reply) {
-	l.t.Helper()
+func (l *longLedger) checkStatement(month string, got *recomputed, r Reply) {
+	l.T.Helper()
 	var st client.Statement
-	if err := json.Unmarshal(r.body, &st); err != nil {
-		l.t.Fatal(err)
+	if err := json.Unmarshal(r.Body, &st); err != nil {
+		l.T.Fatal(err)
 	}
 	said := sums{}
 	for _, u := range st.Usage {
@@ -293,14 +293,14 @@ func (l *longLedger) checkStatement(month string, got *recomputed, r reply) {
 		}
 	}
 	if d := cmp.Diff(want.texts(), said.texts()); d != "" {
-		l.t.Errorf("statement of %s: (-lines +statement)\n%.2000s", month, d)
+		l.T.Errorf("statement of %s: (-lines +statement)\n%.2000s", month, d)
 	}
 	for _, total := range st.Totals {
 		if n := got.by["month"][month][total.Capability]; n == nil || n.Cmp(big.NewInt(total.Total)) != 0 {
-			l.t.Errorf("statement of %s: %d %s in all, want %s", month, total.Total, total.Capability, n)
+			l.T.Errorf("statement of %s: %d %s in all, want %s", month, total.Total, total.Capability, n)
 		}
 	}
 	if st.Lines.Count != got.count[month] {
-		l.t.Errorf("statement of %s: %d lines, want %d", month, st.Lines.Count, got.count[month])
+		l.T.Errorf("statement of %s: %d lines, want %d", month, st.Lines.Count, got.count[month])
 	}
 }

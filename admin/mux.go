@@ -8,7 +8,7 @@ import (
 // router is the standard mux with problems instead of its plain-text errors.
 type router struct {
 	*http.ServeMux
-	identify func(*http.Request) (identity, error)
+	identify func(*http.Request) (Identity, error)
 }
 
 // ServeHTTP serves the matching route. If there is none, a caller with a token for the control
@@ -17,12 +17,12 @@ type router struct {
 // send its token, and perhaps its body, twice.
 func (m router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if isLost(r) {
-		leadTo(w, "console/")
+		LeadTo(w, "console/")
 		return
 	}
 	h, pattern := m.Handler(r)
 	escaped := r.URL.EscapedPath()
-	clean := path.Clean(escaped) == escaped || escaped == consolePath
+	clean := path.Clean(escaped) == escaped || escaped == ConsolePath
 	if clean && pattern != "" {
 		m.ServeMux.ServeHTTP(w, r)
 		return
@@ -30,15 +30,15 @@ func (m router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !isOpen(r.URL.Path) {
 		who, err := m.identify(r)
 		if err == nil {
-			err = who.confined()
+			err = who.Confined()
 		}
 		if err != nil {
-			problemOf(err).write(w)
+			ProblemOf(err).Write(w)
 			return
 		}
 	}
 	if !clean {
-		notFound("there is nothing at %s", r.URL.Path).write(w)
+		NotFound("there is nothing at %s", r.URL.Path).Write(w)
 		return
 	}
 	probe := refusal{header: http.Header{}}
@@ -46,10 +46,10 @@ func (m router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if probe.status == http.StatusMethodNotAllowed {
 		allow := probe.header.Get("Allow")
 		w.Header().Set("Allow", allow)
-		newProblem(http.StatusMethodNotAllowed, codeMethod, "%s is not defined here; allowed: %s", r.Method, allow).write(w)
+		NewProblem(http.StatusMethodNotAllowed, codeMethod, "%s is not defined here; allowed: %s", r.Method, allow).Write(w)
 		return
 	}
-	notFound("there is nothing at %s", r.URL.Path).write(w)
+	NotFound("there is nothing at %s", r.URL.Path).Write(w)
 }
 
 // refusal records what the mux would have answered.

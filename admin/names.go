@@ -14,9 +14,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) nameRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/names", id: "list-names", tag: "entities", reads: true,
-		summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", reach: ofAccount, needs: anyMember}, a.listNames)
+func (a *API) nameRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/names", ID: "list-names", Tag: "entities", Reads: true,
+		Summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", Reach: OfAccount, Needs: AnyMember}, a.listNames)
 }
 
 type listNamesInput struct {
@@ -24,14 +24,14 @@ type listNamesInput struct {
 	Body    client.NamesQuery
 }
 
-func (a *api) listNames(ctx context.Context, in *listNamesInput) (*answer[client.List[client.Name]], error) {
+func (a *API) listNames(ctx context.Context, in *listNamesInput) (*Response[client.List[client.Name]], error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(in.Body.IDs)))
 	budgets := map[string]fsm.Assignment{} // they are read from the store, which no view may wait for
 	for _, id := range ids {
 		if !strings.HasPrefix(id, "asg_") {
 			continue
 		}
-		if x, err := a.machine.Assignment(in.Account, id); err == nil {
+		if x, err := a.Machine().Assignment(in.Account, id); err == nil {
 			budgets[id] = x
 		} else if !errors.Is(err, fsm.ErrNotFound) {
 			return nil, err
@@ -41,8 +41,8 @@ func (a *api) listNames(ctx context.Context, in *listNamesInput) (*answer[client
 	if err != nil {
 		return nil, err
 	}
-	out := answer[client.List[client.Name]]{Body: client.List[client.Name]{Items: []client.Name{}}}
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out := Response[client.List[client.Name]]{Body: client.List[client.Name]{Items: []client.Name{}}}
+	out.Index, err = a.View(func(v *fsm.View) error {
 		n := newNamer(ctx, v, in.Account)
 		for _, id := range ids {
 			var name client.Name
@@ -52,14 +52,14 @@ func (a *api) listNames(ctx context.Context, in *listNamesInput) (*answer[client
 				name = cmp.Or(n.entity(cmp.Or(tops[id], id)), n.member(ctx, id), n.token(id))
 			}
 			if name.Kind == "key" && n.readsCalls(cmp.Or(tops[id], id)) {
-				name.Owner = keyOwnerName(ctx, v, in.Account, cmp.Or(tops[id], id))
+				name.Owner = KeyOwnerName(ctx, v, in.Account, cmp.Or(tops[id], id))
 			}
 			if name.Kind != "" {
 				name.ID = id
 				out.Body.Items = append(out.Body.Items, name)
 			}
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	return &out, err
 }
@@ -68,15 +68,15 @@ func (a *api) listNames(ctx context.Context, in *listNamesInput) (*answer[client
 type namer struct {
 	v       *fsm.View
 	account string
-	who     identity
+	who     Identity
 	reads   func(entity string) bool // nil: all of the account
 	places  []string                 // where the caller has any permission
 	audits  bool                     // the caller reads the audit trail, which names everybody
 }
 
 func newNamer(ctx context.Context, v *fsm.View, account string) *namer {
-	n := &namer{v: v, account: account, who: whoAsks(ctx), reads: sees(ctx, v, account, "entity:read"), audits: sees(ctx, v, account, "audit:read") == nil}
-	if rights := n.who.in(account); n.reads != nil && rights != nil {
+	n := &namer{v: v, account: account, who: Caller(ctx), reads: Sees(ctx, v, account, "entity:read"), audits: Sees(ctx, v, account, "audit:read") == nil}
+	if rights := n.who.In(account); n.reads != nil && rights != nil {
 		for _, p := range people.Permissions {
 			n.places = append(n.places, people.Of(v).Places(v, rights, p)...)
 		}
@@ -93,18 +93,18 @@ func (n *namer) entity(id string) client.Name {
 	}
 	key := access.Of(n.v).Key(n.account, id)
 	above := func(place string) bool { return n.v.Within(n.account, place, id) }
-	if n.reads != nil && !n.reads(id) && (key == nil || !n.who.is(key.Member)) && !slices.ContainsFunc(n.places, above) {
+	if n.reads != nil && !n.reads(id) && (key == nil || !n.who.Is(key.Member)) && !slices.ContainsFunc(n.places, above) {
 		return client.Name{}
 	}
 	if key != nil {
 		return client.Name{Kind: "key", Name: cmp.Or(key.Name, id)}
 	}
-	return client.Name{Kind: "entity", Name: entityName(n.v, n.account, id)}
+	return client.Name{Kind: "entity", Name: EntityName(n.v, n.account, id)}
 }
 
 // readsCalls reports whether the caller may read a key's calls, which name its member.
 func (n *namer) readsCalls(key string) bool {
-	j := people.Of(n.v).Judge(n.v, n.who.in(n.account), people.Read("ledger"), key)
+	j := people.Of(n.v).Judge(n.v, n.who.In(n.account), people.Read("ledger"), key)
 	return j.Allowed()
 }
 
@@ -113,7 +113,7 @@ func (n *namer) budget(x *fsm.Assignment) client.Name {
 	if holder.Kind == "" {
 		return holder
 	}
-	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: wireCadence(x.Cadence).Period()}
+	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: WireCadence(x.Cadence).Period()}
 	name.Subject, _, _ = strings.Cut(x.Subject, ":") // the value may be none of the caller's business
 	if len(x.Models) > 0 {
 		name.Models = new([]string(x.Models))
@@ -133,7 +133,7 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 	if m == nil {
 		return client.Name{}
 	}
-	if _, seen := memberSeen(ctx, n.v, m); !seen && !n.audits {
+	if _, seen := MemberSeen(ctx, n.v, m); !seen && !n.audits {
 		return client.Name{}
 	}
 	p := s.Person(m.Person)
@@ -142,7 +142,7 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 
 func (n *namer) token(id string) client.Name {
 	t := n.v.Token(id)
-	if t == nil || !n.audits || !n.who.knowsToken(t, n.account) {
+	if t == nil || !n.audits || !n.who.KnowsToken(t, n.account) {
 		return client.Name{}
 	}
 	return client.Name{Kind: "token", Name: cmp.Or(t.Name, id)}
@@ -150,9 +150,9 @@ func (n *namer) token(id string) client.Name {
 
 // topsOfEnded maps each of the ids that was a child key, and has ended, to the key at its top. Logins and runs end
 // all the time, and the ledger and refusals still name them. It reads the store, so call it outside a view.
-func (a *api) topsOfEnded(account string, ids []string) (map[string]string, error) {
+func (a *API) topsOfEnded(account string, ids []string) (map[string]string, error) {
 	var unknown []string
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for _, id := range ids {
 			if strings.HasPrefix(id, "key_") && v.Entity(account, id) == nil {
 				unknown = append(unknown, id)
@@ -161,7 +161,7 @@ func (a *api) topsOfEnded(account string, ids []string) (map[string]string, erro
 	})
 	tops := map[string]string{}
 	for _, id := range unknown {
-		above, err := access.GoneAbove(a.machine, account, id)
+		above, err := access.GoneAbove(a.Machine(), account, id)
 		if err != nil {
 			return nil, err
 		}

@@ -12,23 +12,23 @@ import (
 )
 
 func TestEverybodyGetsTheNamesOfTheirPart(t *testing.T) {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Engineering"}]}`)
-	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":9,"cadence":"day"}]}`)
-	w.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","name":"Ada","roles":[{"role":"member","entity":"search"}]}`)
-	member := w.holding(people.Ordinary, "search")
-	own := w.call(member, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search"}`).json["id"].(string)
-	budget := w.assignment("eng", "usd").ID
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Engineering"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":9,"cadence":"day"}]}`)
+	w.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","name":"Ada","roles":[{"role":"member","entity":"search"}]}`)
+	member := w.Holding(people.Ordinary, "search")
+	own := w.Call(member, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search"}`).JSON["id"].(string)
+	budget := w.Assignment("eng", "usd").ID
 	body, _ := json.Marshal(client.NamesQuery{IDs: []string{
-		"eng", "eng", "alice", "zebra", "nobody", own, budget, "ada@acme.test", "tok_zebra", w.victims["assignments"], w.victims["keys"], w.victims["members"],
+		"eng", "eng", "alice", "zebra", "nobody", own, budget, "ada@acme.test", "tok_zebra", w.Victims["assignments"], w.Victims["keys"], w.Victims["members"],
 	}})
 	for who, c := range map[string]struct{ token, want string }{
 		"a member":        {member, "budget Engineering, entity Engineering, key laptop"},
-		"a project admin": {w.holding(people.ProjectAdmin, "search"), "member Ada, entity alice, budget Engineering, entity Engineering, key laptop"},
-		"the root token":  {w.root, "member Ada, entity alice, budget quagga, budget Engineering, entity Engineering, key quagga, key laptop, member quagga, token quagga, entity quagga"},
+		"a project admin": {w.Holding(people.ProjectAdmin, "search"), "member Ada, entity alice, budget Engineering, entity Engineering, key laptop"},
+		"the root token":  {w.Root, "member Ada, entity alice, budget quagga, budget Engineering, entity Engineering, key quagga, key laptop, member quagga, token quagga, entity quagga"},
 	} {
 		var list client.List[client.Name]
-		decode(t, w.call(c.token, "POST", "/v1/accounts/acme/names", string(body)), &list)
+		Decode(t, w.Call(c.token, "POST", "/v1/accounts/acme/names", string(body)), &list)
 		got, want := map[string]int{}, map[string]int{}
 		for _, n := range list.Items {
 			got[n.Kind+" "+n.Name]++

@@ -28,7 +28,7 @@ const (
 	userCodeLetters = "BCDFGHJKLMNPQRSTVWXZ" // no vowels, so no words
 	userCodeLength  = 8                      // 34 bits
 	pollInterval    = 2 * time.Second
-	loginPage       = consolePath + "#/login"
+	loginPage       = ConsolePath + "#/login"
 )
 
 func newUserCode() string {
@@ -59,27 +59,27 @@ func hostOf(ip string) string {
 }
 
 // controlURL returns where the caller reaches the control plane and its console.
-func (a *api) controlURL(r *oauthRequest) string {
+func (a *API) controlURL(r *oauthRequest) string {
 	switch {
-	case a.outside.PublicURL != "":
-		return a.outside.PublicURL
+	case a.Outside().PublicURL != "":
+		return a.Outside().PublicURL
 	case r.fromGateway():
-		return reachedAt(a.outside.AdminURL, r.Request)
+		return ReachedAt(a.Outside().AdminURL, r.Request)
 	}
 	return r.origin()
 }
 
-func (a *api) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	code, digest := newOpaque(secretPrefix)
-	ip, agent := sender(r.Request)
+func (a *API) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	code, digest := NewSecret(TokenPrefix)
+	ip, agent := SenderOf(r.Request)
 	basicUser, _, _ := r.BasicAuth()
 	product, _, _ := strings.Cut(agent, " ")
 	request := access.LoginRequest{Digest: digest, UserCode: newUserCode(), Host: hostOf(ip), Within: r.within, Client: access.Client{
-		Name: actorName(withoutSecrets(cmp.Or(r.params.Get("client_id"), basicUser, product, "unnamed"))), IP: ip, Agent: agent,
+		Name: ActorName(WithoutSecrets(cmp.Or(r.params.Get("client_id"), basicUser, product, "unnamed"))), IP: ip, Agent: agent,
 		Control: slices.Contains(strings.Fields(r.params.Get("scope")), scopeControl),
 	}}
 	room := false
-	if a.machine.View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, now()) }); !room {
+	if a.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, Now()) }); !room {
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "too many logins are waiting for approval; retry in a few minutes"}
 	}
 	if err := a.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
@@ -93,15 +93,15 @@ func (a *api) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
 }
 
 // beginLogin answers a poll. Only the one that finds its request approved writes to the log.
-func (a *api) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	if err := a.barrier(ctx); err != nil {
+func (a *API) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	if err := a.Barrier(ctx); err != nil {
 		return nil, err
 	}
 	digest := TokenDigest(r.params.Get("device_code"))
 	var request *access.LoginRequest
 	var actor fsm.Actor
 	var wrong *fsm.Error
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		if request = access.Of(v).LoginRequest(digest); request != nil && request.Approval != nil {
 			actor, wrong = memberActor(v, request.Approval.Account, request.Approval.Member), access.Of(v).CheckApproval(v, request)
 		}
@@ -109,7 +109,7 @@ func (a *api) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	switch {
 	case request == nil || r.within != "" && r.within != request.Within:
 		return nil, badGrant(http.StatusBadRequest, "the device code is not known, or has been used")
-	case now() >= request.ExpiresAt():
+	case Now() >= request.ExpiresAt():
 		return nil, &oauthError{http.StatusBadRequest, "expired_token", "the code has expired; start the login again"}
 	case request.Denied:
 		return nil, &oauthError{http.StatusBadRequest, "access_denied", "the login was denied"}
@@ -124,12 +124,12 @@ func (a *api) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
 }
 
 // loginOf returns the login of a refresh token, or nil, and its member as an actor.
-func (a *api) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
-	if err := a.barrier(ctx); err != nil {
+func (a *API) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
+	if err := a.Barrier(ctx); err != nil {
 		return nil, actor, err
 	}
-	a.machine.View(func(v *fsm.View) {
-		if l = access.Of(v).LoginByRefresh(digest, now()); l != nil && r.within != "" && r.within != l.Account {
+	a.Machine().View(func(v *fsm.View) {
+		if l = access.Of(v).LoginByRefresh(digest, Now()); l != nil && r.within != "" && r.within != l.Account {
 			l = nil
 		}
 		if l != nil {
@@ -141,11 +141,11 @@ func (a *api) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l 
 
 func memberActor(v *fsm.View, account, member string) fsm.Actor {
 	s := people.Of(v)
-	return fsm.Actor{Type: "member", ID: member, Name: personName(s.Person(s.Member(account, member).Person))}
+	return fsm.Actor{Type: "member", ID: member, Name: PersonName(s.Person(s.Member(account, member).Person))}
 }
 
 // refreshLogin refuses with 401, at which Claude Code asks for a new login.
-func (a *api) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
+func (a *API) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	digest := TokenDigest(r.params.Get("refresh_token"))
 	l, actor, err := a.loginOf(ctx, r, digest)
 	if err != nil {
@@ -155,10 +155,10 @@ func (a *api) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
 		return nil, badGrant(http.StatusUnauthorized, "this login has ended")
 	}
 	var wrong *fsm.Error
-	switch a.machine.View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, now()) }); {
+	switch a.Machine().View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, Now()) }); {
 	case wrong != nil:
 		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
-	case l.TooQuick(now()):
+	case l.TooQuick(Now()):
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "this login is refreshed too often; keep each token until it expires"}
 	}
 	return a.issueTokens(ctx, r, actor, http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
@@ -168,10 +168,10 @@ func (a *api) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
 
 // issueTokens makes a login's tokens and commits the command that stores their digests. refused is the status
 // if the command is rejected.
-func (a *api) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
+func (a *API) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
 	var t access.LoginTokens
 	out := tokenResponse{TokenType: "Bearer"}
-	out.AccessToken, t.Access = newSecret()
+	out.AccessToken, t.Access = NewKeySecret()
 	out.ControlToken, t.Control = NewToken()
 	out.RefreshToken, t.Refresh = NewToken()
 	t.Hint = access.Hint(out.AccessToken)
@@ -182,10 +182,10 @@ func (a *api) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor,
 	if err != nil {
 		return nil, err
 	}
-	_, err = a.view(func(v *fsm.View) error {
-		l := access.Of(v).LoginByRefresh(t.Refresh, now())
+	_, err = a.View(func(v *fsm.View) error {
+		l := access.Of(v).LoginByRefresh(t.Refresh, Now())
 		if l == nil {
-			return conflict("the login has just ended or been refreshed again")
+			return Conflict("the login has just ended or been refreshed again")
 		}
 		out.Account, out.Email = l.Account, people.Of(v).Email(l.Account, l.Member)
 		out.ExpiresIn = min(access.LoginTokenTTL.Milliseconds(), l.ExpiresAt-l.RefreshedAt) / 1000
@@ -197,14 +197,14 @@ func (a *api) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor,
 		}
 		return nil
 	})
-	if out.GatewayURL = reachedAt(a.outside.GatewayURL, r.Request); r.fromGateway() {
+	if out.GatewayURL = ReachedAt(a.Outside().GatewayURL, r.Request); r.fromGateway() {
 		out.GatewayURL = r.origin()
 	}
 	return out, err
 }
 
 // revokeLogin ends the login of a refresh token. Any other token is no error (RFC 7009).
-func (a *api) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
+func (a *API) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	l, actor, err := a.loginOf(ctx, r, TokenDigest(r.params.Get("token")))
 	if l != nil {
 		err = a.proposeFor(ctx, r, actor, access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))

@@ -25,14 +25,14 @@ func newDocument() *huma.OpenAPI {
 }
 
 // OpenAPI returns the document, for a package to add what the types of its routes cannot say.
-func (a *api) OpenAPI() *huma.OpenAPI { return a.openapi }
+func (a *API) OpenAPI() *huma.OpenAPI { return a.openapi }
 
 // DescribeResponses has the routes that are registered from now on document their responses. A node needs only the
 // requests, which take half the time.
-func (a *api) DescribeResponses() { a.withResponses = true }
+func (a *API) DescribeResponses() { a.withResponses = true }
 
 // Document returns the document of an API that describes its responses, as JSON.
-func (a *api) Document() []byte {
+func (a *API) Document() []byte {
 	describeCodes(a.openapi.Components.Schemas)
 	document, err := json.Marshal(a.openapi)
 	if err != nil {
@@ -44,8 +44,8 @@ func (a *api) Document() []byte {
 const documentPath = "/openapi.json"
 
 // ServeDocument registers the last route, which serves the document. encode is called once, at the first request.
-func (a *api) ServeDocument(encode func() []byte) {
-	a.describePlain(documentPath, "get-openapi", "This document", "application/json")
+func (a *API) ServeDocument(encode func() []byte) {
+	a.DescribePlain(documentPath, "get-openapi", "This document", "application/json")
 	describeNulls(a.openapi.Components.Schemas)
 	document := sync.OnceValue(encode)
 	a.mux.HandleFunc("GET "+documentPath, func(w http.ResponseWriter, r *http.Request) {
@@ -54,8 +54,8 @@ func (a *api) ServeDocument(encode func() []byte) {
 	})
 }
 
-// describePlain documents a route without a token that is not registered as the others are.
-func (a *api) describePlain(path, id, summary, contentType string) {
+// DescribePlain documents a route without a token that is not registered as the others are.
+func (a *API) DescribePlain(path, id, summary, contentType string) {
 	a.openapi.AddOperation(&huma.Operation{
 		Method: http.MethodGet, Path: path, OperationID: id, Summary: summary, Tags: []string{"node"}, Security: withoutToken,
 		Parameters: pathParameters(path),
@@ -92,7 +92,7 @@ func describeCadence(registry huma.Registry) {
 	}
 }
 
-// schemaOf returns a reference to the schema of a wire type.
-func schemaOf[T any](a *api) *huma.Schema {
+// SchemaOf returns a reference to the schema of a wire type.
+func SchemaOf[T any](a *API) *huma.Schema {
 	return a.openapi.Components.Schemas.Schema(reflect.TypeFor[T](), true, "")
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
-// register adds an operation to the API. The OpenAPI document is made from the types of its input and its
+// Register adds an operation to the API. The OpenAPI document is made from the types of its input and its
 // output.
 //
 // The fields of an input have the tag path, query or header with the name of a parameter, and may have
@@ -28,24 +28,24 @@ import (
 //
 // This function is all that is compiled anew for each operation. huma.Register does the same and is
 // generic as a whole: it was two thirds of this package's code.
-func register[I, O any](a *api, rt *route, op huma.Operation, f func(context.Context, *I) (*O, error)) {
+func Register[I, O any](a *API, rt *Route, op huma.Operation, f func(context.Context, *I) (*O, error)) {
 	a.register(rt, &op, reflect.TypeFor[I](), reflect.TypeFor[O](), func(ctx context.Context, in any) (any, error) {
 		return f(ctx, in.(*I))
 	})
 }
 
-// stream is an answer that its handler writes itself, as a long one.
-type stream struct {
+// Stream is an answer that its handler writes itself, as a long one.
+type Stream struct {
 	write func(w http.ResponseWriter, r *http.Request)
 }
 
-// newStream returns a response that write writes.
-func newStream(write http.HandlerFunc) *stream { return &stream{write} }
+// NewStream returns a response that write writes.
+func NewStream(write http.HandlerFunc) *Stream { return &Stream{write} }
 
 // ServeHTTP writes the response.
-func (s *stream) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.write(w, r) }
+func (s *Stream) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.write(w, r) }
 
-func (a *api) register(rt *route, op *huma.Operation, in, out reflect.Type, f func(context.Context, any) (any, error)) {
+func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f func(context.Context, any) (any, error)) {
 	input, output := a.bindInput(op, in), a.bindOutput(op, out)
 	a.openapi.AddOperation(op)
 	rt.verbatim = input.verbatim
@@ -57,19 +57,19 @@ func (a *api) register(rt *route, op *huma.Operation, in, out reflect.Type, f fu
 		}
 		if err == nil {
 			if made, err = f(ctx, given); err != nil {
-				a.refusedWrite(ctx, rt, whoAsks(ctx), problemOf(err))
-				err = a.screenError(whoAsks(ctx).screen, err)
+				a.refusedWrite(ctx, rt, Caller(ctx), ProblemOf(err))
+				err = a.screenError(Caller(ctx).screen, err)
 			}
 		}
 		if err != nil {
-			a.refuse(w, r, err)
+			a.Refuse(w, r, err)
 			return
 		}
-		if s, ok := made.(*stream); ok {
+		if s, ok := made.(*Stream); ok {
 			s.write(w, r.WithContext(ctx))
 			return
 		}
-		output.write(w, r, reflect.ValueOf(made).Elem(), whoAsks(ctx).screen)
+		output.write(w, r, reflect.ValueOf(made).Elem(), Caller(ctx).screen)
 	})
 }
 
@@ -89,7 +89,7 @@ type param struct {
 }
 
 // bindInput adds parameters and body to the operation's document.
-func (a *api) bindInput(op *huma.Operation, t reflect.Type) *inputs {
+func (a *API) bindInput(op *huma.Operation, t reflect.Type) *inputs {
 	in := &inputs{of: t}
 	for _, f := range reflect.VisibleFields(t) {
 		switch {
@@ -100,7 +100,7 @@ func (a *api) bindInput(op *huma.Operation, t reflect.Type) *inputs {
 			in.body, in.verbatim = f.Index, f.Tag.Get("verbatim") == "true"
 			op.RequestBody = &huma.RequestBody{
 				Required: f.Type.Kind() != reflect.Pointer,
-				Content:  map[string]*huma.MediaType{typeJSON: {Schema: huma.SchemaFromField(a.openapi.Components.Schemas, f, t.Name()+"Body")}},
+				Content:  map[string]*huma.MediaType{TypeJSON: {Schema: huma.SchemaFromField(a.openapi.Components.Schemas, f, t.Name()+"Body")}},
 			}
 		default:
 			in.params = append(in.params, a.bindParam(op, f))
@@ -109,7 +109,7 @@ func (a *api) bindInput(op *huma.Operation, t reflect.Type) *inputs {
 	return in
 }
 
-func (a *api) bindParam(op *huma.Operation, f reflect.StructField) param {
+func (a *API) bindParam(op *huma.Operation, f reflect.StructField) param {
 	p := param{at: f.Index, missing: f.Tag.Get("default")}
 	for _, in := range []string{"path", "query", "header"} {
 		if name := f.Tag.Get(in); name != "" {
@@ -153,7 +153,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 			continue
 		}
 		if err := setParam(made.Elem().FieldByIndex(p.at), text); err != nil {
-			return nil, invalidField(p.name, "is %.64q, which is malformed or out of range", text)
+			return nil, InvalidField(p.name, "is %.64q, which is malformed or out of range", text)
 		}
 	}
 	if in.raw != nil {
@@ -163,7 +163,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 		made.Elem().FieldByIndex(in.body).SetBytes(body)
 	} else if in.body != nil {
 		if err := json.Unmarshal(body, made.Elem().FieldByIndex(in.body).Addr().Interface()); err != nil {
-			return nil, invalidField("body", "cannot be read: %v", input.Explain(err))
+			return nil, InvalidField("body", "cannot be read: %v", input.Explain(err))
 		}
 	}
 	return made.Interface(), nil
@@ -206,9 +206,9 @@ type outputs struct {
 }
 
 // bindOutput adds the successful answer to the operation's document.
-func (a *api) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
+func (a *API) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
 	out := &outputs{}
-	if t == reflect.TypeFor[stream]() {
+	if t == reflect.TypeFor[Stream]() {
 		return out
 	}
 	schemas := a.openapi.Components.Schemas
@@ -216,7 +216,7 @@ func (a *api) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
 	for _, f := range reflect.VisibleFields(t) {
 		if f.Name == "Body" {
 			if out.body, status = f.Index, http.StatusOK; a.withResponses {
-				ok.Content = map[string]*huma.MediaType{typeJSON: {Schema: responseSchema(op.OperationID, huma.SchemaFromField(schemas, f, t.Name()+"Body"))}}
+				ok.Content = map[string]*huma.MediaType{TypeJSON: {Schema: responseSchema(op.OperationID, huma.SchemaFromField(schemas, f, t.Name()+"Body"))}}
 			}
 			continue
 		}
@@ -232,7 +232,7 @@ func (a *api) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
 	return out
 }
 
-func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.Value, s *screen) {
+func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.Value, s *Screen) {
 	for _, h := range out.headers {
 		w.Header().Set(h.name, strconv.FormatUint(made.FieldByIndex(h.at).Uint(), 10))
 	}
@@ -240,15 +240,15 @@ func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.V
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	w.Header().Set("Content-Type", typeJSON)
-	if err := writeBody(w, made.FieldByIndex(out.body).Interface(), s); err != nil && r.Context().Err() == nil {
+	w.Header().Set("Content-Type", TypeJSON)
+	if err := WriteBody(w, made.FieldByIndex(out.body).Interface(), s); err != nil && r.Context().Err() == nil {
 		panic(fmt.Errorf("admin: the response cannot be written: %w", err)) // harden cuts it off
 	}
 }
 
-// writeBody writes the body of a response as JSON: with no null that the document forbids, and without what a
+// WriteBody writes the body of a response as JSON: with no null that the document forbids, and without what a
 // screen hides. body is not nil.
-func writeBody(w io.Writer, body any, s *screen) error {
+func WriteBody(w io.Writer, body any, s *Screen) error {
 	filled, _ := withoutNulls(reflect.ValueOf(body))
 	return writeJSON(w, s.answer(filled.Interface()))
 }

@@ -28,9 +28,9 @@ type Outside struct {
 	ProviderAllow outbound.Addresses // besides Allow, for the cluster's providers and never an account's own
 }
 
-// reachedAt returns an address of Outside as the sender of r can use it. The result is shown to that sender
+// ReachedAt returns an address of Outside as the sender of r can use it. The result is shown to that sender
 // alone, so a forged Host header misleads nobody else.
-func reachedAt(address string, r *http.Request) string {
+func ReachedAt(address string, r *http.Request) string {
 	u, err := url.Parse(address)
 	if err != nil {
 		return address
@@ -46,5 +46,5 @@ func (o Outside) ConsoleURL() string {
 	if o.PublicURL == "" {
 		return ""
 	}
-	return o.PublicURL + consolePath
+	return o.PublicURL + ConsolePath
 }

@@ -17,14 +17,14 @@ const (
 	overspendPages = 20
 )
 
-func (a *api) getOverspend(ctx context.Context, in *assignmentInput) (*answer[client.Overspend], error) {
-	x, err := a.assignment(in.Account, in.ID)
+func (a *API) getOverspend(ctx context.Context, in *assignmentInput) (*Response[client.Overspend], error) {
+	x, err := a.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	index, rows, _ := a.budgetRows([]fsm.Assignment{x})
 	if len(rows) == 0 {
-		return nil, notFound("no budget %q in account %q", in.ID, in.Account)
+		return nil, NotFound("no budget %q in account %q", in.ID, in.Account)
 	}
 	row := &rows[0]
 	sum := overspendSum{Overspend: client.Overspend{Capability: x.Capability, PeriodStart: time.UnixMilli(row.start).UTC(), Causes: []client.OverspendCause{}}}
@@ -35,7 +35,7 @@ func (a *api) getOverspend(ctx context.Context, in *assignmentInput) (*answer[cl
 	filter, key := fsm.LedgerFilter{Entity: x.Entity, From: row.start}, fsm.BudgetKey{Assignment: x.Num, Start: row.start}
 	for page, after := 0, uint64(0); page < overspendPages && !sum.Complete && ctx.Err() == nil; page++ {
 		var lines []fsm.Line
-		if lines, after, err = a.machine.ListLedger(in.Account, filter, after, overspendPage); err != nil {
+		if lines, after, err = a.Machine().ListLedger(in.Account, filter, after, overspendPage); err != nil {
 			return nil, err
 		}
 		for i := range lines {
@@ -51,7 +51,7 @@ func (a *api) getOverspend(ctx context.Context, in *assignmentInput) (*answer[cl
 	slices.SortStableFunc(sum.Causes, func(x, y client.OverspendCause) int {
 		return cmp.Or(cmp.Compare(y.Passed, x.Passed), cmp.Compare(y.Overrun, x.Overrun))
 	})
-	return &answer[client.Overspend]{Index: index, Body: sum.Overspend}, nil
+	return &Response[client.Overspend]{Index: index, Body: sum.Overspend}, nil
 }
 
 type overspendSum struct {

@@ -13,24 +13,24 @@ import (
 
 // ownerOfNew returns the member whose own a key will be, or "". It refuses a key with which a member
 // would spend a colleague's budget.
-func (a *api) ownerOfNew(ctx context.Context, account string, x *client.Key) (member string, err error) {
-	who := whoAsks(ctx)
-	if a.allow(ctx, account, "key:write", x.Entity) == nil {
+func (a *API) ownerOfNew(ctx context.Context, account string, x *client.Key) (member string, err error) {
+	who := Caller(ctx)
+	if a.Allow(ctx, account, "key:write", x.Entity) == nil {
 		switch {
 		case !x.Own:
 			return "", nil
-		case who.token != nil || !who.is(who.actor.ID):
-			return "", invalidField("own", "is for members, and this token belongs to no member; sign in, or use a personal token")
+		case who.Token() != nil || !who.Is(who.Actor().ID):
+			return "", InvalidField("own", "is for members, and this token belongs to no member; sign in, or use a personal token")
 		}
-		return who.actor.ID, nil
+		return who.Actor().ID, nil
 	}
-	a.machine.View(func(v *fsm.View) {
-		if s, rights := people.Of(v), who.in(account); !s.MayOwnKeyAt(v, rights, x.Entity) {
-			err = forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
-				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), shown(x.Entity))
+	a.Machine().View(func(v *fsm.View) {
+		if s, rights := people.Of(v), who.In(account); !s.MayOwnKeyAt(v, rights, x.Entity) {
+			err = Forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
+				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), Shown(x.Entity))
 		}
 	})
-	return who.actor.ID, err
+	return who.Actor().ID, err
 }
 
 // misplaced reports whether an active member has a key that ownerOfNew would refuse them: it is older than
@@ -48,15 +48,15 @@ func misplaced(v *fsm.View, k *access.Key) bool {
 
 // allowBudgetsOfNew refuses a budget with which a key would have more than a default for keys gives it,
 // unless the caller may write budgets there. A key's own budget replaces the default of the same kind.
-func (a *api) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
-	if len(budgets) == 0 || a.allowBelow(ctx, account, "assignment:write", entity) == nil {
+func (a *API) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
+	if len(budgets) == 0 || a.AllowBelow(ctx, account, "assignment:write", entity) == nil {
 		return nil
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or request more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
+				err = Forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or request more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
 			}
 		}
 	})
@@ -81,8 +81,8 @@ func replacedDefault(v *fsm.View, account, entity string, x *fsm.Assignment) (*f
 	return nil, nil
 }
 
-func (a *api) handOverKey(ctx context.Context, in *keyInput) (*answer[client.Key], error) {
-	return a.writeKey(ctx, in.Account, in.ID, access.HandOverKey{Account: in.Account, ID: in.ID, By: whoAsks(ctx).actor.ID})
+func (a *API) handOverKey(ctx context.Context, in *ObjectInput) (*Response[client.Key], error) {
+	return a.writeKey(ctx, in.Account, in.ID, access.HandOverKey{Account: in.Account, ID: in.ID, By: Caller(ctx).Actor().ID})
 }
 
 // ownerStatus says how the owner of a key has left, or returns "".

@@ -100,21 +100,21 @@ func takesBody(op *huma.Operation) bool {
 	return op.Method == http.MethodPut || op.Method == http.MethodPost || op.RequestBody != nil
 }
 
-type accountInput struct {
+type AccountInput struct {
 	Account string `path:"account"`
 }
 
-type keyInput struct {
+type ObjectInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 }
 
-type idInput struct {
+type IDInput struct {
 	ID string `path:"id"`
 }
 
-// span converts two optional times to the store's [from, to). An open end is zero.
-func span(from, to time.Time) (fromMS, toMS int64, err error) {
+// TimeRange converts two optional times to the store's [from, to). An open end is zero.
+func TimeRange(from, to time.Time) (fromMS, toMS int64, err error) {
 	if !from.IsZero() {
 		fromMS = from.UnixMilli()
 	}
@@ -122,13 +122,13 @@ func span(from, to time.Time) (fromMS, toMS int64, err error) {
 		toMS = to.UnixMilli()
 	}
 	if !from.IsZero() && !to.IsZero() && !to.After(from) {
-		return 0, 0, invalidField("to", "must be after from")
+		return 0, 0, InvalidField("to", "must be after from")
 	}
 	return fromMS, toMS, nil
 }
 
-// nameMatcher returns whether an id or a name has a text in it, in any case.
-func nameMatcher(search string) func(id, name string) bool {
+// NameMatcher returns whether an id or a name has a text in it, in any case.
+func NameMatcher(search string) func(id, name string) bool {
 	lower := strings.ToLower(strings.TrimSpace(search))
 	return func(id, name string) bool {
 		return lower == "" || fold.Contains(id, lower) || fold.Contains(name, lower)

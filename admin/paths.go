@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// consolePath is where the console is served; its own routes are below it.
-const consolePath = "/console/"
+// ConsolePath is where the console is served; its own routes are below it.
+const ConsolePath = "/console/"
 
 // The paths of OAuth 2.0, which the control plane and every gateway serve.
 const (
-	oauthMetadataPath = "/.well-known/oauth-authorization-server"
-	oauthDevicePath   = "/v1/oauth/device"
-	oauthTokenPath    = "/v1/oauth/token"
-	oauthRevokePath   = "/v1/oauth/revoke"
+	OAuthMetadataPath = "/.well-known/oauth-authorization-server"
+	OAuthDevicePath   = "/v1/oauth/device"
+	OAuthTokenPath    = "/v1/oauth/token"
+	OAuthRevokePath   = "/v1/oauth/revoke"
 )
 
 func isOAuth(path string) bool {
-	return path == oauthMetadataPath || path == oauthDevicePath || path == oauthTokenPath || path == oauthRevokePath
+	return path == OAuthMetadataPath || path == OAuthDevicePath || path == OAuthTokenPath || path == OAuthRevokePath
 }
 
 // isProbe reports whether a path must be answered however busy the node is.
@@ -27,7 +27,7 @@ func isProbe(path string) bool {
 
 // isOpen reports whether a path is answered without a token.
 func isOpen(path string) bool {
-	return isProbe(path) || path == documentPath || isOAuth(path) || strings.HasPrefix(path, consolePath)
+	return isProbe(path) || path == documentPath || isOAuth(path) || strings.HasPrefix(path, ConsolePath)
 }
 
 // isLost reports whether a browser has been sent to the node's bare address.
@@ -35,8 +35,8 @@ func isLost(r *http.Request) bool {
 	return r.Method == http.MethodGet && r.URL.Path == "/" && strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
-// leadTo redirects to a relative address, which http.Redirect would make absolute: a proxy may have taken a prefix off.
-func leadTo(w http.ResponseWriter, place string) {
+// LeadTo redirects to a relative address, which http.Redirect would make absolute: a proxy may have taken a prefix off.
+func LeadTo(w http.ResponseWriter, place string) {
 	w.Header().Set("Location", place)
 	w.WriteHeader(http.StatusFound)
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-func (a *api) planRoutes() {
+func (a *API) planRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}/policies"
-	handle(a, route{method: http.MethodPut, path: path, id: "put-entity-policies", tag: "policies",
-		summary: "Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage",
-		reach:   ofAccount, needs: "policy:write", at: "path.id"}, a.putEntityPolicies)
-	handle(a, route{method: http.MethodGet, path: path, id: "get-entity-policies", tag: "policies",
-		summary: "List the policies that are bound to an entity itself", reach: ofAccount, needs: "policy:read", at: "path.id"}, a.getEntityPolicies)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
+		Summary: "Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage",
+		Reach:   OfAccount, Needs: "policy:write", At: "path.id"}, a.putEntityPolicies)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",
+		Summary: "List the policies that are bound to an entity itself", Reach: OfAccount, Needs: "policy:read", At: "path.id"}, a.getEntityPolicies)
 }
 
 type entityPoliciesInput struct {
@@ -30,7 +30,7 @@ type putEntityPoliciesInput struct {
 	Body    client.EntityPolicies
 }
 
-func (a *api) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput) (*answer[client.EntityPolicies], error) {
+func (a *API) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput) (*Response[client.EntityPolicies], error) {
 	entity := &entityPoliciesInput{in.Account, in.ID}
 	before, err := a.getEntityPolicies(ctx, entity)
 	if err != nil {
@@ -41,21 +41,21 @@ func (a *api) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Seed: newSeed()})); err != nil {
+	if err := a.Propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Seed: NewKeySeed()})); err != nil {
 		return nil, err
 	}
 	return a.getEntityPolicies(ctx, entity)
 }
 
-func (a *api) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*answer[client.EntityPolicies], error) {
-	var out answer[client.EntityPolicies]
+func (a *API) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*Response[client.EntityPolicies], error) {
+	var out Response[client.EntityPolicies]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+	out.Index, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if v.Entity(in.Account, in.ID) == nil {
-			return noEntity(in.Account, in.ID)
+			return NoEntity(in.Account, in.ID)
 		}
 		out.Body.Policies = access.Of(v).BoundPolicies(in.Account, in.ID)
 		return nil
@@ -64,13 +64,13 @@ func (a *api) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*an
 }
 
 // showDeferred waits a little until lists show a write that has left a policy's entities behind. Calls follow it at once.
-func (a *api) showDeferred(ctx context.Context, account, policy string) {
+func (a *API) showDeferred(ctx context.Context, account, policy string) {
 	deferred := false
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		p := access.Of(v).Policy(account, policy)
 		deferred = p != nil && p.Deferred
 	})
 	if deferred {
-		a.tidy(ctx, account)
+		a.TidyDefaults(ctx, account)
 	}
 }

@@ -14,22 +14,22 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-func (a *api) policyRoutes() {
+func (a *API) policyRoutes() {
 	const path, one = "/v1/accounts/{account}/policies", "/v1/accounts/{account}/policies/{id}"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-policies", tag: "policies",
-		summary: "List an account's policies by id", reach: ofAccount, needs: "policy:read", at: anywhere}, a.listPolicies)
-	handle(a, route{method: http.MethodGet, path: path + "/effective", id: "effective-policies", tag: "policies",
-		summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", reach: ofAccount, needs: "policy:read", at: "query.entity,key"}, a.effective)
-	handle(a, route{method: http.MethodPut, path: one, id: "put-policy", tag: "policies",
-		summary: "Create a policy or replace one; its bindings stay", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putPolicy)
-	handle(a, route{method: http.MethodGet, path: one, id: "get-policy", tag: "policies",
-		summary: "Get a policy", reach: ofAccount, needs: "policy:read", at: inHandler}, a.getPolicy)
-	handle(a, route{method: http.MethodDelete, path: one, id: "delete-policy", tag: "policies",
-		summary: "Delete a policy with its bindings and the budgets that it created", reach: ofAccount, needs: "policy:write", at: inHandler}, a.deletePolicy)
-	handle(a, route{method: http.MethodPut, path: one + "/bindings", id: "put-policy-bindings", tag: "policies",
-		summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putBindings)
-	handle(a, route{method: http.MethodGet, path: one + "/bindings", id: "get-policy-bindings", tag: "policies",
-		summary: "List a policy's bindings", reach: ofAccount, needs: "policy:read", at: inHandler}, a.getBindings)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-policies", Tag: "policies",
+		Summary: "List an account's policies by id", Reach: OfAccount, Needs: "policy:read", At: Anywhere}, a.listPolicies)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/effective", ID: "effective-policies", Tag: "policies",
+		Summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", Reach: OfAccount, Needs: "policy:read", At: "query.entity,key"}, a.effective)
+	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-policy", Tag: "policies",
+		Summary: "Create a policy or replace one; its bindings stay", Reach: OfAccount, Needs: "policy:write", At: InHandler}, a.putPolicy)
+	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-policy", Tag: "policies",
+		Summary: "Get a policy", Reach: OfAccount, Needs: "policy:read", At: InHandler}, a.getPolicy)
+	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "delete-policy", Tag: "policies",
+		Summary: "Delete a policy with its bindings and the budgets that it created", Reach: OfAccount, Needs: "policy:write", At: InHandler}, a.deletePolicy)
+	Handle(a, Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies",
+		Summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", Reach: OfAccount, Needs: "policy:write", At: InHandler}, a.putBindings)
+	Handle(a, Route{Method: http.MethodGet, Path: one + "/bindings", ID: "get-policy-bindings", Tag: "policies",
+		Summary: "List a policy's bindings", Reach: OfAccount, Needs: "policy:read", At: InHandler}, a.getBindings)
 }
 
 type listPoliciesInput struct {
@@ -38,30 +38,30 @@ type listPoliciesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listPolicies(ctx context.Context, in *listPoliciesInput) (*answer[client.List[client.Policy]], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) listPolicies(ctx context.Context, in *listPoliciesInput) (*Response[client.List[client.Policy]], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	who := whoAsks(ctx)
-	items, next, err := listPart(ctx, a, in.Account, "policy:read", in.After, in.Limit, func(v *fsm.View, p *access.Policy, _ func(string) bool) bool {
-		return policyMet(v, who.in(in.Account), p)
+	who := Caller(ctx)
+	items, next, err := ListPart(ctx, a, in.Account, "policy:read", in.After, in.Limit, func(v *fsm.View, p *access.Policy, _ func(string) bool) bool {
+		return policyMet(v, who.In(in.Account), p)
 	}, func(after string, limit int) ([]access.Policy, string, error) {
-		return access.ListPolicies(a.machine, in.Account, after, limit)
+		return access.ListPolicies(a.Machine(), in.Account, after, limit)
 	})
 	if err != nil {
 		return nil, err
 	}
-	page := listOf(items, next, wirePolicy)
+	page := ListOf(items, next, wirePolicy)
 	for i := range page.Items {
 		page.Items[i].ReadOnly = a.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for i, p := range page.Items {
 			page.Items[i].Unbound = !p.Default && !access.Of(v).IsBound(in.Account, p.ID)
 		}
 	})
-	return &answer[client.List[client.Policy]]{Index: index, Body: page}, nil
+	return &Response[client.List[client.Policy]]{Index: index, Body: page}, nil
 }
 
 type policyInput struct {
@@ -69,12 +69,12 @@ type policyInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *api) getPolicy(ctx context.Context, in *policyInput) (*answer[client.Policy], error) {
+func (a *API) getPolicy(ctx context.Context, in *policyInput) (*Response[client.Policy], error) {
 	out, err := a.readPolicy(in.Account, in.ID)
-	if who := whoAsks(ctx); who.token == nil {
-		a.machine.View(func(v *fsm.View) {
-			if p := access.Of(v).Policy(in.Account, in.ID); p == nil || !policyMet(v, who.in(in.Account), p) {
-				err = mayNot("policy:read", in.ID)
+	if who := Caller(ctx); who.Token() == nil {
+		a.Machine().View(func(v *fsm.View) {
+			if p := access.Of(v).Policy(in.Account, in.ID); p == nil || !policyMet(v, who.In(in.Account), p) {
+				err = MayNot("policy:read", in.ID)
 			}
 		})
 	}
@@ -87,13 +87,13 @@ type putPolicyInput struct {
 	Body    client.Policy
 }
 
-func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client.Policy], error) {
+func (a *API) putPolicy(ctx context.Context, in *putPolicyInput) (*Response[client.Policy], error) {
 	if in.ID == "effective" {
-		return nil, invalidField("id", "is %q, which is the path of another call; choose another", in.ID)
+		return nil, InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
 	}
-	if s := whoAsks(ctx).screen; s != nil {
+	if s := Caller(ctx).Screen(); s != nil {
 		if stored, err := a.readPolicy(in.Account, in.ID); err == nil {
-			s.keepHidden(&in.Body, &stored.Body)
+			s.KeepHidden(&in.Body, &stored.Body)
 		}
 	}
 	p, err := domainPolicy(in.Account, in.ID, &in.Body)
@@ -104,14 +104,14 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 		return nil, err
 	}
 	var before *access.Policy
-	a.machine.View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
-	if err := a.propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: newSeed()})); err != nil {
+	a.Machine().View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
+	if err := a.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: NewKeySeed()})); err != nil {
 		return nil, err
 	}
 	a.showDeferred(ctx, in.Account, in.ID)
 	out, err := a.readPolicy(in.Account, in.ID)
 	if err == nil {
-		book, err := a.bookAt(0)
+		book, err := a.BookAt(0)
 		if err != nil {
 			return nil, err
 		}
@@ -123,26 +123,26 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 	return out, err
 }
 
-func (a *api) deletePolicy(ctx context.Context, in *policyInput) (*done, error) {
+func (a *API) deletePolicy(ctx context.Context, in *policyInput) (*Done, error) {
 	if err := a.allowPolicy(ctx, in.Account, in.ID, false); err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, access.Body(access.DeletePolicy{Account: in.Account, ID: in.ID})); err != nil {
+	if err := a.Propose(ctx, access.Body(access.DeletePolicy{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
-func (a *api) readPolicy(account, id string) (*answer[client.Policy], error) {
-	var out answer[client.Policy]
+func (a *API) readPolicy(account, id string) (*Response[client.Policy], error) {
+	var out Response[client.Policy]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+	out.Index, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		p := access.Of(v).Policy(account, id)
 		if p == nil {
-			return notFound("no policy %q in account %q", id, account)
+			return NotFound("no policy %q in account %q", id, account)
 		}
 		out.Body = wirePolicy(p)
 		return nil
@@ -156,31 +156,31 @@ type putBindingsInput struct {
 	Body    client.Bindings
 }
 
-func (a *api) putBindings(ctx context.Context, in *putBindingsInput) (*answer[client.Bindings], error) {
-	who := whoAsks(ctx)
+func (a *API) putBindings(ctx context.Context, in *putBindingsInput) (*Response[client.Bindings], error) {
+	who := Caller(ctx)
 	var changed []string // bound or unbound
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		before := access.Of(v).Bindings(in.Account, in.ID)
 		// A caller sends back the bindings that they can read. The others stay.
-		if p, may := access.Of(v).Policy(in.Account, in.ID), sees(ctx, v, in.Account, "policy:read"); p != nil && may != nil && policyMet(v, who.in(in.Account), p) {
+		if p, may := access.Of(v).Policy(in.Account, in.ID), Sees(ctx, v, in.Account, "policy:read"); p != nil && may != nil && policyMet(v, who.In(in.Account), p) {
 			in.Body.Entities = append(in.Body.Entities, slices.DeleteFunc(slices.Clone(before), may)...)
 		}
 		after := slices.Concat(in.Body.Keys, in.Body.Entities)
-		was, stays := setOf(before), setOf(after)
+		was, stays := SetOf(before), SetOf(after)
 		for _, id := range slices.Concat(before, after) {
 			if was[id] != stays[id] || id == "" {
 				changed = append(changed, id)
 			}
 		}
 	})
-	if err := a.allow(ctx, in.Account, "policy:write", changed...); err != nil {
+	if err := a.Allow(ctx, in.Account, "policy:write", changed...); err != nil {
 		return nil, err
 	}
 	borrowed, err := a.borrowed(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	err = a.propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: newSeed()}))
+	err = a.Propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: NewKeySeed()}))
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (a *api) putBindings(ctx context.Context, in *putBindingsInput) (*answer[cl
 	return a.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
 }
 
-func (a *api) getBindings(ctx context.Context, in *policyInput) (*answer[client.Bindings], error) {
+func (a *API) getBindings(ctx context.Context, in *policyInput) (*Response[client.Bindings], error) {
 	if _, err := a.getPolicy(ctx, in); err != nil {
 		return nil, err
 	}
@@ -196,10 +196,10 @@ func (a *api) getBindings(ctx context.Context, in *policyInput) (*answer[client.
 }
 
 // readBindings returns those of a policy's bindings that the caller may read.
-func (a *api) readBindings(ctx context.Context, in *policyInput) (*answer[client.Bindings], error) {
-	out := answer[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
-	out.Index, _ = a.view(func(v *fsm.View) error {
-		s, may := access.Of(v), sees(ctx, v, in.Account, "policy:read")
+func (a *API) readBindings(ctx context.Context, in *policyInput) (*Response[client.Bindings], error) {
+	out := Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
+	out.Index, _ = a.View(func(v *fsm.View) error {
+		s, may := access.Of(v), Sees(ctx, v, in.Account, "policy:read")
 		for _, id := range s.Bindings(in.Account, in.ID) {
 			if may != nil && !may(id) {
 				continue
@@ -220,14 +220,14 @@ const observe = "observe"
 func wirePolicy(p *access.Policy) client.Policy {
 	x := client.Policy{
 		ID: p.ID, Name: p.Name, Mode: "enforce", Default: p.Default, AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
-		Models:     client.ModelLists{Allow: orNone(p.Models.Allow), Block: orNone(p.Models.Block)},
-		IPs:        client.IPLists{Allow: orNone(p.IPs.Allow), Block: orNone(p.IPs.Block)},
-		Members:    client.MemberLists{Allow: orNone(p.Members.Allow), Deny: orNone(p.Members.Block)},
+		Models:     client.ModelLists{Allow: OrNone(p.Models.Allow), Block: OrNone(p.Models.Block)},
+		IPs:        client.IPLists{Allow: OrNone(p.IPs.Allow), Block: OrNone(p.IPs.Block)},
+		Members:    client.MemberLists{Allow: OrNone(p.Members.Allow), Deny: OrNone(p.Members.Block)},
 		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval,
-		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
+		CreatedAt: MomentOrNull(p.CreatedAt), UpdatedAt: MomentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
 	}
 	if p.Tools != nil {
-		x.Tools = &client.ToolLists{Allow: orNone(p.Tools.Allow), Block: orNone(p.Tools.Block)}
+		x.Tools = &client.ToolLists{Allow: OrNone(p.Tools.Allow), Block: OrNone(p.Tools.Block)}
 	}
 	if p.Observe {
 		x.Mode = observe
@@ -245,7 +245,7 @@ func wirePolicy(p *access.Policy) client.Policy {
 		x.RateLimits = append(x.RateLimits, wireRateLimit(&p.RateLimits[i]))
 	}
 	for i := range p.Budgets {
-		x.Budgets = append(x.Budgets, wireBudget(&p.Budgets[i]))
+		x.Budgets = append(x.Budgets, WireBudget(&p.Budgets[i]))
 	}
 	return x
 }
@@ -261,7 +261,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		ID: id, Account: account, Name: x.Name, Observe: x.Mode == observe, Default: x.Default, FullHold: x.Holds == client.HoldsFull,
 		AllowUnpriced: x.AllowUnpriced, RefuseUnpriced: x.RefuseUnpriced, RefuseUnpricedTools: x.RefuseUnpricedTools, ForbidChildKeys: x.ForbidChildKeys,
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
-		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: domainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
+		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: DomainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
 		WaitForApproval: x.WaitForApprovalMS, Guardrails: x.Guardrails, Strict: x.Strict,
 	}
 	if t := x.Tools; t != nil && len(t.Allow)+len(t.Block) > 0 {
@@ -303,7 +303,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 	}
 	wrong = slices.Concat(wrong, ledgerNames("tools.allow", p.ToolLists().Allow), ledgerNames("tools.block", p.ToolLists().Block))
 	if len(wrong) > 0 {
-		return nil, invalidFields(wrong)
+		return nil, InvalidFields(wrong)
 	}
 	return p, nil
 }

@@ -15,11 +15,11 @@ import (
 
 // policyHome returns the home of a policy that the caller makes.
 func policyHome(ctx context.Context, v *fsm.View, account string) []string {
-	who := whoAsks(ctx)
-	if who.token != nil {
+	who := Caller(ctx)
+	if who.Token() != nil {
 		return nil
 	}
-	places := people.Of(v).Places(v, who.in(account), "policy:write")
+	places := people.Of(v).Places(v, who.In(account), "policy:write")
 	if slices.Contains(places, account) {
 		return nil
 	}
@@ -43,12 +43,12 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.AllowUnpriced) }
 
 // allowPolicy judges a write of a policy, which concerns every place that it belongs to or counts for.
-func (a *api) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
-	if whoAsks(ctx).token != nil { // it covers every binding, of which a plan may have very many
-		return a.allow(ctx, account, "policy:write")
+func (a *API) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
+	if Caller(ctx).Token() != nil { // it covers every binding, of which a plan may have very many
+		return a.Allow(ctx, account, "policy:write")
 	}
 	var bound, home []string
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		s := access.Of(v)
 		p := s.Policy(account, id)
 		if bound = s.Bindings(account, id); wholeAccount || concernsAccount(p) {
@@ -60,25 +60,25 @@ func (a *api) allowPolicy(ctx context.Context, account, id string, wholeAccount 
 			}
 		}
 	})
-	if err := a.allow(ctx, account, "policy:write", bound...); err != nil {
+	if err := a.Allow(ctx, account, "policy:write", bound...); err != nil {
 		return err
 	}
-	return a.allowBelow(ctx, account, "policy:write", home...)
+	return a.AllowBelow(ctx, account, "policy:write", home...)
 }
 
 // borrowed returns those of some policies that the caller may bind but not change. It refuses a policy of
 // another project: a binding would show it to him, and keep that project from changing it. It also refuses
 // one that allows unpriced calls, which would take the caller past the budgets above.
-func (a *api) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
-	who := whoAsks(ctx)
+func (a *API) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
+	who := Caller(ctx)
 	for _, id := range policies[:min(len(policies), access.MaxBound)] { // the command refuses more
 		if a.allowPolicy(ctx, account, id, false) == nil {
 			continue
 		}
 		borrowed = append(borrowed, id)
-		a.machine.View(func(v *fsm.View) {
-			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !policyMeets(v, who.in(account), "policy:write", p)) {
-				err = mayNot("policy:write", id)
+		a.Machine().View(func(v *fsm.View) {
+			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !policyMeets(v, who.In(account), "policy:write", p)) {
+				err = MayNot("policy:write", id)
 			}
 		})
 	}

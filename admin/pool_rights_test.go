@@ -21,102 +21,102 @@ func dollarsOf(entity string, limit int, mode string) string {
 }
 
 func TestOnlyWhoMayDivideAPoolGivesOfIt(t *testing.T) {
-	for name, author := range map[string]func(w *walk) string{
-		"a project's admin": func(w *walk) string { return w.ada(people.ProjectAdmin, "search") },
-		"an embedded view": func(w *walk) string {
+	for name, author := range map[string]func(w *Walk) string{
+		"a project's admin": func(w *Walk) string { return w.Ada(people.ProjectAdmin, "search") },
+		"an embedded view": func(w *Walk) string {
 			view := `{"entity":"search","permissions":["entity:write","assignment:write","request:approve"],"capabilities":["usd"]}`
-			return w.must("POST", "/v1/accounts/acme/embeds", view).json["token"].(string)
+			return w.Must("POST", "/v1/accounts/acme/embeds", view).JSON["token"].(string)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWalk(t)
+			w := NewWalk(t)
 			who := author(w)
-			w.must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
-			wantStatus(t, "a new allocation", w.call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 403)
-			w.must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
-			id := w.assignment("alice", "usd").ID
+			w.Must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
+			WantStatus(t, "a new allocation", w.Call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 403)
+			w.Must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
+			id := w.Assignment("alice", "usd").ID
 			raises := allBudgets + "/" + id + "/raises"
-			asked := w.call(w.token(fsm.RoleAdmin, "acme"), "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, id)).json["id"].(string)
-			wantStatus(t, "an approval", w.call(who, "POST", requests+"/"+asked+"/approve", ""), 403)
-			wantStatus(t, "the same again", w.call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 200)
-			wantStatus(t, "a higher limit", w.call(who, "PUT", allBudgets, dollarsOf("alice", 11, "allocated")), 403)
-			wantStatus(t, "a raise", w.call(who, "POST", raises, `{"amount":1}`), 403)
-			wantStatus(t, "a cut that ends", w.call(who, "POST", raises, `{"amount":-1}`), 403)
-			wantStatus(t, "a lower limit", w.call(who, "PUT", allBudgets, dollarsOf("alice", 9, "allocated")), 200)
-			wantStatus(t, "archiving", w.call(who, "POST", "/v1/accounts/acme/entities/alice/archive", ""), 200)
-			wantStatus(t, "restoring", w.call(who, "POST", "/v1/accounts/acme/entities/alice/unarchive", ""), 403)
+			asked := w.Call(w.Token(fsm.RoleAdmin, "acme"), "POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, id)).JSON["id"].(string)
+			WantStatus(t, "an approval", w.Call(who, "POST", RequestsPath+"/"+asked+"/approve", ""), 403)
+			WantStatus(t, "the same again", w.Call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 200)
+			WantStatus(t, "a higher limit", w.Call(who, "PUT", allBudgets, dollarsOf("alice", 11, "allocated")), 403)
+			WantStatus(t, "a raise", w.Call(who, "POST", raises, `{"amount":1}`), 403)
+			WantStatus(t, "a cut that ends", w.Call(who, "POST", raises, `{"amount":-1}`), 403)
+			WantStatus(t, "a lower limit", w.Call(who, "PUT", allBudgets, dollarsOf("alice", 9, "allocated")), 200)
+			WantStatus(t, "archiving", w.Call(who, "POST", "/v1/accounts/acme/entities/alice/archive", ""), 200)
+			WantStatus(t, "restoring", w.Call(who, "POST", "/v1/accounts/acme/entities/alice/unarchive", ""), 403)
 
-			w.must("PUT", allBudgets, dollarsOf("search", 50, "allocated"))
-			wantStatus(t, "restoring into the project's own pool", w.call(who, "POST", "/v1/accounts/acme/entities/alice/unarchive", ""), 200)
-			wantStatus(t, "a raise from that pool", w.call(who, "POST", raises, `{"amount":1}`), 200)
+			w.Must("PUT", allBudgets, dollarsOf("search", 50, "allocated"))
+			WantStatus(t, "restoring into the project's own pool", w.Call(who, "POST", "/v1/accounts/acme/entities/alice/unarchive", ""), 200)
+			WantStatus(t, "a raise from that pool", w.Call(who, "POST", raises, `{"amount":1}`), 200)
 		})
 	}
 }
 
 func TestWhoMayNotGiveOfAPoolIsNotOfferedItsRequests(t *testing.T) {
-	w := newWalk(t)
-	lead := w.ada(people.ProjectAdmin, "search")
-	w.must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
-	w.must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
-	w.must("POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, w.assignment("alice", "usd").ID))
-	seen := decoded[client.List[client.Request]](t, w.call(lead, "GET", requests, "").body).Items
+	w := NewWalk(t)
+	lead := w.Ada(people.ProjectAdmin, "search")
+	w.Must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
+	w.Must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
+	w.Must("POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, w.Assignment("alice", "usd").ID))
+	seen := Decoded[client.List[client.Request]](t, w.Call(lead, "GET", RequestsPath, "").Body).Items
 	if len(seen) != 1 || seen[0].Review.MayDecide || len(seen[0].Review.Approvers) != 0 {
 		t.Errorf("the project's admin sees %+v", seen[0].Review)
 	}
 }
 
 func TestAKeyThatATrustHasPlacedMakesNobodyALead(t *testing.T) {
-	for name, place := range map[string]func(w *walk, member string){
-		"the key says so": func(w *walk, member string) {
+	for name, place := range map[string]func(w *Walk, member string){
+		"the key says so": func(w *Walk, member string) {
 			key := access.NewSignInKey("acme", member, "search", "key_placed", TokenDigest("placed"), access.Seed{9})
 			key.Key.ByTrust = true
-			w.apply(access.Body(key))
+			w.Apply(access.Body(key))
 		},
-		"an older key is where a trust puts them": func(w *walk, member string) {
-			w.apply(trust.Body(trust.Command{Put: &trust.Trust{Account: "acme", ID: "chat", Issuer: "https://sso.test", Audience: "chat", MemberClaim: "email", Entity: "search"}}))
-			w.apply(access.Body(access.NewSignInKey("acme", member, "search", "key_placed", TokenDigest("placed"), access.Seed{9})))
+		"an older key is where a trust puts them": func(w *Walk, member string) {
+			w.Apply(trust.Body(trust.Command{Put: &trust.Trust{Account: "acme", ID: "chat", Issuer: "https://sso.test", Audience: "chat", MemberClaim: "email", Entity: "search"}}))
+			w.Apply(access.Body(access.NewSignInKey("acme", member, "search", "key_placed", TokenDigest("placed"), access.Seed{9})))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWalk(t)
-			lead := w.ada(people.ProjectAdmin, "search")
-			w.must("PUT", "/v1/accounts/acme/defaults/each", `{"approval_limits":{"usd":10},`+eachMember[1:])
-			zed, budget := w.colleague("zed", "zebra")
+			w := NewWalk(t)
+			lead := w.Ada(people.ProjectAdmin, "search")
+			w.Must("PUT", "/v1/accounts/acme/defaults/each", `{"approval_limits":{"usd":10},`+EachMember[1:])
+			zed, budget := w.Colleague("zed", "zebra")
 			place(w, zed)
-			w.must("PUT", "/v1/accounts/acme/members/"+zed+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
-			asked := w.must("POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)).json["id"].(string)
-			wantStatus(t, "the admin of where the key is", w.call(lead, "POST", requests+"/"+asked+"/approve", ""), 403)
+			w.Must("PUT", "/v1/accounts/acme/members/"+zed+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
+			asked := w.Must("POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)).JSON["id"].(string)
+			WantStatus(t, "the admin of where the key is", w.Call(lead, "POST", RequestsPath+"/"+asked+"/approve", ""), 403)
 		})
 	}
 }
 
 func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
-	w := newWalk(t)
-	lead := w.ada(people.ProjectAdmin, "search")
-	w.must("PUT", allBudgets, `{"assignments":[{"entity":"eng","capability":"usd","limit":100,"cadence":"never","guarantee_allocations":true},
+	w := NewWalk(t)
+	lead := w.Ada(people.ProjectAdmin, "search")
+	w.Must("PUT", allBudgets, `{"assignments":[{"entity":"eng","capability":"usd","limit":100,"cadence":"never","guarantee_allocations":true},
 		{"entity":"alice","capability":"usd","limit":40,"cadence":"never","mode":"allocated"}]}`)
-	alice := w.assignment("alice", "usd")
-	start, _ := alice.Cadence.Period(now())
-	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Holds: []fsm.Hold{{
-		Reservation: "batch", Account: "acme", Expires: now() + time.Hour.Milliseconds(),
+	alice := w.Assignment("alice", "usd")
+	start, _ := alice.Cadence.Period(Now())
+	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Holds: []fsm.Hold{{
+		Reservation: "batch", Account: "acme", Expires: Now() + time.Hour.Milliseconds(),
 		Amounts: []fsm.HoldAmount{{Budget: fsm.BudgetKey{Assignment: alice.Num, Start: start}, Total: 20}},
 	}}}}})
 	lowered := func(limit int) string {
 		return strings.Replace(dollarsOf("alice", limit, "allocated"), "month", "never", 1)
 	}
-	wantStatus(t, "deleting", w.call(lead, "DELETE", allBudgets+"/"+alice.ID, ""), 403)
-	wantStatus(t, "archiving", w.call(lead, "POST", "/v1/accounts/acme/entities/alice/archive", ""), 403)
-	wantStatus(t, "less than is reserved", w.call(lead, "PUT", allBudgets, lowered(19)), 403)
-	wantStatus(t, "what is reserved", w.call(lead, "PUT", allBudgets, lowered(20)), 200)
-	w.must("DELETE", allBudgets+"/"+alice.ID, "")
+	WantStatus(t, "deleting", w.Call(lead, "DELETE", allBudgets+"/"+alice.ID, ""), 403)
+	WantStatus(t, "archiving", w.Call(lead, "POST", "/v1/accounts/acme/entities/alice/archive", ""), 403)
+	WantStatus(t, "less than is reserved", w.Call(lead, "PUT", allBudgets, lowered(19)), 403)
+	WantStatus(t, "what is reserved", w.Call(lead, "PUT", allBudgets, lowered(20)), 200)
+	w.Must("DELETE", allBudgets+"/"+alice.ID, "")
 }
 
 func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/capabilities", sellCredits)
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
-	view := p.must("POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["entity:read","assignment:read","assignment:write"],"capabilities":["credits"]}`).json["token"].(string)
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/capabilities", SellCredits)
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
+	view := p.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["entity:read","assignment:read","assignment:write"],"capabilities":["credits"]}`).JSON["token"].(string)
 	for _, step := range []struct {
 		budget string
 		status int
@@ -129,27 +129,27 @@ func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
 		{`"entity":"bob","capability":"usd","limit":1,"cadence":"month"`, 403},
 		{`"entity":"bob","capability":"credits","limit":15,"cadence":"month"`, 200},
 	} {
-		if r := p.call(view, "PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[{%s}]}`, step.budget)); r.status != step.status {
-			t.Errorf("%s: %d %s, want %d", step.budget, r.status, r.body, step.status)
+		if r := p.Call(view, "PUT", "/v1/accounts/acme/assignments", fmt.Sprintf(`{"assignments":[{%s}]}`, step.budget)); r.Status != step.status {
+			t.Errorf("%s: %d %s, want %d", step.budget, r.Status, r.Body, step.status)
 		}
 	}
-	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated":25`) {
-		t.Errorf("the pool: %s", r.body)
+	if r := p.Call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.Body), `"unallocated":25`) {
+		t.Errorf("the pool: %s", r.Body)
 	}
-	others := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"credits","limit":500,"cadence":"month"},
+	others := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"credits","limit":500,"cadence":"month"},
 		{"entity":"team-a","capability":"usd","limit":500,"cadence":"month"},{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
-	for i, a := range decoded[client.Assignments](t, others.body).Assignments { // above the view, hidden from it, and its pool
-		if r, want := p.call(view, "PUT", "/v1/accounts/acme/assignments/"+a.ID+"/guarantee", `{"guarantee_allocations":true}`), []int{403, 404, 200}[i]; r.status != want {
-			t.Errorf("a guarantee for %s of %s: %d %s, want %d", a.Capability, a.Entity, r.status, r.body, want)
+	for i, a := range Decoded[client.Assignments](t, others.Body).Assignments { // above the view, hidden from it, and its pool
+		if r, want := p.Call(view, "PUT", "/v1/accounts/acme/assignments/"+a.ID+"/guarantee", `{"guarantee_allocations":true}`), []int{403, 404, 200}[i]; r.Status != want {
+			t.Errorf("a guarantee for %s of %s: %d %s, want %d", a.Capability, a.Entity, r.Status, r.Body, want)
 		}
 	}
-	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated_used":0`) {
-		t.Errorf("the pool with its guarantee: %s", r.body)
+	if r := p.Call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.Body), `"unallocated_used":0`) {
+		t.Errorf("the pool with its guarantee: %s", r.Body)
 	}
-	if r := p.must("GET", "/v1/audit?action=assignment.put", ""); strings.Count(string(r.body), `"guarantee_allocations":true`) != 1 {
-		t.Errorf("the audit trail: %s", r.body)
+	if r := p.Must("GET", "/v1/audit?action=assignment.put", ""); strings.Count(string(r.Body), `"guarantee_allocations":true`) != 1 {
+		t.Errorf("the audit trail: %s", r.Body)
 	}
-	if r := p.call(view, "GET", "/v1/capabilities", ""); !slices.Equal(r.items("id"), []string{"credits"}) {
-		t.Errorf("capabilities: %s", r.body)
+	if r := p.Call(view, "GET", "/v1/capabilities", ""); !slices.Equal(r.Items("id"), []string{"credits"}) {
+		t.Errorf("capabilities: %s", r.Body)
 	}
 }

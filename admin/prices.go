@@ -15,14 +15,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-func (a *api) priceRoutes() {
+func (a *API) priceRoutes() {
 	const path = "/v1/prices"
-	handle(a, route{method: http.MethodGet, path: path, id: "get-prices", tag: "prices",
-		summary: "The imported prices: the version effective now, or another, and a list of all", reach: ofAny, needs: anyMember}, a.getPrices)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-prices", tag: "prices", maxBody: price.MaxMapBytes,
-		summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", reach: ofAll}, a.putPrices)
-	handle(a, route{method: http.MethodPatch, path: path, id: "merge-prices", tag: "prices", maxBody: price.MaxMapBytes,
-		summary: "Merge a price map into the imported prices; the models that it does not name stay", reach: ofAll}, a.mergePrices)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-prices", Tag: "prices",
+		Summary: "The imported prices: the version effective now, or another, and a list of all", Reach: OfAny, Needs: AnyMember}, a.getPrices)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
+		Summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", Reach: OfAll}, a.putPrices)
+	Handle(a, Route{Method: http.MethodPatch, Path: path, ID: "merge-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
+		Summary: "Merge a price map into the imported prices; the models that it does not name stay", Reach: OfAll}, a.mergePrices)
 	a.priceLayerRoutes()
 }
 
@@ -64,23 +64,23 @@ func effectiveAt(t time.Time) int64 {
 	return max(1, t.UnixMilli())
 }
 
-func (a *api) putPrices(ctx context.Context, in *putPricesInput) (*answer[client.StoredPrices], error) {
+func (a *API) putPrices(ctx context.Context, in *putPricesInput) (*Response[client.StoredPrices], error) {
 	return a.importPrices(ctx, in, false)
 }
 
-func (a *api) mergePrices(ctx context.Context, in *putPricesInput) (*answer[client.StoredPrices], error) {
+func (a *API) mergePrices(ctx context.Context, in *putPricesInput) (*Response[client.StoredPrices], error) {
 	return a.importPrices(ctx, in, true)
 }
 
-func (a *api) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*answer[client.StoredPrices], error) {
+func (a *API) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*Response[client.StoredPrices], error) {
 	m, err := fsm.ParsePrices(in.Body)
 	if err != nil {
 		return nil, err
 	}
-	if a.machine.Version() < fsm.Version6 {
+	if a.Machine().Version() < fsm.Version6 {
 		price.DropLaterFacts(m.Entries)
 	}
-	if a.machine.Version() < fsm.Version5 {
+	if a.Machine().Version() < fsm.Version5 {
 		price.DropFacts(m.Entries)
 	}
 	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: m.Entries, Merge: merge}
@@ -88,19 +88,19 @@ func (a *api) importPrices(ctx context.Context, in *putPricesInput, merge bool) 
 	if err != nil {
 		return nil, err
 	}
-	before, err := a.bookAt(put.EffectiveAt)
+	before, err := a.BookAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
-	if a.machine.Version() < fsm.Version2 { // older nodes know neither the new keys nor how to merge
+	if a.Machine().Version() < fsm.Version2 { // older nodes know neither the new keys nor how to merge
 		if m.Reduce(); merge {
 			put.Entries, put.Merge = price.Merge(old, m.Entries), false
 		}
 	}
-	if err := a.propose(ctx, put); err != nil {
+	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := &answer[client.StoredPrices]{Index: a.applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
+	out := &Response[client.StoredPrices]{Index: a.Applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
 	for i, ignored := range m.Ignored {
 		out.Body.Ignored[i] = client.IgnoredPrice(ignored)
 	}
@@ -108,7 +108,7 @@ func (a *api) importPrices(ctx context.Context, in *putPricesInput, merge bool) 
 	if err != nil {
 		return nil, err
 	}
-	book, err := a.bookAt(put.EffectiveAt)
+	book, err := a.BookAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
@@ -143,10 +143,10 @@ func withoutPrice(entries []price.Entry, book *price.Book) []string {
 }
 
 // importedAt returns the version that is in force at a time, or now if that is 0, with its entries.
-func (a *api) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
-	a.machine.View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, priceTime(v))) })
+func (a *API) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
+	a.Machine().View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, PriceTime(v))) })
 	if version.Version != 0 {
-		entries, err = a.machine.PriceMap(version.Version)
+		entries, err = a.Machine().PriceMap(version.Version)
 	}
 	return version, entries, err
 }
@@ -159,16 +159,16 @@ type getPricesInput struct {
 	Model   string `query:"model" doc:"only the entry that prices this model; without version it may be from any layer"`
 }
 
-func (a *api) getPrices(_ context.Context, in *getPricesInput) (*answer[client.PriceBook], error) {
-	out := &answer[client.PriceBook]{}
+func (a *API) getPrices(_ context.Context, in *getPricesInput) (*Response[client.PriceBook], error) {
+	out := &Response[client.PriceBook]{}
 	var version fsm.PriceVersion
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		all := v.PriceVersions()
-		version, _, _ = v.PricesAt(priceTime(v))
+		version, _, _ = v.PricesAt(PriceTime(v))
 		if n := in.Version; n != 0 {
 			if n > uint64(len(all)) {
-				return notFound("the price book has no version %d", n)
+				return NotFound("the price book has no version %d", n)
 			}
 			version = all[n-1]
 		}
@@ -191,7 +191,7 @@ func (a *api) getPrices(_ context.Context, in *getPricesInput) (*answer[client.P
 		}
 		entries, out.Body.Source = []price.Entry{*m.Entry()}, m.Layer().String()
 	case version.Version != 0:
-		if entries, err = a.machine.PriceMap(version.Version); err != nil {
+		if entries, err = a.Machine().PriceMap(version.Version); err != nil {
 			return nil, err
 		}
 	}
@@ -200,24 +200,24 @@ func (a *api) getPrices(_ context.Context, in *getPricesInput) (*answer[client.P
 }
 
 // pricesOfModel returns the entry that has a model's price.
-func (a *api) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
+func (a *API) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
 	if in.Version != 0 {
-		book, err := a.machine.PriceBook(version)
+		book, err := a.Machine().PriceBook(version)
 		if m := priceOf(book, in.Model); m != nil || err != nil {
 			return m, err
 		}
-		return nil, notFound("version %d of the price book has no model %q", version.Version, in.Model)
+		return nil, NotFound("version %d of the price book has no model %q", version.Version, in.Model)
 	}
-	book, err := a.bookAt(0)
+	book, err := a.BookAt(0)
 	if m := priceOf(book, in.Model); m != nil || err != nil {
 		return m, err
 	}
-	return nil, notFound("the price book has no model %q; give it a price with: bursar prices set", in.Model)
+	return nil, NotFound("the price book has no model %q; give it a price with: bursar prices set", in.Model)
 }
 
 func wirePriceVersion(v fsm.PriceVersion) client.PriceVersion {
 	return client.PriceVersion{
-		Version: v.Version, EffectiveAt: momentOrNull(v.EffectiveAt), CreatedAt: moment(v.CreatedAt),
+		Version: v.Version, EffectiveAt: MomentOrNull(v.EffectiveAt), CreatedAt: Moment(v.CreatedAt),
 		Models: v.Models, Digest: hex.EncodeToString(v.Digest[:]),
 	}
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-func (a *api) priceLayerRoutes() {
+func (a *API) priceLayerRoutes() {
 	const override = "/v1/prices/overrides/{model}"
-	handle(a, route{method: http.MethodGet, path: "/v1/prices/layers", id: "get-price-layers", tag: "prices",
-		summary: "Summarize the price book's three sources: overrides, imported and built-in prices", reach: ofAny, needs: anyMember}, a.getPriceLayers)
-	handle(a, route{method: http.MethodGet, path: "/v1/prices/models", id: "list-model-prices", tag: "prices",
-		summary: "List current prices by model, each with its source", reach: ofAny, needs: anyMember}, a.listModelPrices)
-	handle(a, route{method: http.MethodPut, path: override, rest: true, id: "put-price-override", tag: "prices",
-		summary: "Set a model's prices, above the imported and built-in ones", reach: ofAll}, a.putPriceOverride)
-	handle(a, route{method: http.MethodDelete, path: override, rest: true, id: "delete-price-override", tag: "prices",
-		summary: "Remove a model's override; the imported or built-in prices apply again", reach: ofAll}, a.deletePriceOverride)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/prices/layers", ID: "get-price-layers", Tag: "prices",
+		Summary: "Summarize the price book's three sources: overrides, imported and built-in prices", Reach: OfAny, Needs: AnyMember}, a.getPriceLayers)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/prices/models", ID: "list-model-prices", Tag: "prices",
+		Summary: "List current prices by model, each with its source", Reach: OfAny, Needs: AnyMember}, a.listModelPrices)
+	Handle(a, Route{Method: http.MethodPut, Path: override, Rest: true, ID: "put-price-override", Tag: "prices",
+		Summary: "Set a model's prices, above the imported and built-in ones", Reach: OfAll}, a.putPriceOverride)
+	Handle(a, Route{Method: http.MethodDelete, Path: override, Rest: true, ID: "delete-price-override", Tag: "prices",
+		Summary: "Remove a model's override; the imported or built-in prices apply again", Reach: OfAll}, a.deletePriceOverride)
 }
 
 // priceOf returns the entry that prices a model, or nil.
@@ -31,10 +31,10 @@ func priceOf(book *price.Book, model string) *price.Model {
 	return m
 }
 
-func (a *api) getPriceLayers(context.Context, *nothing) (*answer[client.PriceLayers], error) {
-	out := &answer[client.PriceLayers]{}
-	out.Index, _ = a.view(func(v *fsm.View) error {
-		at := priceTime(v)
+func (a *API) getPriceLayers(context.Context, *Nothing) (*Response[client.PriceLayers], error) {
+	out := &Response[client.PriceLayers]{}
+	out.Index, _ = a.View(func(v *fsm.View) error {
+		at := PriceTime(v)
 		catalog, overrides := v.PriceLayersAt(at)
 		out.Body = client.PriceLayers{Revision: v.PriceEditionAt(at).Revision, Overrides: len(overrides)}
 		if version, _, ok := v.PricesAt(at); ok {
@@ -42,7 +42,7 @@ func (a *api) getPriceLayers(context.Context, *nothing) (*answer[client.PriceLay
 		}
 		if catalog != nil && catalog.Catalog.Models > 0 {
 			c := catalog.Catalog
-			out.Body.Builtin = &client.PriceCatalog{Serial: c.Serial, Source: c.Source, Models: c.Models, CreatedAt: moment(catalog.CreatedAt)}
+			out.Body.Builtin = &client.PriceCatalog{Serial: c.Serial, Source: c.Source, Models: c.Models, CreatedAt: Moment(catalog.CreatedAt)}
 		}
 		return nil
 	})
@@ -66,9 +66,9 @@ func (in *listModelPricesInput) matches(m *price.Model) bool {
 	return in.Source == "" || in.Source == m.Layer().String()
 }
 
-func (a *api) listModelPrices(_ context.Context, in *listModelPricesInput) (*answer[client.List[client.ModelPrice]], error) {
-	index := a.applied()
-	book, err := a.bookAt(0)
+func (a *API) listModelPrices(_ context.Context, in *listModelPricesInput) (*Response[client.List[client.ModelPrice]], error) {
+	index := a.Applied()
+	book, err := a.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (a *api) listModelPrices(_ context.Context, in *listModelPricesInput) (*ans
 	if len(names) > in.Limit {
 		names, next = names[:in.Limit], names[in.Limit-1]
 	}
-	return &answer[client.List[client.ModelPrice]]{Index: index, Body: listOf(names, next, func(name *string) client.ModelPrice {
+	return &Response[client.List[client.ModelPrice]]{Index: index, Body: ListOf(names, next, func(name *string) client.ModelPrice {
 		m := layers[*name][0]
 		w := client.ModelPrice{Model: m.Name, Source: m.Layer().String(), Hides: []string{}, Prices: m.Entry().AppendJSON(nil)}
 		for _, lower := range layers[*name][1:] {
@@ -103,46 +103,46 @@ type putOverrideInput struct {
 	Body        priceEntry `verbatim:"true"`
 }
 
-func (a *api) putPriceOverride(ctx context.Context, in *putOverrideInput) (*answer[client.PriceOverride], error) {
+func (a *API) putPriceOverride(ctx context.Context, in *putOverrideInput) (*Response[client.PriceOverride], error) {
 	entry, err := fsm.ParsePriceOverride(in.Model, in.Body)
 	if err != nil {
 		return nil, err
 	}
-	if a.machine.Version() < fsm.Version6 {
+	if a.Machine().Version() < fsm.Version6 {
 		entry.Facts = entry.Facts.First()
 	}
-	if a.machine.Version() < fsm.Version5 {
+	if a.Machine().Version() < fsm.Version5 {
 		entry.Facts = 0
 	}
-	book, err := a.bookAt(0)
+	book, err := a.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
 	if entry.AliasOf != "" && (entry.AliasOf == entry.Name || !book.Has(entry.AliasOf)) {
-		return nil, invalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
+		return nil, InvalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
 	}
 	had := priceOf(book, in.Model)
 	put := fsm.PutPriceOverride{Entry: entry, EffectiveAt: effectiveAt(in.EffectiveAt), First: !entry.Glob() && (had == nil || !had.Entry().Priced())}
-	if err := a.propose(ctx, put); err != nil {
+	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := &answer[client.PriceOverride]{}
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out := &Response[client.PriceOverride]{}
+	out.Index, err = a.View(func(v *fsm.View) error {
 		r := v.LatestPriceOverride(in.Model)
 		if r == nil || r.Override == nil {
-			return notFound("the override of %q was deleted meanwhile", in.Model)
+			return NotFound("the override of %q was deleted meanwhile", in.Model)
 		}
 		out.Body = client.PriceOverride{
-			Model: r.Model, Revision: r.Revision, EffectiveAt: momentOrNull(r.EffectiveAt), CreatedAt: moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),
+			Model: r.Model, Revision: r.Revision, EffectiveAt: MomentOrNull(r.EffectiveAt), CreatedAt: Moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),
 		}
 		return nil
 	})
 	return out, err
 }
 
-func (a *api) deletePriceOverride(ctx context.Context, in *overrideInput) (*done, error) {
-	if err := a.propose(ctx, fsm.DeletePriceOverride{Model: in.Model}); err != nil {
+func (a *API) deletePriceOverride(ctx context.Context, in *overrideInput) (*Done, error) {
+	if err := a.Propose(ctx, fsm.DeletePriceOverride{Model: in.Model}); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }

@@ -11,11 +11,11 @@ import (
 )
 
 // priceSources lists a page of models, each with its layer and those that it hides.
-func (p *plane) priceSources(query string) string {
-	p.t.Helper()
+func (p *Plane) priceSources(query string) string {
+	p.T.Helper()
 	var page client.List[client.ModelPrice]
-	if err := json.Unmarshal(p.must("GET", "/v1/prices/models"+query, "").body, &page); err != nil {
-		p.t.Fatal(err)
+	if err := json.Unmarshal(p.Must("GET", "/v1/prices/models"+query, "").Body, &page); err != nil {
+		p.T.Fatal(err)
 	}
 	var rows []string
 	for _, m := range page.Items {
@@ -28,20 +28,20 @@ func (p *plane) priceSources(query string) string {
 }
 
 func TestLayersOfThePriceBook(t *testing.T) {
-	p := newPlane(t)
-	p.apply(fsm.PutPriceCatalog{Serial: 3, Source: "test", Text: "@acme in=1\n\ta\n\tb\n"})
-	if r := p.must("GET", "/v1/prices", ""); r.json["version"] != nil {
-		t.Errorf("the catalog is a version: %s", r.body)
+	p := NewPlane(t)
+	p.Apply(fsm.PutPriceCatalog{Serial: 3, Source: "test", Text: "@acme in=1\n\ta\n\tb\n"})
+	if r := p.Must("GET", "/v1/prices", ""); r.JSON["version"] != nil {
+		t.Errorf("the catalog is a version: %s", r.Body)
 	}
-	p.must("PATCH", "/v1/prices", `{"b": {"input_cost_per_token": 2}, "c": {"input_cost_per_token": 2}}`)
-	if r := p.must("PATCH", "/v1/prices", "\ufeff"+`{"d": {"input_cost_per_token": 2}}`); r.json["version"] != 2.0 || r.json["models"] != 3.0 || r.json["dropped"] != 0.0 {
-		t.Errorf("merged: %s", r.body)
+	p.Must("PATCH", "/v1/prices", `{"b": {"input_cost_per_token": 2}, "c": {"input_cost_per_token": 2}}`)
+	if r := p.Must("PATCH", "/v1/prices", "\ufeff"+`{"d": {"input_cost_per_token": 2}}`); r.JSON["version"] != 2.0 || r.JSON["models"] != 3.0 || r.JSON["dropped"] != 0.0 {
+		t.Errorf("merged: %s", r.Body)
 	}
-	if r := p.must("PUT", "/v1/prices/overrides/b", `{"input_cost_per_token": 3}`); r.json["effective_at"] == nil {
-		t.Errorf("a change of price counts for the past: %s", r.body)
+	if r := p.Must("PUT", "/v1/prices/overrides/b", `{"input_cost_per_token": 3}`); r.JSON["effective_at"] == nil {
+		t.Errorf("a change of price counts for the past: %s", r.Body)
 	}
-	if r := p.must("PUT", "/v1/prices/overrides/my/model:1", `{"alias_of": "a"}`); r.json["effective_at"] != nil || r.json["model"] != "my/model:1" {
-		t.Errorf("a first price: %s", r.body)
+	if r := p.Must("PUT", "/v1/prices/overrides/my/model:1", `{"alias_of": "a"}`); r.JSON["effective_at"] != nil || r.JSON["model"] != "my/model:1" {
+		t.Errorf("a first price: %s", r.Body)
 	}
 	for query, want := range map[string]string{
 		"":                 "a:builtin[] b:override[imported builtin] c:imported[] d:imported[] my/model:1:override[]",
@@ -53,52 +53,52 @@ func TestLayersOfThePriceBook(t *testing.T) {
 			t.Errorf("%q: %s, want %s", query, got, want)
 		}
 	}
-	if r := p.must("GET", "/v1/prices?model=my/model:1", ""); r.json["source"] != "builtin" || !strings.Contains(string(r.body), `"prices":{"a":`) {
-		t.Errorf("by its alias: %s", r.body)
+	if r := p.Must("GET", "/v1/prices?model=my/model:1", ""); r.JSON["source"] != "builtin" || !strings.Contains(string(r.Body), `"prices":{"a":`) {
+		t.Errorf("by its alias: %s", r.Body)
 	}
 	var layers client.PriceLayers
-	if err := json.Unmarshal(p.must("GET", "/v1/prices/layers", "").body, &layers); err != nil || layers.Overrides != 2 || layers.Imported.Models != 3 || layers.Builtin.Serial != 3 {
+	if err := json.Unmarshal(p.Must("GET", "/v1/prices/layers", "").Body, &layers); err != nil || layers.Overrides != 2 || layers.Imported.Models != 3 || layers.Builtin.Serial != 3 {
 		t.Errorf("%+v, %v", layers, err)
 	}
-	p.must("DELETE", "/v1/prices/overrides/my%2Fmodel:1", "")
-	p.must("DELETE", "/v1/prices/overrides/b", "")
-	if r := p.must("PUT", "/v1/prices", `{"d": {"input_cost_per_token": 2}}`); r.json["dropped"] != 2.0 || r.json["unpriced"] != 1.0 {
-		t.Errorf("replaced: %s", r.body)
+	p.Must("DELETE", "/v1/prices/overrides/my%2Fmodel:1", "")
+	p.Must("DELETE", "/v1/prices/overrides/b", "")
+	if r := p.Must("PUT", "/v1/prices", `{"d": {"input_cost_per_token": 2}}`); r.JSON["dropped"] != 2.0 || r.JSON["unpriced"] != 1.0 {
+		t.Errorf("replaced: %s", r.Body)
 	}
 	if got := p.priceSources(""); got != "a:builtin[] b:builtin[] d:imported[]" {
 		t.Error(got)
 	}
-	if r := p.must("GET", "/v1/audit?action=price_override.delete", ""); len(r.items("target")) != 2 {
-		t.Errorf("audit: %s", r.body)
+	if r := p.Must("GET", "/v1/audit?action=price_override.delete", ""); len(r.Items("target")) != 2 {
+		t.Errorf("audit: %s", r.Body)
 	}
 }
 
 func TestBadOverridesAreRefusedByField(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for body, field := range map[string]string{
 		`{}`: "m", `{"mode": "chat"}`: "m", `[]`: "body", `{"alias_of": "nothing"}`: "alias_of",
 		`{"input_cost_per_tokn": 1}`:                    "m.input_cost_per_tokn",
 		`{"input_cost_per_token": "1"}`:                 "m.input_cost_per_token",
 		`{"input_cost_per_token": 1, "aliases": ["n"]}`: "aliases",
 	} {
-		if r := p.call(p.root, "PUT", "/v1/prices/overrides/m", body); r.status != 400 || r.field() != field {
-			t.Errorf("%s: %d %s", body, r.status, r.body)
+		if r := p.Call(p.Root, "PUT", "/v1/prices/overrides/m", body); r.Status != 400 || r.Field() != field {
+			t.Errorf("%s: %d %s", body, r.Status, r.Body)
 		}
 	}
-	if r := p.call(p.root, "DELETE", "/v1/prices/overrides/m", ""); r.status != 404 {
-		t.Errorf("DELETE: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, "DELETE", "/v1/prices/overrides/m", ""); r.Status != 404 {
+		t.Errorf("DELETE: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestPriceMapMayBeLargerThanOtherBodies(t *testing.T) {
-	newPlane(t).must("PATCH", "/v1/prices", `{"x":`+strings.Repeat(" ", maxBodyBytes)+`{}}`)
+	NewPlane(t).Must("PATCH", "/v1/prices", `{"x":`+strings.Repeat(" ", maxBodyBytes)+`{}}`)
 }
 
 func TestAnImportNamesTheEntriesWithoutAPrice(t *testing.T) {
-	p := newPlane(t)
-	p.apply(fsm.PutPriceCatalog{Serial: 3, Source: "test", Text: "@acme in=1\n\tmini\n"})
-	r := p.must("PATCH", "/v1/prices", `{"mini": {"input": 0.15}, "empty": {}, "own": {"input_cost_per_token": 2}, "free": {"input_cost_per_token": 0}}`)
-	if !strings.Contains(string(r.body), `"without_price":["mini","empty"]`) {
-		t.Errorf("%s", r.body)
+	p := NewPlane(t)
+	p.Apply(fsm.PutPriceCatalog{Serial: 3, Source: "test", Text: "@acme in=1\n\tmini\n"})
+	r := p.Must("PATCH", "/v1/prices", `{"mini": {"input": 0.15}, "empty": {}, "own": {"input_cost_per_token": 2}, "free": {"input_cost_per_token": 0}}`)
+	if !strings.Contains(string(r.Body), `"without_price":["mini","empty"]`) {
+		t.Errorf("%s", r.Body)
 	}
 }

@@ -22,56 +22,56 @@ const onePriceStored = `{"claude-*":{"output_cost_per_token":1},"gpt":{"litellm_
 	`"search_context_cost_per_query":{"search_context_size_low":0.01}}}`
 
 func TestPricesAreAnsweredAsStored(t *testing.T) {
-	p := newPlane(t)
-	r := p.must("GET", "/v1/prices", "")
-	if r.json["version"] != nil || len(r.items("version")) != 0 || string(mustJSON(t, r.json["prices"])) != "{}" {
-		t.Errorf("before any: %s", r.body)
+	p := NewPlane(t)
+	r := p.Must("GET", "/v1/prices", "")
+	if r.JSON["version"] != nil || len(r.Items("version")) != 0 || string(MustJSON(t, r.JSON["prices"])) != "{}" {
+		t.Errorf("before any: %s", r.Body)
 	}
-	r = p.must("PUT", "/v1/prices", onePrice)
-	if !strings.Contains(string(r.body), onePriceStored) || r.json["version"] != 1.0 || r.json["effective_at"] != nil || r.json["models"] != 2.0 {
-		t.Errorf("PUT: %s", r.body)
+	r = p.Must("PUT", "/v1/prices", onePrice)
+	if !strings.Contains(string(r.Body), onePriceStored) || r.JSON["version"] != 1.0 || r.JSON["effective_at"] != nil || r.JSON["models"] != 2.0 {
+		t.Errorf("PUT: %s", r.Body)
 	}
-	if d := cmp.Diff([]any{map[string]any{"field": "input_dbu_cost_per_token", "models": 1.0}}, r.json["ignored"]); d != "" {
+	if d := cmp.Diff([]any{map[string]any{"field": "input_dbu_cost_per_token", "models": 1.0}}, r.JSON["ignored"]); d != "" {
 		t.Error(d)
 	}
-	digest := r.json["digest"]
-	if r = p.must("PUT", "/v1/prices", onePriceStored); r.json["version"] != 1.0 || r.json["digest"] != digest {
-		t.Errorf("the same again: %s", r.body)
+	digest := r.JSON["digest"]
+	if r = p.Must("PUT", "/v1/prices", onePriceStored); r.JSON["version"] != 1.0 || r.JSON["digest"] != digest {
+		t.Errorf("the same again: %s", r.Body)
 	}
 	next := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
-	if r = p.must("PUT", "/v1/prices?effective_at="+next.Format(time.RFC3339), `{"gpt": {}}`); r.json["version"] != 2.0 || r.json["effective_at"] != next.Format(time.RFC3339) {
-		t.Errorf("scheduled: %s", r.body)
+	if r = p.Must("PUT", "/v1/prices?effective_at="+next.Format(time.RFC3339), `{"gpt": {}}`); r.JSON["version"] != 2.0 || r.JSON["effective_at"] != next.Format(time.RFC3339) {
+		t.Errorf("scheduled: %s", r.Body)
 	}
-	r = p.must("GET", "/v1/prices", "")
+	r = p.Must("GET", "/v1/prices", "")
 	var book client.PriceBook
-	if err := json.Unmarshal(r.body, &book); err != nil {
+	if err := json.Unmarshal(r.Body, &book); err != nil {
 		t.Fatal(err)
 	}
 	if *book.Version != 1 || string(book.Prices.Prices) != onePriceStored || len(book.Versions) != 2 || book.Versions[0].Version != 2 {
-		t.Errorf("GET: %s", r.body)
+		t.Errorf("GET: %s", r.Body)
 	}
-	if r = p.must("GET", "/v1/prices?version=2", ""); string(mustJSON(t, r.json["prices"])) != `{"gpt":{}}` {
-		t.Errorf("version 2: %s", r.body)
+	if r = p.Must("GET", "/v1/prices?version=2", ""); string(MustJSON(t, r.JSON["prices"])) != `{"gpt":{}}` {
+		t.Errorf("version 2: %s", r.Body)
 	}
 	for query, name := range map[string]string{"openai/gpt": "gpt", "claude-9": "claude-*"} {
-		models, _ := p.must("GET", "/v1/prices?model="+query, "").json["prices"].(map[string]any)
+		models, _ := p.Must("GET", "/v1/prices?model="+query, "").JSON["prices"].(map[string]any)
 		if _, ok := models[name]; !ok || len(models) != 1 {
 			t.Errorf("model %s: %v", query, models)
 		}
 	}
 	for _, query := range []string{"?version=3", "?model=nope", "?version=2&model=claude-9"} {
-		if r := p.call(p.root, "GET", "/v1/prices"+query, ""); r.status != 404 {
-			t.Errorf("%s: %d %s", query, r.status, r.body)
+		if r := p.Call(p.Root, "GET", "/v1/prices"+query, ""); r.Status != 404 {
+			t.Errorf("%s: %d %s", query, r.Status, r.Body)
 		}
 	}
-	if r := p.call(p.root, "GET", "/v1/prices?version=0", ""); r.status != 400 {
-		t.Errorf("version 0: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, "GET", "/v1/prices?version=0", ""); r.Status != 400 {
+		t.Errorf("version 0: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestMalformedPricesAreRefusedByModelAndField(t *testing.T) {
-	p := newPlane(t)
-	p.must("PUT", "/v1/prices", onePrice)
+	p := NewPlane(t)
+	p.Must("PUT", "/v1/prices", onePrice)
 	for _, tc := range []struct{ name, query, body, field string }{
 		{"nothing", "", "", "prices"},
 		{"no object", "", "[]", "body"},
@@ -87,15 +87,15 @@ func TestMalformedPricesAreRefusedByModelAndField(t *testing.T) {
 		{"no time", "?effective_at=soon", `{"gpt": {}}`, "effective_at"},
 		{"unknown parameter", "?from=x", `{"gpt": {}}`, "from"},
 	} {
-		if r := p.call(p.root, "PUT", "/v1/prices"+tc.query, tc.body); r.status != 400 || r.field() != tc.field {
-			t.Errorf("%s: %d %s", tc.name, r.status, r.body)
+		if r := p.Call(p.Root, "PUT", "/v1/prices"+tc.query, tc.body); r.Status != 400 || r.Field() != tc.field {
+			t.Errorf("%s: %d %s", tc.name, r.Status, r.Body)
 		}
 	}
-	if r := p.call(p.root, "PUT", "/v1/prices", `{"x":`+strings.Repeat(" ", price.MaxMapBytes)+`{}}`); r.status != 413 {
-		t.Errorf("too large: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, "PUT", "/v1/prices", `{"x":`+strings.Repeat(" ", price.MaxMapBytes)+`{}}`); r.Status != 413 {
+		t.Errorf("too large: %d %s", r.Status, r.Body)
 	}
-	if r := p.must("GET", "/v1/prices", ""); r.json["version"] != 1.0 {
-		t.Errorf("something changed: %s", r.body)
+	if r := p.Must("GET", "/v1/prices", ""); r.JSON["version"] != 1.0 {
+		t.Errorf("something changed: %s", r.Body)
 	}
 }
 
@@ -104,12 +104,12 @@ func TestRealPriceMapGoesInAndComesOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newPlane(t)
-	if r := p.must("PUT", "/v1/prices", string(data)); r.json["models"] != 218.0 {
-		t.Fatalf("%.500s", r.body)
+	p := NewPlane(t)
+	if r := p.Must("PUT", "/v1/prices", string(data)); r.JSON["models"] != 218.0 {
+		t.Fatalf("%.500s", r.Body)
 	}
 	var book client.PriceBook
-	if err := json.Unmarshal(p.must("GET", "/v1/prices", "").body, &book); err != nil {
+	if err := json.Unmarshal(p.Must("GET", "/v1/prices", "").Body, &book); err != nil {
 		t.Fatal(err)
 	}
 	want, err := price.ParseMap(data)
@@ -126,8 +126,8 @@ func TestRealPriceMapGoesInAndComesOut(t *testing.T) {
 }
 
 func TestPricesAreForAllAccountsTogether(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for _, tc := range []struct {
 		role    fsm.Role
 		account string
@@ -137,13 +137,13 @@ func TestPricesAreForAllAccountsTogether(t *testing.T) {
 		{fsm.RoleAdmin, "", 200, 200}, {fsm.RoleAdmin, "acme", 200, 403}, {fsm.RoleAuditor, "", 200, 403},
 		{fsm.RoleAuditor, "acme", 200, 403}, {fsm.RoleService, "", 403, 403},
 	} {
-		token := p.token(tc.role, tc.account)
-		if r := p.call(token, "GET", "/v1/prices", ""); r.status != tc.get {
-			t.Errorf("%s of %q gets %d", tc.role, tc.account, r.status)
+		token := p.Token(tc.role, tc.account)
+		if r := p.Call(token, "GET", "/v1/prices", ""); r.Status != tc.get {
+			t.Errorf("%s of %q gets %d", tc.role, tc.account, r.Status)
 		}
 		for _, write := range [][3]string{{"PUT", "", onePrice}, {"PATCH", "", onePrice}, {"PUT", "/overrides/m", `{"input_cost_per_token": 1}`}} {
-			if r := p.call(token, write[0], "/v1/prices"+write[1], write[2]); r.status != tc.put {
-				t.Errorf("%s of %q: %v is %d", tc.role, tc.account, write[:2], r.status)
+			if r := p.Call(token, write[0], "/v1/prices"+write[1], write[2]); r.Status != tc.put {
+				t.Errorf("%s of %q: %v is %d", tc.role, tc.account, write[:2], r.Status)
 			}
 		}
 	}

@@ -9,20 +9,20 @@ import (
 
 // probeRoutes serves load balancers and monitoring. These paths need no token and say nothing about
 // accounts.
-func (a *api) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
-	a.describePlain("/healthz", "get-healthz", "200 while the process is up", typeJSON)
+func (a *API) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
+	a.DescribePlain("/healthz", "get-healthz", "200 while the process is up", TypeJSON)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) { ok(w) })
 
-	a.describePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", typeJSON)
+	a.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", TypeJSON)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		if err := a.ready(); err != nil {
-			newProblem(http.StatusServiceUnavailable, codeUnavailable, "%v", err).write(w)
+		if err := a.Ready(); err != nil {
+			NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%v", err).Write(w)
 			return
 		}
 		ok(w)
 	})
 
-	a.describePlain("/metrics", "get-metrics", "Prometheus metrics of this node", "text/plain")
+	a.DescribePlain("/metrics", "get-metrics", "Prometheus metrics of this node", "text/plain")
 	if g == nil {
 		g = prometheus.NewRegistry()
 	}
@@ -37,6 +37,6 @@ func (a *api) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 }
 
 func ok(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", typeJSON)
+	w.Header().Set("Content-Type", TypeJSON)
 	w.Write([]byte(`{"status":"ok"}` + "\n"))
 }

@@ -23,19 +23,19 @@ import (
 // The codes of problems, as in the API's documentation. codeInternal is not in it, because it is
 // our fault and not the request's.
 const (
-	codeInvalid  = "invalid_request"
-	codeUnauthed = "unauthorized"
+	CodeInvalid      = "invalid_request"
+	CodeUnauthorized = "unauthorized"
 
-	codeBadCredentials = "bad_credentials"
-	codeSecondFactor   = "second_factor_required"
+	CodeBadCredentials = "bad_credentials"
+	CodeSecondFactor   = "second_factor_required"
 
 	codeForbidden   = "forbidden"
 	codeNotFound    = "not_found"
 	codeMethod      = "method_not_allowed"
 	codeConflict    = "conflict"
 	codeTooLarge    = "too_large"
-	codeOverloaded  = "overloaded"
-	codeUnavailable = "unavailable"
+	CodeOverloaded  = "overloaded"
+	CodeUnavailable = "unavailable"
 	codeInternal    = "internal"
 )
 
@@ -43,8 +43,8 @@ const (
 // and no enum, because a later version may add one.
 func describeCodes(schemas huma.Registry) {
 	schemas.Map()["Problem"].Properties["code"].Examples = []any{
-		codeInvalid, codeUnauthed, codeBadCredentials, codeSecondFactor, codeForbidden, codeNotFound, codeMethod,
-		codeConflict, codeTooLarge, codeOverloaded, codeUnavailable, codeInternal,
+		CodeInvalid, CodeUnauthorized, CodeBadCredentials, CodeSecondFactor, codeForbidden, codeNotFound, codeMethod,
+		codeConflict, codeTooLarge, CodeOverloaded, CodeUnavailable, codeInternal,
 	}
 }
 
@@ -58,8 +58,8 @@ const maxFieldErrors = 20
 // maxShownBytes bounds a text in an answer, which may repeat what the caller sent.
 const maxShownBytes = 1 << 10
 
-// shown returns a text as an answer has it. A long one is cut off and ends in an ellipsis.
-func shown(text string) string {
+// Shown returns a text as an answer has it. A long one is cut off and ends in an ellipsis.
+func Shown(text string) string {
 	if len(text) <= maxShownBytes {
 		return text
 	}
@@ -70,7 +70,7 @@ func shown(text string) string {
 	return text[:cut] + "…"
 }
 
-const problemContentType = "application/problem+json"
+const ProblemContentType = "application/problem+json"
 
 // problemType says that status and code identify a problem, which has no page of its own (RFC 9457,
 // 4.2.1).
@@ -119,58 +119,58 @@ func (p *problem) headers() http.Header {
 	return h
 }
 
-// write sends p as the answer. Nothing may have been sent before.
-func (p *problem) write(w http.ResponseWriter) {
+// Write sends p as the answer. Nothing may have been sent before.
+func (p *problem) Write(w http.ResponseWriter) {
 	for k, v := range p.headers() {
 		w.Header()[k] = v
 	}
-	w.Header().Set("Content-Type", problemContentType)
+	w.Header().Set("Content-Type", ProblemContentType)
 	w.WriteHeader(p.Status)
 	_ = writeJSON(w, p.Problem) // fails only if the caller has gone
 }
 
-func newProblem(status int, code, format string, args ...any) *problem {
+func NewProblem(status int, code, format string, args ...any) *problem {
 	return &problem{Problem: client.Problem{
 		Type:   problemType,
 		Title:  http.StatusText(status),
 		Status: status,
 		Code:   code,
-		Detail: shown(fmt.Sprintf(format, args...)),
+		Detail: Shown(fmt.Sprintf(format, args...)),
 	}}
 }
 
-func notFound(format string, args ...any) *problem {
-	return newProblem(http.StatusNotFound, codeNotFound, format, args...)
+func NotFound(format string, args ...any) *problem {
+	return NewProblem(http.StatusNotFound, codeNotFound, format, args...)
 }
 
-func forbidden(format string, args ...any) *problem {
-	return newProblem(http.StatusForbidden, codeForbidden, format, args...)
+func Forbidden(format string, args ...any) *problem {
+	return NewProblem(http.StatusForbidden, codeForbidden, format, args...)
 }
 
-func conflict(format string, args ...any) *problem {
-	return newProblem(http.StatusConflict, codeConflict, format, args...)
+func Conflict(format string, args ...any) *problem {
+	return NewProblem(http.StatusConflict, codeConflict, format, args...)
 }
 
-// startedWithout is the problem of a node that lacks a flag for a request. The cluster is well, and nothing
+// StartedWithout is the problem of a node that lacks a flag for a request. The cluster is well, and nothing
 // was proposed.
-func startedWithout(flag, detail string) *problem {
-	p := newProblem(http.StatusServiceUnavailable, codeUnavailable, "%s", detail)
+func StartedWithout(flag, detail string) *problem {
+	p := NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%s", detail)
 	p.Missing = flag
 	return p
 }
 
-// invalidField is the problem of one wrong field.
-func invalidField(field, format string, args ...any) *problem {
-	return invalidFields([]client.FieldError{{Field: field, Message: fmt.Sprintf(format, args...)}})
+// InvalidField is the problem of one wrong field.
+func InvalidField(field, format string, args ...any) *problem {
+	return InvalidFields([]client.FieldError{{Field: field, Message: fmt.Sprintf(format, args...)}})
 }
 
-// invalidFields is the problem of a request with wrong fields. There is at least one.
-func invalidFields(fields []client.FieldError) *problem {
+// InvalidFields is the problem of a request with wrong fields. There is at least one.
+func InvalidFields(fields []client.FieldError) *problem {
 	detail := fields[0].Field + ": " + fields[0].Message
 	if n := len(fields) - 1; n > 0 {
 		detail += fmt.Sprintf(" (and %d more)", n)
 	}
-	p := newProblem(http.StatusBadRequest, codeInvalid, "%s", detail)
+	p := NewProblem(http.StatusBadRequest, CodeInvalid, "%s", detail)
 	for _, f := range fields[:min(len(fields), maxFieldErrors)] {
 		p.add(f.Field, f.Message)
 	}
@@ -179,36 +179,36 @@ func invalidFields(fields []client.FieldError) *problem {
 
 // add adds a wrong field.
 func (p *problem) add(field, message string) {
-	p.Errors = append(p.Errors, client.FieldError{Field: shown(field), Message: shown(message)})
+	p.Errors = append(p.Errors, client.FieldError{Field: Shown(field), Message: Shown(message)})
 }
 
-// problemOf maps the errors of the layers below to problems. All such mappings are here. It returns
+// ProblemOf maps the errors of the layers below to problems. All such mappings are here. It returns
 // a *problem as it is. An unexpected error becomes a 500 without details.
-func problemOf(err error) *problem {
+func ProblemOf(err error) *problem {
 	if p, ok := errors.AsType[*problem](err); ok {
 		return p
 	}
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		return problemOfRejection(e)
 	}
-	p := newProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
+	p := NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
 	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
 	case sealed: // the cause names nodes and locations, which are not the account's to know
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "%s cannot be read: this node cannot get segment %s; its log says why", lost.File.Content(), lost.File.Name())
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%s cannot be read: this node cannot get segment %s; its log says why", lost.File.Content(), lost.File.Name())
 	case errors.As(err, new(*report.EngineError)):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "this query needs ClickHouse, which has not answered it; the node's log says why")
-	case errors.Is(err, errNotAllSaid): // only reads return it
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "%v", errNotAllSaid)
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "this query needs ClickHouse, which has not answered it; the node's log says why")
+	case errors.Is(err, ErrNotAllSaid): // only reads return it
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%v", ErrNotAllSaid)
 	case errors.Is(err, enforcer.ErrUnknownOutcome):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the outcome of the write is unknown: it may still take effect; read before repeating it")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the outcome of the write is unknown: it may still take effect; read before repeating it")
 	case errors.Is(err, enforcer.ErrNoLeader), errors.Is(err, cluster.ErrNotLeader):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the cluster has no leader this node can reach")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the cluster has no leader this node can reach")
 	case errors.Is(err, enforcer.ErrUnreachable):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the node that handles this request cannot be reached")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the node that handles this request cannot be reached")
 	case errors.Is(err, cluster.ErrStopped):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "this node is stopping")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "this node is stopping")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the cluster did not respond in time")
+		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the cluster did not respond in time")
 	}
 	p.cause = err
 	return p
@@ -220,17 +220,17 @@ func problemOfRejection(e *fsm.Error) *problem {
 	message := reworded(e.Message)
 	switch e.Code {
 	case fsm.CodeInvalid:
-		p = newProblem(http.StatusBadRequest, codeInvalid, "%s", message)
+		p = NewProblem(http.StatusBadRequest, CodeInvalid, "%s", message)
 	case fsm.CodeNotFound:
-		p = notFound("%s", message)
+		p = NotFound("%s", message)
 	case fsm.CodeConflict:
-		p = conflict("%s", message)
+		p = Conflict("%s", message)
 	case fsm.CodeForbid:
-		p = forbidden("%s", message)
+		p = Forbidden("%s", message)
 	case fsm.CodeTooLarge:
-		p = newProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", message)
+		p = NewProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", message)
 	default: // fsm.CodeCorrupt: the state machine could not read what we sent
-		p = newProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
+		p = NewProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
 	}
 	for _, f := range e.Fields[:min(len(e.Fields), maxFieldErrors)] {
 		p.add(f.Field, reworded(f.Message))
@@ -240,13 +240,13 @@ func problemOfRejection(e *fsm.Error) *problem {
 	return p
 }
 
-// goneAgain is the problem of a write that took effect, and that somebody else undid before it
+// GoneAgain is the problem of a write that took effect, and that somebody else undid before it
 // could be read back.
-func goneAgain(kind, id string) error {
-	return conflict("%s %q was written, and deleted by another request since", kind, id)
+func GoneAgain(kind, id string) error {
+	return Conflict("%s %q was written, and deleted by another request since", kind, id)
 }
 
-func noEntity(account, id string) error { return notFound("no entity %q in account %q", id, account) }
+func NoEntity(account, id string) error { return NotFound("no entity %q in account %q", id, account) }
 
-// noAccount is the problem of an account that does not exist, or that the caller does not cover.
-func noAccount(id string) error { return notFound("no account %q", id) }
+// NoAccount is the problem of an account that does not exist, or that the caller does not cover.
+func NoAccount(id string) error { return NotFound("no account %q", id) }

@@ -24,19 +24,19 @@ func (t *trials) begin(account string) (end func(), err error) {
 	case places <- struct{}{}:
 		return func() { <-places }, nil
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "%d tests are running already; retry when one has ended", maxTrials)
+		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "%d tests are running already; retry when one has ended", maxTrials)
 	}
 }
 
-func (a *api) providerTestRoutes() {
+func (a *API) providerTestRoutes() {
 	const summary = "Test the connection to a provider, stored or not yet saved, and name the cause of a failure"
-	handle(a, route{method: http.MethodPost, path: "/v1/providers/{id}/test", id: "test-provider", tag: "providers", summary: summary, reach: ofAll},
-		func(ctx context.Context, in *testProviderInput) (*answer[client.ProviderTest], error) {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/providers/{id}/test", ID: "test-provider", Tag: "providers", Summary: summary, Reach: OfAll},
+		func(ctx context.Context, in *testProviderInput) (*Response[client.ProviderTest], error) {
 			return a.testProvider(ctx, "", in.ID, in.Body.Provider)
 		})
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/providers/{id}/test", id: "test-account-provider", tag: "providers",
-		summary: summary, reach: ofAccount, needs: "provider:write"},
-		func(ctx context.Context, in *testAccountProviderInput) (*answer[client.ProviderTest], error) {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/providers/{id}/test", ID: "test-account-provider", Tag: "providers",
+		Summary: summary, Reach: OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *testAccountProviderInput) (*Response[client.ProviderTest], error) {
 			return a.testProvider(ctx, in.Account, in.ID, in.Body.Provider)
 		})
 }
@@ -52,14 +52,14 @@ type testAccountProviderInput struct {
 	Body    client.ProviderTrial
 }
 
-func (a *api) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*answer[client.ProviderTest], error) {
+func (a *API) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*Response[client.ProviderTest], error) {
 	var old *stored.Provider
 	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.Provider(account, id) })
 	if err != nil {
 		return nil, err
 	}
 	if unsaved == nil && old == nil {
-		return nil, notFound("no provider %q", id)
+		return nil, NotFound("no provider %q", id)
 	}
 	if unsaved == nil {
 		unsaved = new(wireProvider(old))
@@ -77,16 +77,16 @@ func (a *api) testProvider(ctx context.Context, account, id string, unsaved *cli
 		return nil, err
 	}
 	defer end()
-	return &answer[client.ProviderTest]{Index: index, Body: probe.Test(ctx, &p)}, nil
+	return &Response[client.ProviderTest]{Index: index, Body: probe.Test(ctx, &p)}, nil
 }
 
 // addStoredSecrets gives p the secrets that it leaves out.
-func (a *api) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
+func (a *API) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
 	if old == nil {
 		return nil
 	}
 	return keptSecrets{
 		of:    &stored.Service{Account: old.Account, Sealed: old.Sealed, SealedHeaders: old.SealedHeaders, Headers: old.Headers},
 		moved: old.Moved(p.Kind, p.BaseURL, p.Project), credentialField: stored.CredentialField(old.ID), headersField: stored.ProviderHeadersField(old.ID),
-	}.addTo(a.vault, &p.Credential, &p.Headers)
+	}.addTo(a.Vault(), &p.Credential, &p.Headers)
 }

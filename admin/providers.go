@@ -14,45 +14,45 @@ import (
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *api) providerRoutes() {
+func (a *API) providerRoutes() {
 	const all, own = "/v1/providers", "/v1/accounts/{account}/providers"
-	handle(a, route{method: http.MethodGet, path: all, id: "list-providers", tag: "providers",
-		summary: "List the providers for all accounts, without their credentials", reach: ofAll},
-		func(_ context.Context, _ *struct{}) (*answer[client.List[client.Provider]], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: all, ID: "list-providers", Tag: "providers",
+		Summary: "List the providers for all accounts, without their credentials", Reach: OfAll},
+		func(_ context.Context, _ *struct{}) (*Response[client.List[client.Provider]], error) {
 			return a.listProviders("")
 		})
-	handle(a, route{method: http.MethodGet, path: all + "/{id}", id: "get-provider", tag: "providers",
-		summary: "Get a provider of the cluster, without its credential", reach: ofAll},
-		func(_ context.Context, in *idInput) (*answer[client.Provider], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: all + "/{id}", ID: "get-provider", Tag: "providers",
+		Summary: "Get a provider of the cluster, without its credential", Reach: OfAll},
+		func(_ context.Context, in *IDInput) (*Response[client.Provider], error) {
 			return a.getProvider("", in.ID)
 		})
-	handle(a, route{method: http.MethodPut, path: all + "/{id}", id: "put-provider", tag: "providers",
-		summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", reach: ofAll},
-		func(ctx context.Context, in *putProviderInput) (*answer[client.Provider], error) {
+	Handle(a, Route{Method: http.MethodPut, Path: all + "/{id}", ID: "put-provider", Tag: "providers",
+		Summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", Reach: OfAll},
+		func(ctx context.Context, in *putProviderInput) (*Response[client.Provider], error) {
 			return a.putProvider(ctx, "", in.ID, &in.Body)
 		})
-	handle(a, route{method: http.MethodDelete, path: all + "/{id}", id: "delete-provider", tag: "providers",
-		summary: "Delete a provider of the cluster", reach: ofAll},
-		func(ctx context.Context, in *idInput) (*done, error) { return a.deleteProvider(ctx, "", in.ID) })
+	Handle(a, Route{Method: http.MethodDelete, Path: all + "/{id}", ID: "delete-provider", Tag: "providers",
+		Summary: "Delete a provider of the cluster", Reach: OfAll},
+		func(ctx context.Context, in *IDInput) (*Done, error) { return a.deleteProvider(ctx, "", in.ID) })
 
-	handle(a, route{method: http.MethodGet, path: own, id: "list-account-providers", tag: "providers",
-		summary: "List an account's own providers, which are tried before the cluster's", reach: ofAccount, needs: "provider:read"},
-		func(_ context.Context, in *accountInput) (*answer[client.List[client.Provider]], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
+		Summary: "List an account's own providers, which are tried before the cluster's", Reach: OfAccount, Needs: "provider:read"},
+		func(_ context.Context, in *AccountInput) (*Response[client.List[client.Provider]], error) {
 			return a.listProviders(in.Account)
 		})
-	handle(a, route{method: http.MethodGet, path: own + "/{id}", id: "get-account-provider", tag: "providers",
-		summary: "Get an account's own provider, without its credential", reach: ofAccount, needs: "provider:read"},
-		func(_ context.Context, in *keyInput) (*answer[client.Provider], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: own + "/{id}", ID: "get-account-provider", Tag: "providers",
+		Summary: "Get an account's own provider, without its credential", Reach: OfAccount, Needs: "provider:read"},
+		func(_ context.Context, in *ObjectInput) (*Response[client.Provider], error) {
 			return a.getProvider(in.Account, in.ID)
 		})
-	handle(a, route{method: http.MethodPut, path: own + "/{id}", id: "put-account-provider", tag: "providers",
-		summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", reach: ofAccount, needs: "provider:write"},
-		func(ctx context.Context, in *putAccountProviderInput) (*answer[client.Provider], error) {
+	Handle(a, Route{Method: http.MethodPut, Path: own + "/{id}", ID: "put-account-provider", Tag: "providers",
+		Summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", Reach: OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *putAccountProviderInput) (*Response[client.Provider], error) {
 			return a.putProvider(ctx, in.Account, in.ID, &in.Body)
 		})
-	handle(a, route{method: http.MethodDelete, path: own + "/{id}", id: "delete-account-provider", tag: "providers",
-		summary: "Delete an account's own provider", reach: ofAccount, needs: "provider:write"},
-		func(ctx context.Context, in *keyInput) (*done, error) {
+	Handle(a, Route{Method: http.MethodDelete, Path: own + "/{id}", ID: "delete-account-provider", Tag: "providers",
+		Summary: "Delete an account's own provider", Reach: OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *ObjectInput) (*Done, error) {
 			return a.deleteProvider(ctx, in.Account, in.ID)
 		})
 }
@@ -76,27 +76,27 @@ type putAccountProviderInput struct {
 	Body    client.Provider
 }
 
-func (a *api) listProviders(account string) (*answer[client.List[client.Provider]], error) {
-	out := &answer[client.List[client.Provider]]{Body: client.List[client.Provider]{Items: []client.Provider{}}}
-	index, err := a.view(func(v *fsm.View) error {
+func (a *API) listProviders(account string) (*Response[client.List[client.Provider]], error) {
+	out := &Response[client.List[client.Provider]]{Body: client.List[client.Provider]{Items: []client.Provider{}}}
+	index, err := a.View(func(v *fsm.View) error {
 		for _, p := range stored.Of(v).Providers(account) {
 			out.Body.Items = append(out.Body.Items, wireProvider(p))
 		}
-		return mayBeNone(v, account)
+		return MustHaveAccountOrNone(v, account)
 	})
 	out.Index = index
 	return out, err
 }
 
-func (a *api) getProvider(account, id string) (*answer[client.Provider], error) {
-	out := new(answer[client.Provider])
-	index, err := a.view(func(v *fsm.View) error {
-		if err := mayBeNone(v, account); err != nil {
+func (a *API) getProvider(account, id string) (*Response[client.Provider], error) {
+	out := new(Response[client.Provider])
+	index, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccountOrNone(v, account); err != nil {
 			return err
 		}
 		p := stored.Of(v).Provider(account, id)
 		if p == nil {
-			return notFound("no provider %q", id)
+			return NotFound("no provider %q", id)
 		}
 		out.Body = wireProvider(p)
 		return nil
@@ -115,7 +115,7 @@ func gatewayProvider(id string, x *client.Provider) gateway.Provider {
 	}
 }
 
-func (a *api) putProvider(ctx context.Context, account, id string, x *client.Provider) (*answer[client.Provider], error) {
+func (a *API) putProvider(ctx context.Context, account, id string, x *client.Provider) (*Response[client.Provider], error) {
 	check := gatewayProvider(id, x)
 	check.Own = account != ""
 	if err := check.Validate(); err != nil {
@@ -129,7 +129,7 @@ func (a *api) putProvider(ctx context.Context, account, id string, x *client.Pro
 	}
 	if x.Credential != "" {
 		var err error
-		if p.Sealed, err = a.seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
+		if p.Sealed, err = a.Seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
 			return nil, err
 		}
 	}
@@ -139,17 +139,17 @@ func (a *api) putProvider(ctx context.Context, account, id string, x *client.Pro
 			return nil, err
 		}
 	}
-	if err := a.propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
+	if err := a.Propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
 		return nil, err
 	}
 	return a.getProvider(account, id)
 }
 
-func (a *api) deleteProvider(ctx context.Context, account, id string) (*done, error) {
-	if err := a.propose(ctx, stored.Body(stored.Command{DeleteProvider: &stored.Name{Account: account, ID: id}})); err != nil {
+func (a *API) deleteProvider(ctx context.Context, account, id string) (*Done, error) {
+	if err := a.Propose(ctx, stored.Body(stored.Command{DeleteProvider: &stored.Name{Account: account, ID: id}})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 // fieldsOf converts what the gateway says of a provider or a sink, "provider ID: FIELD: MESSAGE" line by line.
@@ -162,13 +162,13 @@ func fieldsOf(err error) error {
 		}
 		fields = append(fields, client.FieldError{Field: parts[1], Message: parts[2]})
 	}
-	return invalidFields(fields)
+	return InvalidFields(fields)
 }
 
 func wireProvider(p *stored.Provider) client.Provider {
 	x := client.Provider{
-		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: orNone(p.Models), Aliases: p.Aliases,
-		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
+		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: OrNone(p.Models), Aliases: p.Aliases,
+		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: MomentOrNull(p.CreatedAt), UpdatedAt: MomentOrNull(p.UpdatedAt),
 		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, HeaderNames: p.Headers,
 		Weight: int(p.Weight), Region: p.Region, Project: p.Project, AliasesOnly: p.AliasesOnly,
 		FirstByteTimeoutMS: p.FirstByteTimeoutMS, Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,

@@ -13,7 +13,7 @@ import (
 )
 
 func TestAProviderGetsItsKindsOnHangup(t *testing.T) {
-	f := newFront(t)
+	f := NewFront(t)
 	for body, want := range map[string]string{
 		`{"kind":"demo"}`:                        "cancel",
 		`{"kind":"demo","on_hangup":"drain"}`:    "drain",
@@ -22,7 +22,7 @@ func TestAProviderGetsItsKindsOnHangup(t *testing.T) {
 		`{"kind":"vertex","project":"p"}`:        "drain",
 		`{"kind":"gemini","on_hangup":"cancel"}`: "cancel",
 	} {
-		if got := string(f.must("PUT", "/v1/providers/p", body).body); !strings.Contains(got, `"on_hangup":"`+want+`"`) {
+		if got := string(f.Must("PUT", "/v1/providers/p", body).Body); !strings.Contains(got, `"on_hangup":"`+want+`"`) {
 			t.Errorf("%s: %s, want %s", body, got, want)
 		}
 	}
@@ -30,13 +30,13 @@ func TestAProviderGetsItsKindsOnHangup(t *testing.T) {
 
 func TestTheDocumentHasTheGatewaysKinds(t *testing.T) {
 	want := `"enum":["` + strings.Join(gateway.Kinds(), `","`) + `"]`
-	if r := newFront(t).must(http.MethodGet, "/openapi.json", ""); !strings.Contains(string(r.body), want) {
+	if r := NewFront(t).Must(http.MethodGet, "/openapi.json", ""); !strings.Contains(string(r.Body), want) {
 		t.Errorf("the document lacks %s", want)
 	}
 }
 
 func TestAConnectionTestSendsStoredSecretsOnlyToTheirServer(t *testing.T) {
-	f := newFront(t)
+	f := NewFront(t)
 	listing := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer sk-stored" || r.Header.Get("X-Team") != "blue" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -47,7 +47,7 @@ func TestAConnectionTestSendsStoredSecretsOnlyToTheirServer(t *testing.T) {
 	defer own.Close()
 	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("another server got %v", r.Header) }))
 	defer other.Close()
-	a, err := client.NewAdmin([]string{f.server.URL}, f.token(fsm.RoleAdmin, "acme"))
+	a, err := client.NewAdmin([]string{f.Server.URL}, f.Token(fsm.RoleAdmin, "acme"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,9 +22,9 @@ const maxBillDifferences = 1_000
 // maxBillBytes bounds what an uploaded bill unpacks to.
 const maxBillBytes = 32 << 20
 
-func (a *api) reconciliationRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/reconciliations", id: "reconcile", tag: "ledger", reads: true,
-		summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", reach: ofAccount, needs: "ledger:read"}, a.reconcile)
+func (a *API) reconciliationRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/reconciliations", ID: "reconcile", Tag: "ledger", Reads: true,
+		Summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", Reach: OfAccount, Needs: "ledger:read"}, a.reconcile)
 }
 
 type reconcileInput struct {
@@ -40,13 +40,13 @@ type billComparison struct {
 	decimals map[string]int // of the capabilities that the bill has
 }
 
-func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client.Reconciliation], error) {
-	release, err := a.beginReading("reconciliations")
+func (a *API) reconcile(ctx context.Context, in *reconcileInput) (*Response[client.Reconciliation], error) {
+	release, err := a.BeginReading("reconciliations")
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	zone, index, err := a.accountZone(in.Account)
+	zone, index, err := a.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client
 		return nil, err
 	}
 	c.read.Units = func(id string) (_ int, err error) {
-		a.machine.View(func(v *fsm.View) {
+		a.Machine().View(func(v *fsm.View) {
 			if known := v.Capability(id); known != nil {
 				c.decimals[id] = int(known.Decimals)
 			} else {
@@ -67,18 +67,18 @@ func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client
 	field, file := "csv", io.Reader(strings.NewReader(in.Body.CSV))
 	if in.Body.File != "" {
 		if in.Body.CSV != "" {
-			return nil, invalidField("file", "cannot be given together with csv")
+			return nil, InvalidField("file", "cannot be given together with csv")
 		}
 		field, file = "file", base64.NewDecoder(base64.StdEncoding, strings.NewReader(in.Body.File))
 	}
 	read, err := bill.Read(file, &c.read, c.sheet.Bill)
 	if err != nil {
-		return nil, invalidField(field, "cannot be read: %v", err)
+		return nil, InvalidField(field, "cannot be read: %v", err)
 	}
 	if err := a.addLedger(ctx, c, in.Account, zone); err != nil {
 		return nil, err
 	}
-	return &answer[client.Reconciliation]{Index: index, Body: c.wire(read)}, nil
+	return &Response[client.Reconciliation]{Index: index, Body: c.wire(read)}, nil
 }
 
 // newBillComparison reads everything of a request but the file.
@@ -86,7 +86,7 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	name := cmp.Or(b.Timezone, "UTC")
 	zone, err := period.Location(name)
 	if err != nil {
-		return nil, invalidField("timezone", "is invalid: %v", err)
+		return nil, InvalidField("timezone", "is invalid: %v", err)
 	}
 	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
 	c := &billComparison{
@@ -96,26 +96,26 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	}
 	if len(b.Map) > 0 {
 		if c.read.Map, err = bill.ParseMapping(b.Map); err != nil {
-			return nil, invalidField("map", "is invalid: %v", err)
+			return nil, InvalidField("map", "is invalid: %v", err)
 		}
 	}
 	if b.DateFormat != "" {
 		if c.read.Layout, err = bill.DateLayout(b.DateFormat); err != nil {
-			return nil, invalidField("date_format", "is invalid: %v", err)
+			return nil, InvalidField("date_format", "is invalid: %v", err)
 		}
 	}
 	if c.read.Rates, err = bill.ParseRates(b.ExchangeRates); err != nil {
-		return nil, invalidField("exchange_rates", "are invalid: %v", err)
+		return nil, InvalidField("exchange_rates", "are invalid: %v", err)
 	}
 	for _, text := range b.Aliases {
 		alias, err := bill.ParseAlias(text)
 		if err != nil {
-			return nil, invalidField("aliases", "are invalid: %v", err)
+			return nil, InvalidField("aliases", "are invalid: %v", err)
 		}
 		c.sheet.Names.Aliases = append(c.sheet.Names.Aliases, alias)
 	}
 	if c.allowed.Cost, err = bill.ParseAmount(cmp.Or(b.Tolerance, "0"), 0); err != nil || c.allowed.Cost.Sign() < 0 {
-		return nil, invalidField("tolerance", "must be a number of dollars, such as 0.01")
+		return nil, InvalidField("tolerance", "must be a number of dollars, such as 0.01")
 	}
 	return c, nil
 }
@@ -125,16 +125,16 @@ const maxSplitHours = 40
 
 // addLedger adds our side, hour by hour. If a day of the provider begins within an hour of the
 // account, that hour is added minute by minute.
-func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
+func (a *API) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
 	from, to, ok := c.sheet.Span()
 	if !ok {
-		return invalidField("csv", "has no rows")
+		return InvalidField("csv", "has no rows")
 	}
 	hours := fsm.Cadence{Every: fsm.EveryHour, Timezone: zone}
 	from, _ = hours.Period(from)
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
 	split, splits := int64(0), 0 // start of the hour that was split last, and how many were
-	return usageSource(report.Stored(ctx, a.machine, account)).each(ctx, []usageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
+	return UsageSource(report.Stored(ctx, a.Machine(), account)).Each(ctx, []UsageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
 		start, end := hours.Period(row.Bucket)
 		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
 			return c.add(row)
@@ -143,17 +143,17 @@ func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone st
 			return nil
 		}
 		if split, splits = start, splits+1; splits > maxSplitHours {
-			return invalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
+			return InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
 		}
-		minutes := usageSource(a.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
-		return minutes.each(ctx, []usageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
+		minutes := UsageSource(a.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
+		return minutes.Each(ctx, []UsageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
 	})
 }
 
 func (c *billComparison) add(row *fsm.UsageRow) error {
 	for _, u := range row.Usage {
 		if err := c.sheet.Ours(row.Bucket, row.Model, u.Capability, u.Amount, c.decimals[u.Capability]); err != nil {
-			return invalidField("csv", "is too large: %v", err)
+			return InvalidField("csv", "is too large: %v", err)
 		}
 	}
 	return nil
@@ -176,7 +176,7 @@ func (c *billComparison) wire(read *bill.Summary) client.Reconciliation {
 			continue
 		}
 		item := client.BillDifference{
-			Day: c.sheet.Days.Label(l.Day), From: moment(l.Day), To: moment(l.End), Model: l.Model, OurModels: orNone(l.OurNames),
+			Day: c.sheet.Days.Label(l.Day), From: Moment(l.Day), To: Moment(l.End), Model: l.Model, OurModels: OrNone(l.OurNames),
 			Amounts: amounts(l.Capability, &l.Ours, &l.Theirs, &l.Difference),
 		}
 		if l.OnlyOurs {

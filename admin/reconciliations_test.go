@@ -12,8 +12,8 @@ import (
 )
 
 func TestABillIsComparedByTheProvidersDays(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	begins := pastMidnight().Add(-330 * time.Minute) // midnight in India lies within an hour of the account
 	p.usedAt(begins.Add(-time.Second), "a", 1)
 	p.usedAt(begins, "a", 20)
@@ -22,7 +22,7 @@ func TestABillIsComparedByTheProvidersDays(t *testing.T) {
 	day := pastMidnight().Format(time.DateOnly)
 	csv := fmt.Sprintf("Day;Model;N\n%[1]s;a-2026;320\n%[1]s;b;9\n%[1]s;c;5\n", day)
 	var got client.Reconciliation
-	decode(t, p.must("POST", "/v1/accounts/acme/reconciliations",
+	Decode(t, p.Must("POST", "/v1/accounts/acme/reconciliations",
 		fmt.Sprintf(`{"csv":%q,"delimiter":"semicolon","map":["date=Day","model=Model","tokens=N"],"aliases":["a-*=a"],"timezone":"Asia/Kolkata"}`, csv)), &got)
 	tokens := func(ours, theirs, difference string) client.BillAmounts {
 		return client.BillAmounts{Capability: "tokens", Ours: ours, Theirs: theirs, Difference: difference}
@@ -38,7 +38,7 @@ func TestABillIsComparedByTheProvidersDays(t *testing.T) {
 }
 
 func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for body, want := range map[string]string{
 		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:                                          "line 2",
 		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`:                                         "not a capability",
@@ -51,8 +51,8 @@ func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 		`{"file":"JVBERi0x"}`:                                                                              "save it as UTF-8 text",
 		`{"csv":"d,c\n","tolerance":"-1"}`:                                                                 "tolerance",
 	} {
-		if r := p.call(p.root, "POST", "/v1/accounts/acme/reconciliations", body); r.status != 400 || !strings.Contains(string(r.body), want) {
-			t.Errorf("%s: %d %s, want 400 with %q", body, r.status, r.body, want)
+		if r := p.Call(p.Root, "POST", "/v1/accounts/acme/reconciliations", body); r.Status != 400 || !strings.Contains(string(r.Body), want) {
+			t.Errorf("%s: %d %s, want 400 with %q", body, r.Status, r.Body, want)
 		}
 	}
 }

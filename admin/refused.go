@@ -53,8 +53,8 @@ func (x *denial) equals(y *denial) bool {
 // have to be written before, which may take long.
 func (s *denials) add(actor fsm.Actor, note fsm.Note) <-chan struct{} {
 	actor.Basis = 0 // he was refused, whatever has become of him since
-	note.Count, note.Reason = 1, cut(withoutSecrets(note.Reason), fsm.MaxRefusalBytes)
-	note.Target = cut(withoutSecrets(note.Target), fsm.MaxIDBytes)
+	note.Count, note.Reason = 1, cut(WithoutSecrets(note.Reason), fsm.MaxRefusalBytes)
+	note.Target = cut(WithoutSecrets(note.Target), fsm.MaxIDBytes)
 	x := &denial{actor, note, make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,14 +135,14 @@ func cut(s string, bytes int) string {
 // refusedWrite puts a write on the audit trail that its caller may not make, or that the state forbids.
 // It waits for the entry, so that a caller who has the refusal finds it on the trail, unless there are
 // too many of them.
-func (a *api) refusedWrite(ctx context.Context, rt *route, who identity, p *problem) {
-	if !rt.writes() || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
+func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *problem) {
+	if !rt.Writes() || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
 		return
 	}
 	account, target := who.account, cmp.Or(who.target, who.account)
-	if who.in(account) == nil {
+	if who.In(account) == nil {
 		// It is on the trail of the caller's account. The other one must not learn of him.
-		account, target = who.bound(), who.account
+		account, target = who.Bound(), who.account
 	} else if p.Status == http.StatusNotFound {
 		return // a slip, and nobody was kept from anything
 	}
@@ -157,8 +157,8 @@ func (a *api) refusedWrite(ctx context.Context, rt *route, who identity, p *prob
 	}
 }
 
-// sender returns the address and the program that a request came from.
-func sender(r *http.Request) (ip, agent string) {
+// SenderOf returns the address and the program that a request came from.
+func SenderOf(r *http.Request) (ip, agent string) {
 	ip, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
 		ip = r.RemoteAddr

@@ -60,11 +60,11 @@ func TestRefusedWritesAreCountedAndWrittenSlowly(t *testing.T) {
 
 // Somebody who finds a key may try to revoke it by its secret. Nothing is ever taken off the trail.
 func TestARefusedWritePutsNoSecretOnTheTrail(t *testing.T) {
-	key, _ := newSecret()
+	key, _ := NewKeySecret()
 	token, _ := NewToken()
 	for _, secret := range []string{key, token} {
 		s := denials{writing: true} // so that the refusal waits
-		s.add(fsm.Actor{}, fsm.Note{Target: secret, Reason: mayNot("key:write", secret).Error()})
+		s.add(fsm.Actor{}, fsm.Note{Target: secret, Reason: MayNot("key:write", secret).Error()})
 		if n := s.waiting[0].note; strings.Contains(n.Target+n.Reason, secret[3:]) {
 			t.Errorf("target %q, reason %q", n.Target, n.Reason)
 		}

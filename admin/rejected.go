@@ -15,18 +15,18 @@ import (
 // rejectedWait is how long the nodes have to answer.
 const rejectedWait = time.Second
 
-func (a *api) rejectedRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/rejected", id: "list-rejected", tag: "ledger",
-		summary: "List the account's latest rejected events from every live node; nodes keep a few in memory", reach: ofAccount, needs: "ledger:read"},
-		func(ctx context.Context, in *listRejectedInput) (*answer[client.RejectedEvents], error) {
-			if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+func (a *API) rejectedRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/rejected", ID: "list-rejected", Tag: "ledger",
+		Summary: "List the account's latest rejected events from every live node; nodes keep a few in memory", Reach: OfAccount, Needs: "ledger:read"},
+		func(ctx context.Context, in *listRejectedInput) (*Response[client.RejectedEvents], error) {
+			if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
 			return a.listRejected(ctx, in.Account, in.Code, in.Limit), nil
 		})
-	handle(a, route{method: http.MethodGet, path: "/v1/rejected", id: "list-rejected-without-account", tag: "ledger",
-		summary: "List the latest rejected events that name an unknown account, from every live node", reach: ofAll},
-		func(ctx context.Context, in *listUnclaimedInput) (*answer[client.RejectedEvents], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/rejected", ID: "list-rejected-without-account", Tag: "ledger",
+		Summary: "List the latest rejected events that name an unknown account, from every live node", Reach: OfAll},
+		func(ctx context.Context, in *listUnclaimedInput) (*Response[client.RejectedEvents], error) {
 			return a.listRejected(ctx, "", in.Code, in.Limit), nil
 		})
 }
@@ -43,10 +43,10 @@ type listUnclaimedInput struct {
 }
 
 // listRejected merges the answers of the nodes. only selects a code; "": all.
-func (a *api) listRejected(ctx context.Context, account, only string, limit int) *answer[client.RejectedEvents] {
-	var names members
-	index, _ := a.view(func(v *fsm.View) error {
-		names = membersOf(v)
+func (a *API) listRejected(ctx context.Context, account, only string, limit int) *Response[client.RejectedEvents] {
+	var names Nodes
+	index, _ := a.View(func(v *fsm.View) error {
+		names = NodesOf(v)
 		return nil
 	})
 	ctx, cancel := context.WithTimeout(ctx, rejectedWait)
@@ -55,7 +55,7 @@ func (a *api) listRejected(ctx context.Context, account, only string, limit int)
 	for _, n := range a.rejected(ctx, account) {
 		node := client.RejectingNode{Node: names.Name(n.Node)}
 		if !n.Silent {
-			since := moment(n.Since)
+			since := Moment(n.Since)
 			node.Since = &since
 		}
 		out.Nodes = append(out.Nodes, node)
@@ -74,9 +74,9 @@ func (a *api) listRejected(ctx context.Context, account, only string, limit int)
 		return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.Node, y.Node))
 	})
 	out.Items = out.Items[:min(len(out.Items), limit)]
-	return &answer[client.RejectedEvents]{Index: index, Body: out}
+	return &Response[client.RejectedEvents]{Index: index, Body: out}
 }
 
 func wireRejected(x *enforcer.Rejected, node string) client.RejectedEvent {
-	return client.RejectedEvent{At: moment(x.At), Node: node, Account: x.Account, EventID: x.ID, Code: x.Code, Detail: x.Detail, Token: x.Token}
+	return client.RejectedEvent{At: Moment(x.At), Node: node, Account: x.Account, EventID: x.ID, Code: x.Code, Detail: x.Detail, Token: x.Token}
 }

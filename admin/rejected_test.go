@@ -14,11 +14,11 @@ import (
 )
 
 func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
-	p := newPlane(t)
-	p.apply(fsm.PutAccount{ID: "other", Name: "Other"})
+	p := NewPlane(t)
+	p.Apply(fsm.PutAccount{ID: "other", Name: "Other"})
 	first := time.Date(2026, 11, 22, 10, 0, 0, 0, time.UTC)
 	at := func(seconds int) int64 { return first.Add(time.Duration(seconds) * time.Second).UnixMilli() }
-	p.rejected = func(_ context.Context, account string) []enforcer.NodeRejected {
+	p.Rejected = func(_ context.Context, account string) []enforcer.NodeRejected {
 		switch account {
 		case "acme":
 			return []enforcer.NodeRejected{
@@ -35,7 +35,7 @@ func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
 		}
 		return nil
 	}
-	a, err := client.NewAdmin([]string{p.server.URL}, p.root)
+	a, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,16 +63,16 @@ func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
 	if got, err = a.Rejected(t.Context(), "", client.RejectedFilter{}); err != nil || len(got.Nodes) != 1 || got.Nodes[0].Since != nil {
 		t.Errorf("a silent node: %+v, %v", got, err)
 	}
-	if r := p.call(p.root, http.MethodGet, "/v1/accounts/nobody/rejected", ""); r.status != http.StatusNotFound {
-		t.Errorf("an account that is not there: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, http.MethodGet, "/v1/accounts/nobody/rejected", ""); r.Status != http.StatusNotFound {
+		t.Errorf("an account that is not there: %d %s", r.Status, r.Body)
 	}
 	// A tenant sees its own alone.
-	auditor := p.token(fsm.RoleAuditor, "other")
+	auditor := p.Token(fsm.RoleAuditor, "other")
 	for path, want := range map[string]int{
 		"/v1/accounts/acme/rejected": http.StatusNotFound, "/v1/accounts/other/rejected": http.StatusOK, "/v1/rejected": http.StatusForbidden,
 	} {
-		if r := p.call(auditor, http.MethodGet, path, ""); r.status != want {
-			t.Errorf("%s for a token of another account: %d %s, want %d", path, r.status, r.body, want)
+		if r := p.Call(auditor, http.MethodGet, path, ""); r.Status != want {
+			t.Errorf("%s for a token of another account: %d %s, want %d", path, r.Status, r.Body, want)
 		}
 	}
 }

@@ -18,8 +18,8 @@ type approveRequestInput struct {
 	Body    client.Approval
 }
 
-func (a *api) approveRequest(ctx context.Context, in *approveRequestInput) (*answer[client.Request], error) {
-	d := request.Decide{To: request.Approved, Raise: raiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
+func (a *API) approveRequest(ctx context.Context, in *approveRequestInput) (*Response[client.Request], error) {
+	d := request.Decide{To: request.Approved, Raise: RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
 	if in.Body.Until != nil {
 		d.Until = in.Body.Until.UnixMilli()
 	}
@@ -32,48 +32,48 @@ type denyRequestInput struct {
 	Body    client.Denied
 }
 
-func (a *api) denyRequest(ctx context.Context, in *denyRequestInput) (*answer[client.Request], error) {
+func (a *API) denyRequest(ctx context.Context, in *denyRequestInput) (*Response[client.Request], error) {
 	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Denied, Answer: in.Body.Reason})
 }
 
-func (a *api) withdrawRequest(ctx context.Context, in *requestInput) (*answer[client.Request], error) {
+func (a *API) withdrawRequest(ctx context.Context, in *requestInput) (*Response[client.Request], error) {
 	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
 }
 
 // decideRequest ends a pending request. An approver decides it, or its requester withdraws it.
-func (a *api) decideRequest(ctx context.Context, account, id string, d request.Decide) (*answer[client.Request], error) {
+func (a *API) decideRequest(ctx context.Context, account, id string, d request.Decide) (*Response[client.Request], error) {
 	var x *request.Request
-	if _, err := a.view(func(v *fsm.View) error {
+	if _, err := a.View(func(v *fsm.View) error {
 		x = request.Of(v).Request(account, id)
-		return mustHaveAccount(v, account)
+		return MustHaveAccount(v, account)
 	}); err != nil {
 		return nil, err
 	}
-	who := whoAsks(ctx)
+	who := Caller(ctx)
 	var err error
 	switch {
-	case x != nil && x.AskedBy(who.actor.ID) && who.is(who.actor.ID): // the command says what he may do with his own
+	case x != nil && x.AskedBy(who.Actor().ID) && who.Is(who.Actor().ID): // the command says what he may do with his own
 		who.MarkJudged()
-	case x == nil || who.key != nil || d.To == request.Withdrawn && who.token == nil:
-		return nil, notFound("no request %q in account %q", id, account)
+	case x == nil || who.Key() != nil || d.To == request.Withdrawn && who.Token() == nil:
+		return nil, NotFound("no request %q in account %q", id, account)
 	default:
 		var lead bool
-		a.machine.View(func(v *fsm.View) {
-			if authority := request.AuthorityOf(v, who.in(account), x); authority.UpTo > 0 {
+		a.Machine().View(func(v *fsm.View) {
+			if authority := request.AuthorityOf(v, who.In(account), x); authority.UpTo > 0 {
 				d, err = limitToLead(v, x, d, authority.UpTo)
 				lead = true
 				who.MarkJudged()
 			}
 		})
 		if !lead {
-			err = a.allow(ctx, account, people.RequestApprove, x.Entity)
+			err = a.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	d.Account, d.ID, d.By = account, id, who.actor.ID
-	if err := a.propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
+	d.Account, d.ID, d.By = account, id, who.Actor().ID
+	if err := a.Propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
 		return nil, err
 	}
 	return a.readRequest(ctx, account, id)
@@ -89,9 +89,9 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		format := func(n int64) string {
 			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
 		}
-		return d, forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
+		return d, Forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
 	}
-	_, end := v.AssignmentByNum(x.Number).Cadence.Period(now())
+	_, end := v.AssignmentByNum(x.Number).Cadence.Period(Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)
 	return d, nil
 }

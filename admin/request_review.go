@@ -12,19 +12,19 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
-// dueBudget returns the id of the caller's budget that an id with duePrefix stands for. It makes the
+// dueBudget returns the id of the caller's budget that an id with DuePrefix stands for. It makes the
 // budget, as the first call would.
-func (a *api) dueBudget(ctx context.Context, account, due string) (string, error) {
-	who := whoAsks(ctx)
-	find := func() (found held) {
-		a.machine.View(func(v *fsm.View) {
-			var all []held
-			if who.key != nil {
-				all = heldByKey(v, who.key)
+func (a *API) dueBudget(ctx context.Context, account, due string) (string, error) {
+	who := Caller(ctx)
+	find := func() (found HeldBudget) {
+		a.Machine().View(func(v *fsm.View) {
+			var all []HeldBudget
+			if who.Key() != nil {
+				all = HeldByKey(v, who.Key())
 			} else if h := homeOf(v, &who, account); h != nil {
 				all = slices.Concat(h.lists...)
 			}
-			if i := slices.IndexFunc(all, func(h held) bool { return h.due() == due }); i >= 0 {
+			if i := slices.IndexFunc(all, func(h HeldBudget) bool { return h.DueID() == due }); i >= 0 {
 				found = all[i]
 			}
 		})
@@ -33,48 +33,48 @@ func (a *api) dueBudget(ctx context.Context, account, due string) (string, error
 	h := find()
 	if h.Assignment != nil && h.ID == "" {
 		who.MarkJudged()
-		if err := a.propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{h.Spender()}, Called: true}); err != nil {
+		if err := a.Propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{h.Spender()}, Called: true}); err != nil {
 			return "", err
 		}
 		h = find()
 	}
 	switch {
 	case h.Assignment == nil:
-		return "", notFound("no budget %q in account %q", due, account)
+		return "", NotFound("no budget %q in account %q", due, account)
 	case h.ID == "":
-		return "", conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
+		return "", Conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
 	}
 	return h.ID, nil
 }
 
 // anothersBudget reports whether a budget is that of a subject's value, and the caller has nothing to do
 // with that value. A key that is nobody's calls for any member and any subject.
-func anothersBudget(v *fsm.View, who *identity, x *fsm.Assignment) bool {
-	member := who.actor.ID
-	if who.key != nil {
-		member = who.key.Member
+func anothersBudget(v *fsm.View, who *Identity, x *fsm.Assignment) bool {
+	member := who.Actor().ID
+	if who.Key() != nil {
+		member = who.Key().Member
 	}
-	owner := wireOwner(v, x.Account, member)
-	if owner == nil || !strings.HasPrefix(x.Subject, memberPrefix) || x.Spender() == memberAt(x.Entity, owner) {
+	owner := WireOwner(v, x.Account, member)
+	if owner == nil || !strings.HasPrefix(x.Subject, MemberPrefix) || x.Spender() == MemberAt(x.Entity, owner) {
 		return false
 	}
-	j := people.Of(v).Judge(v, who.in(x.Account), people.Read("assignment"), x.Entity)
+	j := people.Of(v).Judge(v, who.In(x.Account), people.Read("assignment"), x.Entity)
 	return !j.Allowed()
 }
 
 // reviewer converts the requests of an account for one caller. Use it inside one view.
 type reviewer struct {
 	v          *fsm.View
-	who        identity
+	who        Identity
 	account    string
 	candidates []*people.Member // who may approve somewhere
-	met        []held           // the budgets of the caller's home; nil: not looked up yet
+	met        []HeldBudget     // the budgets of the caller's home; nil: not looked up yet
 }
 
 func newReviewer(ctx context.Context, v *fsm.View, account string) *reviewer {
-	r := &reviewer{v: v, who: whoAsks(ctx), account: account}
+	r := &reviewer{v: v, who: Caller(ctx), account: account}
 	// An embedded view and a key that is nobody's are in the hands of outsiders.
-	if r.who.actor.Type != fsm.ActorEmbed && (r.who.key == nil || r.who.key.Member != "") {
+	if r.who.Actor().Type != fsm.ActorEmbed && (r.who.Key() == nil || r.who.Key().Member != "") {
 		r.candidates = people.Of(v).Holding(account, people.RequestApprove)
 	}
 	return r
@@ -85,12 +85,12 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	budget := r.v.AssignmentByNum(x.Number)
 	out.BudgetName = r.budgetName(x, budget)
 	out.ByName, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
-	if out.State = string(x.StatusIn(r.v, now())); out.State != string(request.Pending) {
+	if out.State = string(x.StatusIn(r.v, Now())); out.State != string(request.Pending) {
 		return out
 	}
-	mine := x.AskedBy(r.who.actor.ID)
-	out.Review = &client.Review{Approvers: []client.Owner{}, MayWithdraw: mine && r.who.is(r.who.actor.ID)}
-	rights := r.who.in(r.account)
+	mine := x.AskedBy(r.who.Actor().ID)
+	out.Review = &client.Review{Approvers: []client.Owner{}, MayWithdraw: mine && r.who.Is(r.who.Actor().ID)}
+	rights := r.who.In(r.account)
 	if !mine {
 		authority := request.AuthorityOf(r.v, rights, x)
 		out.Review.MayDecide, out.Review.ApprovalLimit = authority.Decides(), authority.UpTo
@@ -98,12 +98,12 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 		out.Review.MayRaise = true
 	}
 	for _, m := range request.Approvers(r.v, r.candidates, x) {
-		out.Review.Approvers = append(out.Review.Approvers, *wireOwner(r.v, r.account, m.ID))
+		out.Review.Approvers = append(out.Review.Approvers, *WireOwner(r.v, r.account, m.ID))
 	}
 	if budget != nil && !budget.Unlimited && (out.Review.MayDecide || r.reads(budget)) {
-		start, _ := budget.Cadence.Period(now())
+		start, _ := budget.Cadence.Period(Now())
 		b := r.v.Budget(budget, start)
-		out.Review.Remaining, out.Review.RemainingAfter = new(remaining(b.Limit, b.Used)), new(remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
+		out.Review.Remaining, out.Review.RemainingAfter = new(Remaining(b.Limit, b.Used)), new(Remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
 		out.Review.Overage = max(0, b.Used-b.Limit)
 	}
 	return out
@@ -112,24 +112,24 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 // reads reports whether the caller may know what is left of a budget. A member may ask for more of a
 // colleague's, and must not learn by that what the colleague has spent.
 func (r *reviewer) reads(budget *fsm.Assignment) bool {
-	if r.who.token != nil || r.who.key != nil { // a key asks only for budgets that its calls meet
+	if r.who.Token() != nil || r.who.Key() != nil { // a key asks only for budgets that its calls meet
 		return true
 	}
-	if j := people.Of(r.v).Judge(r.v, r.who.in(r.account), people.Read("assignment"), budget.Entity); j.Allowed() {
+	if j := people.Of(r.v).Judge(r.v, r.who.In(r.account), people.Read("assignment"), budget.Entity); j.Allowed() {
 		return true
 	}
 	if r.met == nil {
-		r.met = []held{}
+		r.met = []HeldBudget{}
 		if h := homeOf(r.v, &r.who, r.account); h != nil {
 			r.met = append(r.met, slices.Concat(h.lists...)...)
 		}
 	}
-	return slices.ContainsFunc(r.met, func(h held) bool { return h.ID == budget.ID })
+	return slices.ContainsFunc(r.met, func(h HeldBudget) bool { return h.ID == budget.ID })
 }
 
 func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string {
 	if budget != nil && budget.Subject != "" {
-		email, ok := strings.CutPrefix(budget.Subject, memberPrefix)
+		email, ok := strings.CutPrefix(budget.Subject, MemberPrefix)
 		if !ok {
 			return budget.Subject
 		}
@@ -146,38 +146,38 @@ func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string
 
 // name returns what people call a member, a key or an access token, or "".
 func (r *reviewer) name(id string) string {
-	if name := memberOrKeyName(r.v, r.account, id); name != "" {
+	if name := MemberOrKeyName(r.v, r.account, id); name != "" {
 		return name
 	}
-	if t := r.v.Token(id); t != nil && r.who.knowsToken(t, r.account) {
+	if t := r.v.Token(id); t != nil && r.who.KnowsToken(t, r.account) {
 		return t.Name
 	}
 	return ""
 }
 
 // pendingRequests lists the requests that the calls of the caller's key would wait for.
-func (a *api) pendingRequests(ctx context.Context, _ *nothing) (*answer[items[client.PendingRequest]], error) {
-	key, out := whoAsks(ctx).key, new(answer[items[client.PendingRequest]])
-	a.machine.View(func(v *fsm.View) {
-		out.Index, out.Body.Items = v.Index(), pendingOf(ctx, v, key.Account, heldByKey(v, key))
+func (a *API) pendingRequests(ctx context.Context, _ *Nothing) (*Response[items[client.PendingRequest]], error) {
+	key, out := Caller(ctx).Key(), new(Response[items[client.PendingRequest]])
+	a.Machine().View(func(v *fsm.View) {
+		out.Index, out.Body.Items = v.Index(), pendingOf(ctx, v, key.Account, HeldByKey(v, key))
 	})
 	return out, nil
 }
 
 // pendingOf returns the undecided requests that calls have filed for some budgets.
-func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []held) []client.PendingRequest {
+func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []HeldBudget) []client.PendingRequest {
 	all := []client.PendingRequest{}
 	for _, h := range budgets {
-		x := request.Of(v).Awaited(v, h.Assignment, "", "", now())
+		x := request.Of(v).Awaited(v, h.Assignment, "", "", Now())
 		if x == nil || x.Status != request.Pending || !x.ByCall || slices.ContainsFunc(all, func(p client.PendingRequest) bool { return p.ID == x.ID }) {
 			continue
 		}
-		p := client.PendingRequest{ID: x.ID, BudgetName: h.name, Capability: x.Capability, Decimals: int(v.Capability(x.Capability).Decimals), Amount: x.Amount, Approvers: []string{}}
-		if h.of != client.OfShared { // a colleague's call is not the caller's business
+		p := client.PendingRequest{ID: x.ID, BudgetName: h.HolderName(), Capability: x.Capability, Decimals: int(v.Capability(x.Capability).Decimals), Amount: x.Amount, Approvers: []string{}}
+		if h.Whose() != client.OfShared { // a colleague's call is not the caller's business
 			p.Call = (*client.RefusedCall)(x.Call)
 		}
 		for _, m := range request.Approvers(v, newReviewer(ctx, v, account).candidates, x) {
-			p.Approvers = append(p.Approvers, memberOrKeyName(v, account, m.ID))
+			p.Approvers = append(p.Approvers, MemberOrKeyName(v, account, m.ID))
 		}
 		all = append(all, p)
 	}

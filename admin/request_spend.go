@@ -15,23 +15,23 @@ const requestModels = 5
 
 // getRequestSpend shows what the holder of a request's budget has spent. Somebody who may decide the request sees that
 // without ledger:read, but only while it is pending.
-func (a *api) getRequestSpend(ctx context.Context, in *requestInput) (*answer[client.RequestSpend], error) {
-	who := whoAsks(ctx)
-	q := topUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
+func (a *API) getRequestSpend(ctx context.Context, in *requestInput) (*Response[client.RequestSpend], error) {
+	who := Caller(ctx)
+	q := TopUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
 	var zone string
-	index, err := a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+	index, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		x := request.Of(v).Request(in.Account, in.ID)
 		if x == nil || v.AssignmentByNum(x.Number) == nil || !seesSpendOf(v, &who, x) {
-			return notFound("no request %q in account %q whose spend you may read", shown(in.ID), in.Account)
+			return NotFound("no request %q in account %q whose spend you may read", Shown(in.ID), in.Account)
 		}
 		budget := v.AssignmentByNum(x.Number)
 		if zone, q.Capability = v.Account(in.Account).Zone(), x.Capability; budget.Entity != in.Account {
 			q.Entity = budget.Entity
 		}
-		if email, ok := strings.CutPrefix(budget.Subject, memberPrefix); ok {
+		if email, ok := strings.CutPrefix(budget.Subject, MemberPrefix); ok {
 			q.Member = email
 		} else {
 			q.Subject = budget.Subject
@@ -41,11 +41,11 @@ func (a *api) getRequestSpend(ctx context.Context, in *requestInput) (*answer[cl
 	if err != nil {
 		return nil, err
 	}
-	out := &answer[client.RequestSpend]{Index: index}
+	out := &Response[client.RequestSpend]{Index: index}
 	for every, into := range map[fsm.Every]*client.Top{fsm.EveryDay: &out.Body.Today, fsm.EveryMonth: &out.Body.Month} {
-		from, to := fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(now())
-		q.From, q.To = moment(from), moment(to)
-		top, err := a.topUsage(ctx, &q)
+		from, to := fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(Now())
+		q.From, q.To = Moment(from), Moment(to)
+		top, err := a.TopUsage(ctx, &q)
 		if err != nil {
 			return nil, err
 		}
@@ -54,13 +54,13 @@ func (a *api) getRequestSpend(ctx context.Context, in *requestInput) (*answer[cl
 	return out, nil
 }
 
-func seesSpendOf(v *fsm.View, who *identity, x *request.Request) bool {
-	if who.actor.Type == fsm.ActorEmbed { // it may be kept from dollars and models
+func seesSpendOf(v *fsm.View, who *Identity, x *request.Request) bool {
+	if who.Actor().Type == fsm.ActorEmbed { // it may be kept from dollars and models
 		return false
 	}
-	rights := who.in(x.Account)
+	rights := who.In(x.Account)
 	if j := people.Of(v).Judge(v, rights, people.Read("ledger"), x.Entity); j.Allowed() {
 		return true
 	}
-	return x.StatusIn(v, now()) == request.Pending && !x.AskedBy(who.actor.ID) && request.AuthorityOf(v, rights, x).Decides()
+	return x.StatusIn(v, Now()) == request.Pending && !x.AskedBy(who.Actor().ID) && request.AuthorityOf(v, rights, x).Decides()
 }

@@ -16,71 +16,71 @@ import (
 )
 
 func TestAssignmentsAreAnsweredAsStored(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	r := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
+	p := NewPlane(t)
+	p.Company()
+	r := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
 		{"entity":"carol","capability":"usd","limit":null,"cadence":"week"},
 		{"entity":"carol","capability":"tokens","limit":1000000000000000000,"cadence":{"every":"month","timezone":"Europe/Berlin","anchor":"2026-01-15T00:00:00Z"},
 		 "enforcement":"soft","scope":["team-b","team-a","team-b"],"alert_thresholds":[80,50]}]}`)
-	id := r.json["assignments"].([]any)[0].(map[string]any)["id"].(string)
+	id := r.JSON["assignments"].([]any)[0].(map[string]any)["id"].(string)
 	if !strings.HasPrefix(id, "asg_") {
 		t.Errorf("id = %q, want asg_…", id)
 	}
-	if !strings.Contains(string(r.body), `"limit":1000000000000000000`) {
-		t.Errorf("10^18 is not an integer in the answer: %s", r.body)
+	if !strings.Contains(string(r.Body), `"limit":1000000000000000000`) {
+		t.Errorf("10^18 is not an integer in the answer: %s", r.Body)
 	}
-	sameJSON(t, r, `{"assignments":[
+	SameJSON(t, r, `{"assignments":[
 		{"entity":"carol","capability":"usd","limit":null,"cadence":{"every":"week","timezone":"UTC"},"enforcement":"hard","mode":"cap","scope":[],"alert_thresholds":[],"backfill":false},
 		{"entity":"carol","capability":"tokens","limit":1000000000000000000,"cadence":{"every":"month","timezone":"Europe/Berlin","anchor":"2026-01-15T00:00:00Z"},
 		 "enforcement":"soft","mode":"cap","scope":["team-a","team-b"],"alert_thresholds":[50,80],"backfill":false}]}`)
 
 	// The same identity is the same assignment; what the server answers can be sent back.
-	got := p.must("GET", "/v1/accounts/acme/assignments/"+id, "")
-	back := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[`+strings.Replace(string(got.body), `"limit":null`, `"limit":7`, 1)+`]}`)
-	item := back.json["assignments"].([]any)[0].(map[string]any)
+	got := p.Must("GET", "/v1/accounts/acme/assignments/"+id, "")
+	back := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[`+strings.Replace(string(got.Body), `"limit":null`, `"limit":7`, 1)+`]}`)
+	item := back.JSON["assignments"].([]any)[0].(map[string]any)
 	if item["id"] != id || item["limit"] != 7.0 {
 		t.Errorf("sent back with another limit: %v, want id %s and limit 7", item, id)
 	}
-	if got := p.must("GET", "/v1/accounts/acme/assignments?entity=carol&capability=usd", "").items("id"); !slices.Equal(got, []string{id}) {
+	if got := p.Must("GET", "/v1/accounts/acme/assignments?entity=carol&capability=usd", "").Items("id"); !slices.Equal(got, []string{id}) {
 		t.Errorf("filtered list: %v, want [%s]", got, id)
 	}
-	if r := p.must("DELETE", "/v1/accounts/acme/assignments/"+id, ""); r.status != 204 {
-		t.Errorf("DELETE: %d, want 204", r.status)
+	if r := p.Must("DELETE", "/v1/accounts/acme/assignments/"+id, ""); r.Status != 204 {
+		t.Errorf("DELETE: %d, want 204", r.Status)
 	}
-	if r := p.call(p.root, "GET", "/v1/accounts/acme/assignments/"+id, ""); r.status != 404 {
-		t.Errorf("after DELETE: %d, want 404", r.status)
+	if r := p.Call(p.Root, "GET", "/v1/accounts/acme/assignments/"+id, ""); r.Status != 404 {
+		t.Errorf("after DELETE: %d, want 404", r.Status)
 	}
 }
 
 func TestAllocationConflictCarriesTheNumbers(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"requests","limit":100,"cadence":"day"}]}`)
-	r := p.call(p.root, "PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"requests","limit":101,"cadence":"day","mode":"allocated"}]}`)
-	if r.status != 409 || r.json["code"] != "conflict" {
-		t.Fatalf("%d %s, want 409", r.status, r.body)
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"requests","limit":100,"cadence":"day"}]}`)
+	r := p.Call(p.Root, "PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"requests","limit":101,"cadence":"day","mode":"allocated"}]}`)
+	if r.Status != 409 || r.JSON["code"] != "conflict" {
+		t.Fatalf("%d %s, want 409", r.Status, r.Body)
 	}
-	numbers, _ := r.json["numbers"].(map[string]any)
+	numbers, _ := r.JSON["numbers"].(map[string]any)
 	if len(numbers) == 0 {
-		t.Errorf("no numbers: %s", r.body)
+		t.Errorf("no numbers: %s", r.Body)
 	}
 }
 
 func TestBalanceArithmetic(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	a := p.assignment("team-a", "tokens")
-	p.settle("evt-1", a, 1200)
-	p.mu.Lock()
-	p.reserved[a.Num] = 300
-	p.mu.Unlock()
+	p := NewPlane(t)
+	p.Company()
+	a := p.Assignment("team-a", "tokens")
+	p.Settle("evt-1", a, 1200)
+	p.Mu.Lock()
+	p.Reserved[a.Num] = 300
+	p.Mu.Unlock()
 
 	read := func() client.Balance {
 		t.Helper()
-		r := p.must("GET", "/v1/accounts/acme/balances?entity=team-a&capability=tokens", "")
+		r := p.Must("GET", "/v1/accounts/acme/balances?entity=team-a&capability=tokens", "")
 		var list client.List[client.Balance]
-		if err := json.Unmarshal(r.body, &list); err != nil || len(list.Items) != 1 {
-			t.Fatalf("%v: %s", err, r.body)
+		if err := json.Unmarshal(r.Body, &list); err != nil || len(list.Items) != 1 {
+			t.Fatalf("%v: %s", err, r.Body)
 		}
 		return list.Items[0]
 	}
@@ -90,11 +90,11 @@ func TestBalanceArithmetic(t *testing.T) {
 	}
 	start, end := a.Cadence.Period(time.Now().UnixMilli())
 	if b.PeriodStart.UnixMilli() != start || b.ResetsAt.UnixMilli() != end {
-		t.Errorf("period %v to %v, want %v to %v", b.PeriodStart, b.ResetsAt, moment(start), moment(end))
+		t.Errorf("period %v to %v, want %v to %v", b.PeriodStart, b.ResetsAt, Moment(start), Moment(end))
 	}
 
 	// A node that dies takes its lease into doubt, not out of the books.
-	p.apply(fsm.DeadNode{Node: 2})
+	p.Apply(fsm.DeadNode{Node: 2})
 	after := read()
 	if after.InDoubt != after.Leased["n2"] || after.InDoubt == 0 {
 		t.Errorf("in_doubt = %d with leases %v, want n2's", after.InDoubt, after.Leased)
@@ -104,7 +104,7 @@ func TestBalanceArithmetic(t *testing.T) {
 	}
 
 	// More taken than there is never shows as less than nothing.
-	p.settle("evt-2", a, 20000)
+	p.Settle("evt-2", a, 20000)
 	if b := read(); *b.Available != 0 || b.Used != 21200 {
 		t.Errorf("over the limit: used %d, available %d, want 21200 and 0", b.Used, *b.Available)
 	}
@@ -112,27 +112,27 @@ func TestBalanceArithmetic(t *testing.T) {
 
 // A node that has just died counts as live until the leader notices.
 func TestBalancesWaitForASilentNodeUnlessStale(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	say := func(silent int) {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.silent, p.asked = silent, 0
+		p.Mu.Lock()
+		defer p.Mu.Unlock()
+		p.Silent, p.Asked = silent, 0
 	}
 	for _, path := range []string{"/v1/accounts/acme/balances", "/v1/accounts/acme/tree"} {
 		say(2)
-		if r := p.call(p.root, "GET", path, ""); r.status != 200 {
-			t.Errorf("%s with a node silent for a moment: %d %s, want 200", path, r.status, r.body)
+		if r := p.Call(p.Root, "GET", path, ""); r.Status != 200 {
+			t.Errorf("%s with a node silent for a moment: %d %s, want 200", path, r.Status, r.Body)
 		}
 		say(1)
-		if r := p.call(p.root, "GET", path+"?consistency=stale", ""); r.status != 200 {
-			t.Errorf("stale %s: %d %s, want 200", path, r.status, r.body)
+		if r := p.Call(p.Root, "GET", path+"?consistency=stale", ""); r.Status != 200 {
+			t.Errorf("stale %s: %d %s, want 200", path, r.Status, r.Body)
 		}
-		p.mu.Lock()
-		if p.asked != 1 {
-			t.Errorf("stale %s asked %d times, want once", path, p.asked)
+		p.Mu.Lock()
+		if p.Asked != 1 {
+			t.Errorf("stale %s asked %d times, want once", path, p.Asked)
 		}
-		p.mu.Unlock()
+		p.Mu.Unlock()
 	}
 }
 
@@ -141,13 +141,13 @@ func TestReservedIsWaitedForOnlySoLong(t *testing.T) {
 		began, tries := time.Now(), 0
 		err := retryReserved(t.Context(), func() error {
 			tries++
-			return fmt.Errorf("%w: node 2", errNotAllSaid)
+			return fmt.Errorf("%w: node 2", ErrNotAllSaid)
 		})
-		if p := problemOf(err); p.Status != 503 || p.Code != codeUnavailable {
+		if p := ProblemOf(err); p.Status != 503 || p.Code != CodeUnavailable {
 			t.Errorf("problem = %+v, want 503", p.Problem)
 		}
-		if took := time.Since(began); took != barrierWait || tries < 2 {
-			t.Errorf("gave up after %v and %d tries, want %v", took, tries, barrierWait)
+		if took := time.Since(began); took != BarrierWait || tries < 2 {
+			t.Errorf("gave up after %v and %d tries, want %v", took, tries, BarrierWait)
 		}
 		tries = 0
 		if err := retryReserved(t.Context(), func() error { tries++; return fsm.ErrNotFound }); err != fsm.ErrNotFound || tries != 1 {
@@ -157,10 +157,10 @@ func TestReservedIsWaitedForOnlySoLong(t *testing.T) {
 }
 
 func TestBalancesOfUnlimitedAndEndless(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	r := p.must("GET", "/v1/accounts/acme/balances?entity=bob", "")
-	item := r.json["items"].([]any)[0].(map[string]any)
+	p := NewPlane(t)
+	p.Company()
+	r := p.Must("GET", "/v1/accounts/acme/balances?entity=bob", "")
+	item := r.JSON["items"].([]any)[0].(map[string]any)
 	if v, ok := item["limit"]; !ok || v != nil {
 		t.Errorf("limit = %v, want null", item["limit"])
 	}
@@ -170,21 +170,21 @@ func TestBalancesOfUnlimitedAndEndless(t *testing.T) {
 	if diff := cmp.Diff(map[string]any{"every": "month", "timezone": "Europe/Berlin"}, item["cadence"]); diff != "" {
 		t.Errorf("cadence: %s", diff)
 	}
-	r = p.must("GET", "/v1/accounts/acme/balances?entity=team-b", "")
-	item = r.json["items"].([]any)[0].(map[string]any)
+	r = p.Must("GET", "/v1/accounts/acme/balances?entity=team-b", "")
+	item = r.JSON["items"].([]any)[0].(map[string]any)
 	if v, ok := item["resets_at"]; !ok || v != nil {
 		t.Errorf("resets_at = %v, want null", item["resets_at"])
 	}
-	if got := p.must("GET", "/v1/accounts/acme/balances?entity=nobody", "").items("entity"); len(got) != 0 {
+	if got := p.Must("GET", "/v1/accounts/acme/balances?entity=nobody", "").Items("entity"); len(got) != 0 {
 		t.Errorf("balances of nobody: %v", got)
 	}
 }
 
 func TestTreeOverHTTP(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.settle("evt-1", p.assignment("team-a", "tokens"), 9000)
-	p.settle("evt-2", p.assignment("alice", "tokens"), 500)
+	p := NewPlane(t)
+	p.Company()
+	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 9000)
+	p.Settle("evt-2", p.Assignment("alice", "tokens"), 500)
 	for _, c := range []struct {
 		query string
 		want  []string
@@ -211,16 +211,16 @@ func TestTreeOverHTTP(t *testing.T) {
 		{"?scope=unscoped", []string{"alice", "bob", "team-a"}},
 		{"?consistency=stale", []string{"alice", "bob", "team-a", "team-b"}},
 	} {
-		if got := p.must("GET", "/v1/accounts/acme/tree"+c.query, "").items("id"); !slices.Equal(got, c.want) {
+		if got := p.Must("GET", "/v1/accounts/acme/tree"+c.query, "").Items("id"); !slices.Equal(got, c.want) {
 			t.Errorf("tree%s = %v, want %v", c.query, got, c.want)
 		}
 	}
-	item := p.must("GET", "/v1/accounts/acme/tree?subtree=team-a&depth=0", "").json["items"].([]any)[0].(map[string]any)
+	item := p.Must("GET", "/v1/accounts/acme/tree?subtree=team-a&depth=0", "").JSON["items"].([]any)[0].(map[string]any)
 	if item["utilization"] != 0.9 || item["depth"] != 2.0 || item["parent"] != "acme" || item["used"] != 9000.0 || item["available"] != 1000.0 {
 		t.Errorf("row = %v", item)
 	}
-	p.must("POST", "/v1/accounts/acme/entities/team-a/archive", "")
-	if got := p.must("GET", "/v1/accounts/acme/tree", "").items("id"); !slices.Equal(got, []string{"team-b"}) {
+	p.Must("POST", "/v1/accounts/acme/entities/team-a/archive", "")
+	if got := p.Must("GET", "/v1/accounts/acme/tree", "").Items("id"); !slices.Equal(got, []string{"team-b"}) {
 		t.Errorf("with team-a archived: %v", got)
 	}
 }

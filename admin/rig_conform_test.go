@@ -62,30 +62,30 @@ var documented = sync.OnceValue(func() *openAPI {
 
 // conforms fails a test whose response has a status or a null that the OpenAPI document does not allow.
 // Every request of a plane or a browser passes through it.
-func conforms(t testing.TB, req *http.Request, r reply) {
+func conforms(t testing.TB, req *http.Request, r Reply) {
 	t.Helper()
 	doc := documented()
 	_, pattern := doc.mux.Handler(req)
 	method, path, _ := strings.Cut(strings.Replace(pattern, "...}", "}", 1), " ")
 	op := doc.Paths[path][strings.ToLower(method)]
-	if op.Permission == "" || r.status == http.StatusInternalServerError {
+	if op.Permission == "" || r.Status == http.StatusInternalServerError {
 		return
 	}
-	response, ok := op.Responses[strconv.Itoa(r.status)]
+	response, ok := op.Responses[strconv.Itoa(r.Status)]
 	if !ok {
-		t.Errorf("%s: status %d is not in the OpenAPI document", pattern, r.status)
+		t.Errorf("%s: status %d is not in the OpenAPI document", pattern, r.Status)
 		return
 	}
 	var body any
-	if json.Unmarshal(r.body, &body) == nil {
-		for _, at := range response.Content[r.header.Get("Content-Type")].Schema.strayNulls(body, "") {
+	if json.Unmarshal(r.Body, &body) == nil {
+		for _, at := range response.Content[r.Header.Get("Content-Type")].Schema.strayNulls(body, "") {
 			t.Errorf("%s: %s is null, which the OpenAPI document does not allow", pattern, at)
 		}
 	}
 }
 
-// strayNulls returns where a value has a null that a schema of the OpenAPI document does not allow.
-func strayNulls(schema string, v any) []string {
+// StrayNulls returns where a value has a null that a schema of the OpenAPI document does not allow.
+func StrayNulls(schema string, v any) []string {
 	return documented().Components.Schemas[schema].strayNulls(v, schema)
 }
 
@@ -135,10 +135,10 @@ func (s *schema) strayNulls(v any, at string) (found []string) {
 	return slices.Compact(found)
 }
 
-// document fetches /openapi.json.
-func document(t *testing.T) map[string]any {
+// FetchDocument fetches /openapi.json.
+func FetchDocument(t *testing.T) map[string]any {
 	t.Helper()
-	a := New(Config{Machine: openMachine(t)})
+	a := New(Config{Machine: OpenMachine(t)})
 	rec := httptest.NewRecorder()
 	a.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))
 	if rec.Code != http.StatusOK {

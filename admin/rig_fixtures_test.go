@@ -6,37 +6,37 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// company gives acme a tree: acme → team-a (alice, bob) and team-b (carol), with budgets.
-func (p *plane) company() {
-	p.t.Helper()
-	p.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team","name":"Team"},{"id":"user","parents":["team"]}]}`)
-	p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[
+// Company gives acme a tree: acme → team-a (alice, bob) and team-b (carol), with budgets.
+func (p *Plane) Company() {
+	p.T.Helper()
+	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team","name":"Team"},{"id":"user","parents":["team"]}]}`)
+	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[
 		{"id":"team-a","type":"team","name":"Ärzte"},{"id":"team-b","type":"team"},
 		{"id":"alice","type":"user","parent":"team-a","name":"Alice"},{"id":"bob","type":"user","parent":"team-a"},
 		{"id":"carol","type":"user","parent":"team-b"}]}`)
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
 		{"entity":"team-a","capability":"tokens","limit":10000,"cadence":"month"},
 		{"entity":"alice","capability":"tokens","limit":1000,"cadence":"day","enforcement":"soft"},
 		{"entity":"bob","capability":"usd","limit":null,"cadence":{"every":"month","timezone":"Europe/Berlin"}},
 		{"entity":"team-b","capability":"tokens","limit":500,"cadence":"never","scope":["carol"]}]}`)
 }
 
-// assignment returns the stored assignment of a capability to an entity of acme.
-func (p *plane) assignment(entity, capability string) fsm.Assignment {
-	p.t.Helper()
-	items, _, err := p.machine.ListAssignments("acme", fsm.AssignmentFilter{Entity: entity, Capability: capability}, "", 10)
+// Assignment returns the stored assignment of a capability to an entity of acme.
+func (p *Plane) Assignment(entity, capability string) fsm.Assignment {
+	p.T.Helper()
+	items, _, err := p.Machine.ListAssignments("acme", fsm.AssignmentFilter{Entity: entity, Capability: capability}, "", 10)
 	if err != nil || len(items) != 1 {
-		p.t.Fatalf("assignments of %s to %s: %v, %v", capability, entity, items, err)
+		p.T.Fatalf("assignments of %s to %s: %v, %v", capability, entity, items, err)
 	}
 	return items[0]
 }
 
-// settle records an event that charges one budget of acme.
-func (p *plane) settle(id string, a fsm.Assignment, amount int64) {
-	p.t.Helper()
+// Settle records an event that charges one budget of acme.
+func (p *Plane) Settle(id string, a fsm.Assignment, amount int64) {
+	p.T.Helper()
 	at := time.Now().UnixMilli()
 	start, _ := a.Cadence.Period(at)
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{a.Entity}, Chain: []string{a.Entity, "acme"},
 		Model: "gpt-4o", Usage: []fsm.Quantity{{Capability: a.Capability, Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		Metadata: map[string]string{"trace": "a,b\n\"c\""},
@@ -44,17 +44,17 @@ func (p *plane) settle(id string, a fsm.Assignment, amount int64) {
 	}}}}})
 }
 
-const sellCredits = `{"capabilities":[{"id":"credits","unit":"credit","from_cost":{"rate":"7654321"}}]}`
+const SellCredits = `{"capabilities":[{"id":"credits","unit":"credit","from_cost":{"rate":"7654321"}}]}`
 
-// creditBudget gives an entity a budget of output tokens that takes credit grants, and returns its id.
-func (p *plane) creditBudget(entity string) string {
-	r := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"`+entity+`","capability":"output_tokens","limit":0,"cadence":"never","low_balance":50}]}`)
-	return r.json["assignments"].([]any)[0].(map[string]any)["id"].(string)
+// CreditBudget gives an entity a budget of output tokens that takes credit grants, and returns its id.
+func (p *Plane) CreditBudget(entity string) string {
+	r := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"`+entity+`","capability":"output_tokens","limit":0,"cadence":"never","low_balance":50}]}`)
+	return r.JSON["assignments"].([]any)[0].(map[string]any)["id"].(string)
 }
 
-// priced records an event of alice with a model, as a node that priced it by a book would.
-func (p *plane) priced(id, model string, input, usd int64, version uint64) {
-	p.t.Helper()
+// Priced records an event of alice with a model, as a node that priced it by a book would.
+func (p *Plane) Priced(id, model string, input, usd int64, version uint64) {
+	p.T.Helper()
 	at := time.Now().UnixMilli()
 	e := fsm.Event{
 		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"}, Model: model,
@@ -62,15 +62,15 @@ func (p *plane) priced(id, model string, input, usd int64, version uint64) {
 		At:    at, ReceivedAt: at, Node: 1, Pricing: &fsm.Pricing{Version: version, Model: model},
 	}
 	copy(e.Hash[:], id)
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
 }
 
-// used records that alice used a request and so many nano-dollars of a model at a time.
-func (p *plane) used(id, at, model string, usd int64) {
-	p.t.Helper()
+// Used records that alice used a request and so many nano-dollars of a model at a time.
+func (p *Plane) Used(id, at, model string, usd int64) {
+	p.T.Helper()
 	t, err := time.Parse(time.RFC3339, at)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	e := fsm.Event{
 		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "team-a", "acme"}, Model: model,
@@ -78,9 +78,9 @@ func (p *plane) used(id, at, model string, usd int64) {
 		At:    t.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}
 	copy(e.Hash[:], id)
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
 }
 
-const eachMember = `{"subject":"member","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`
+const EachMember = `{"subject":"member","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`
 
-const requests = "/v1/accounts/acme/requests"
+const RequestsPath = "/v1/accounts/acme/requests"

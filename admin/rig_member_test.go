@@ -10,28 +10,28 @@ import (
 )
 
 // enroll makes a person an active member of an account, with these roles alone.
-func (p *plane) enroll(account, member string, person people.Person, grants ...people.Grant) {
-	p.t.Helper()
+func (p *Plane) enroll(account, member string, person people.Person, grants ...people.Grant) {
+	p.T.Helper()
 	var known *people.Member
-	p.machine.View(func(v *fsm.View) { known = people.Of(v).Member(account, member) })
+	p.Machine.View(func(v *fsm.View) { known = people.Of(v).Member(account, member) })
 	if known != nil {
-		p.apply(people.Body(people.SetRoles{By: people.Cluster, Account: account, Member: member, Grants: grants}))
+		p.Apply(people.Body(people.SetRoles{By: people.Cluster, Account: account, Member: member, Grants: grants}))
 		return
 	}
-	_, digest := newOpaque("")
-	p.apply(people.Body(people.Invite{
+	_, digest := NewSecret("")
+	p.Apply(people.Body(people.Invite{
 		By: people.Cluster, Account: account, Member: member, Person: person, Grants: grants,
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: fsm.Forever},
 	}))
-	p.apply(people.Body(people.AcceptInvitation{Invitation: digest, SignIn: people.SignIn{Proof: people.Proof{Person: person.ID}}}))
+	p.Apply(people.Body(people.AcceptInvitation{Invitation: digest, SignIn: people.SignIn{Proof: people.Proof{Person: person.ID}}}))
 }
 
-// tokenOf returns the secret of a new personal token of a member. It has only some permissions, or else all that the member has.
-func (p *plane) tokenOf(account, member string, only ...people.Permission) string {
-	p.t.Helper()
+// TokenOf returns the secret of a new personal token of a member. It has only some permissions, or else all that the member has.
+func (p *Plane) TokenOf(account, member string, only ...people.Permission) string {
+	p.T.Helper()
 	secret, digest := NewToken()
 	command := people.MakeToken{By: people.By{ID: member}, Token: people.Token{Digest: digest, ID: "tok_" + ulid.Make().String(), Account: account, Name: "test", Permissions: only}}
-	p.machine.View(func(v *fsm.View) {
+	p.Machine.View(func(v *fsm.View) {
 		s := people.Of(v)
 		m := s.Member(account, member)
 		command.Token.Person, command.Epoch = m.Person, s.Person(m.Person).Epoch
@@ -41,28 +41,28 @@ func (p *plane) tokenOf(account, member string, only ...people.Permission) strin
 			}
 		}
 	})
-	p.apply(people.Body(command))
+	p.Apply(people.Body(command))
 	return secret
 }
 
-// newMember makes a member of an account who has some roles, and returns the member's id.
-func (p *plane) newMember(account string, grants ...people.Grant) string {
-	p.t.Helper()
+// NewMember makes a member of an account who has some roles, and returns the member's id.
+func (p *Plane) NewMember(account string, grants ...people.Grant) string {
+	p.T.Helper()
 	p.members++
 	name := fmt.Sprint("tester", p.members)
 	p.enroll(account, "mem_"+name, people.Person{ID: "per_" + name, Email: name + "@" + account + ".test"}, grants...)
 	return "mem_" + name
 }
 
-// holding returns the token of a new member of acme who has one role.
-func (p *plane) holding(role, entity string) string {
-	p.t.Helper()
-	return p.tokenOf("acme", p.newMember("acme", people.Grant{Role: role, Entity: entity}))
+// Holding returns the token of a new member of acme who has one role.
+func (p *Plane) Holding(role, entity string) string {
+	p.T.Helper()
+	return p.TokenOf("acme", p.NewMember("acme", people.Grant{Role: role, Entity: entity}))
 }
 
-// ada makes ada@acme.test the member mem_test, with one role in place of any other, and returns her token.
-func (p *plane) ada(role, entity string) string {
-	p.t.Helper()
+// Ada makes ada@acme.test the member mem_test, with one role in place of any other, and returns her token.
+func (p *Plane) Ada(role, entity string) string {
+	p.T.Helper()
 	p.enroll("acme", "mem_test", people.Person{ID: "per_ada", Email: "ada@acme.test", Name: "Ada"}, people.Grant{Role: role, Entity: entity})
-	return p.tokenOf("acme", "mem_test")
+	return p.TokenOf("acme", "mem_test")
 }

@@ -10,26 +10,26 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// reply is an answer, read.
-type reply struct {
-	status int
-	header http.Header
-	body   []byte
-	json   map[string]any
+// Reply is an answer, read.
+type Reply struct {
+	Status int
+	Header http.Header
+	Body   []byte
+	JSON   map[string]any
 }
 
-// field returns the field that a 400 names first.
-func (r reply) field() string {
-	list, _ := r.json["errors"].([]any)
+// Field returns the field that a 400 names first.
+func (r Reply) Field() string {
+	list, _ := r.JSON["errors"].([]any)
 	if len(list) == 0 {
 		return ""
 	}
 	return list[0].(map[string]any)["field"].(string)
 }
 
-// items returns the values of one field of a list's items.
-func (r reply) items(field string) []string {
-	list, _ := r.json["items"].([]any)
+// Items returns the values of one field of a list's items.
+func (r Reply) Items(field string) []string {
+	list, _ := r.JSON["items"].([]any)
 	out := []string{}
 	for _, x := range list {
 		out = append(out, fmt.Sprint(x.(map[string]any)[field]))
@@ -37,22 +37,22 @@ func (r reply) items(field string) []string {
 	return out
 }
 
-// wantStatus fails a test unless a reply has a status.
-func wantStatus(t *testing.T, what string, r reply, status int) {
+// WantStatus fails a test unless a reply has a status.
+func WantStatus(t *testing.T, what string, r Reply, status int) {
 	t.Helper()
-	if r.status != status {
-		t.Errorf("%s: %d %.200s, want %d", what, r.status, r.body, status)
+	if r.Status != status {
+		t.Errorf("%s: %d %.200s, want %d", what, r.Status, r.Body, status)
 	}
 }
 
-func decode(t *testing.T, r reply, into any) {
+func Decode(t *testing.T, r Reply, into any) {
 	t.Helper()
-	if err := json.Unmarshal(r.body, into); err != nil {
-		t.Fatalf("%s: %v", r.body, err)
+	if err := json.Unmarshal(r.Body, into); err != nil {
+		t.Fatalf("%s: %v", r.Body, err)
 	}
 }
 
-func decoded[T any](t *testing.T, body []byte) (out T) {
+func Decoded[T any](t *testing.T, body []byte) (out T) {
 	t.Helper()
 	if err := json.Unmarshal(body, &out); err != nil {
 		t.Fatalf("%v: %s", err, body)
@@ -60,37 +60,37 @@ func decoded[T any](t *testing.T, body []byte) (out T) {
 	return out
 }
 
-// sameJSON compares an answer with what is wanted of it.
-func sameJSON(t *testing.T, got reply, want string) {
+// SameJSON compares an answer with what is wanted of it.
+func SameJSON(t *testing.T, got Reply, want string) {
 	t.Helper()
 	var w any
 	if err := json.Unmarshal([]byte(want), &w); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(w, without(any(got.json), "created_at", "updated_at", "id")); diff != "" {
+	if diff := cmp.Diff(w, Without(any(got.JSON), "created_at", "updated_at", "id")); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 }
 
-// without removes what differs from run to run.
-func without(v any, keys ...string) any {
+// Without removes what differs from run to run.
+func Without(v any, keys ...string) any {
 	switch x := v.(type) {
 	case map[string]any:
 		for _, k := range keys {
 			delete(x, k)
 		}
 		for _, e := range x {
-			without(e, keys...)
+			Without(e, keys...)
 		}
 	case []any:
 		for _, e := range x {
-			without(e, keys...)
+			Without(e, keys...)
 		}
 	}
 	return v
 }
 
-func mustJSON(t *testing.T, v any) []byte {
+func MustJSON(t *testing.T, v any) []byte {
 	t.Helper()
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -99,8 +99,8 @@ func mustJSON(t *testing.T, v any) []byte {
 	return b
 }
 
-// collect reads a list to its end.
-func collect[T any](t *testing.T, list iter.Seq2[T, error]) []T {
+// Collect reads a list to its end.
+func Collect[T any](t *testing.T, list iter.Seq2[T, error]) []T {
 	t.Helper()
 	var out []T
 	for x, err := range list {
@@ -112,10 +112,10 @@ func collect[T any](t *testing.T, list iter.Seq2[T, error]) []T {
 	return out
 }
 
-// fails makes a call that must be refused with a status.
-func (p *plane) fails(status int, method, path string) {
-	p.t.Helper()
-	if r := p.call(p.root, method, path, ""); r.status != status {
-		p.t.Errorf("%s %s: %d, want %d: %s", method, path, r.status, status, r.body)
+// Fails makes a call that must be refused with a status.
+func (p *Plane) Fails(status int, method, path string) {
+	p.T.Helper()
+	if r := p.Call(p.Root, method, path, ""); r.Status != status {
+		p.T.Errorf("%s %s: %d, want %d: %s", method, path, r.Status, status, r.Body)
 	}
 }

@@ -10,40 +10,40 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// scimClient is a directory that is connected to acme.
-type scimClient struct {
-	*plane
-	token string
+// SCIMClient is a directory that is connected to acme.
+type SCIMClient struct {
+	*Plane
+	Token string
 }
 
-func (d *scimClient) do(status int, method, path, body string) reply {
-	d.t.Helper()
-	r := d.callWith(d.token, method, "/scim/v2"+path, body, map[string]string{"Content-Type": "application/scim+json"})
-	if r.status != status {
-		d.t.Fatalf("%s %s %s: %d %s, want %d\n%s", method, path, body, r.status, r.body, status, d.logs)
+func (d *SCIMClient) Do(status int, method, path, body string) Reply {
+	d.T.Helper()
+	r := d.CallWith(d.Token, method, "/scim/v2"+path, body, map[string]string{"Content-Type": "application/scim+json"})
+	if r.Status != status {
+		d.T.Fatalf("%s %s %s: %d %s, want %d\n%s", method, path, body, r.Status, r.Body, status, d.Logs)
 	}
 	return r
 }
 
-func (d *scimClient) patch(path, operations string) reply {
-	d.t.Helper()
-	return d.do(200, "PATCH", path, `{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+operations+`]}`)
+func (d *SCIMClient) Patch(path, operations string) Reply {
+	d.T.Helper()
+	return d.Do(200, "PATCH", path, `{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+operations+`]}`)
 }
 
-// create adds a user as Okta does.
-func (d *scimClient) create(email string) (id string) {
-	d.t.Helper()
-	r := d.do(201, "POST", "/Users", fmt.Sprintf(`{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":%q,"name":{"givenName":"Ada","familyName":"Lovelace"},
+// Create adds a user as Okta does.
+func (d *SCIMClient) Create(email string) (id string) {
+	d.T.Helper()
+	r := d.Do(201, "POST", "/Users", fmt.Sprintf(`{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":%q,"name":{"givenName":"Ada","familyName":"Lovelace"},
 		"emails":[{"primary":true,"value":%q,"type":"work"}],"displayName":"Ada Lovelace","locale":"en-US","externalId":"00u1","groups":[],"password":"1mz050nq","active":true}`, email, email))
-	return r.json["id"].(string)
+	return r.JSON["id"].(string)
 }
 
-// member returns a member of acme as people see him.
-func (d *scimClient) member(id string) (status, roles string) {
-	d.t.Helper()
+// Member returns a member of acme as people see him.
+func (d *SCIMClient) Member(id string) (status, roles string) {
+	d.T.Helper()
 	var m client.Member
-	if err := json.Unmarshal(d.must("GET", "/v1/accounts/acme/members/"+id, "").body, &m); err != nil {
-		d.t.Fatal(err)
+	if err := json.Unmarshal(d.Must("GET", "/v1/accounts/acme/members/"+id, "").Body, &m); err != nil {
+		d.T.Fatal(err)
 	}
 	for _, r := range m.Roles {
 		roles += r.Role + "@" + r.Entity + " "
@@ -51,21 +51,21 @@ func (d *scimClient) member(id string) (status, roles string) {
 	return m.Status, strings.TrimSpace(roles)
 }
 
-// activate has a member accept an invitation.
-func (d *scimClient) activate(id string) {
-	d.t.Helper()
-	email := d.must("GET", "/v1/accounts/acme/members/"+id, "").json["email"].(string)
-	invited := d.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"roles":[]}`, email))
-	_, token, _ := strings.Cut(invited.json["invitation"].(map[string]any)["link"].(string), "invitation/")
-	if r := d.call("", "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, token, goodPassword)); r.status != http.StatusOK {
-		d.t.Fatalf("%s does not join: %s", email, r.body)
+// Activate has a member accept an invitation.
+func (d *SCIMClient) Activate(id string) {
+	d.T.Helper()
+	email := d.Must("GET", "/v1/accounts/acme/members/"+id, "").JSON["email"].(string)
+	invited := d.Must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"roles":[]}`, email))
+	_, token, _ := strings.Cut(invited.JSON["invitation"].(map[string]any)["link"].(string), "invitation/")
+	if r := d.Call("", "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, token, GoodPassword)); r.Status != http.StatusOK {
+		d.T.Fatalf("%s does not join: %s", email, r.Body)
 	}
 }
 
-func newDirectory(t testing.TB, roles string) *scimClient {
+func NewDirectory(t testing.TB, roles string) *SCIMClient {
 	t.Helper()
-	p := newPlane(t)
-	p.company()
-	r := p.must("PUT", "/v1/accounts/acme/scim", `{"roles":[`+roles+`]}`)
-	return &scimClient{p, r.json["token"].(string)}
+	p := NewPlane(t)
+	p.Company()
+	r := p.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[`+roles+`]}`)
+	return &SCIMClient{p, r.JSON["token"].(string)}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // fill returns a document that fits a schema: what is required, and whatever can name something of zebra.
-func (w *walk) fill(schema map[string]any, name string) any {
+func (w *Walk) fill(schema map[string]any, name string) any {
 	if ref, ok := schema["$ref"].(string); ok {
 		return w.fill(w.schemas[ref[strings.LastIndex(ref, "/")+1:]].(map[string]any), name)
 	}
@@ -31,7 +31,7 @@ func (w *walk) fill(schema map[string]any, name string) any {
 		properties, _ := schema["properties"].(map[string]any)
 		required, _ := schema["required"].([]any)
 		for key, p := range properties {
-			names := strings.HasPrefix(key, "entit") || key == "parent" || w.victims[strings.TrimSuffix(key, "s")+"s"] != ""
+			names := strings.HasPrefix(key, "entit") || key == "parent" || w.Victims[strings.TrimSuffix(key, "s")+"s"] != ""
 			if sub := p.(map[string]any); sub["readOnly"] != true && (names || slices.Contains(required, any(key))) {
 				out[key] = w.fill(sub, key)
 			}
@@ -49,13 +49,13 @@ func (w *walk) fill(schema map[string]any, name string) any {
 
 func number(x any) float64 { n, _ := x.(float64); return n }
 
-func (w *walk) text(schema map[string]any, name string) string {
+func (w *Walk) text(schema map[string]any, name string) string {
 	singular := strings.TrimSuffix(name, "s")
 	switch {
 	case schema["format"] == "date-time":
 		return time.Now().UTC().AddDate(3, 0, 0).Format(time.RFC3339)
-	case w.victims[singular+"s"] != "":
-		return w.victims[singular+"s"]
+	case w.Victims[singular+"s"] != "":
+		return w.Victims[singular+"s"]
 	}
 	switch singular {
 	case "entity", "parent", "entitie", "id":
@@ -80,14 +80,14 @@ func (w *walk) text(schema map[string]any, name string) string {
 	return "zebra"
 }
 
-// operation is one of the document, with a request that concerns zebra.
-type operation struct {
-	name, method, path, body string
-	queries                  []string
+// Operation is one of the document, with a request that concerns zebra.
+type Operation struct {
+	Name, Method, Path, Body string
+	Queries                  []string
 }
 
-func (w *walk) operations(t *testing.T) (all []operation) {
-	doc := document(t)
+func (w *Walk) Operations(t *testing.T) (all []Operation) {
+	doc := FetchDocument(t)
 	w.schemas = doc["components"].(map[string]any)["schemas"].(map[string]any)
 	for path, item := range doc["paths"].(map[string]any) {
 		if !strings.HasPrefix(path, "/v1/") {
@@ -95,23 +95,23 @@ func (w *walk) operations(t *testing.T) (all []operation) {
 		}
 		for method, o := range item.(map[string]any) {
 			op := o.(map[string]any)
-			x := operation{name: strings.ToUpper(method) + " " + path, method: strings.ToUpper(method), queries: []string{""}}
+			x := Operation{Name: strings.ToUpper(method) + " " + path, Method: strings.ToUpper(method), Queries: []string{""}}
 			parts := strings.Split(path, "/")
 			for i, part := range parts {
 				if strings.HasPrefix(part, "{") {
-					if parts[i] = w.victims[parts[i-1]]; parts[i] == "" {
+					if parts[i] = w.Victims[parts[i-1]]; parts[i] == "" {
 						parts[i] = "zebra"
 					}
 				}
 			}
-			x.path = strings.Join(parts, "/")
+			x.Path = strings.Join(parts, "/")
 			if body, ok := op["requestBody"].(map[string]any); ok {
 				schema := body["content"].(map[string]any)["application/json"].(map[string]any)["schema"].(map[string]any)
 				text, err := json.Marshal(w.fill(schema, ""))
 				if err != nil {
 					t.Fatal(err)
 				}
-				x.body = string(text)
+				x.Body = string(text)
 			}
 			required := url.Values{}
 			params, _ := op["parameters"].([]any)
@@ -127,14 +127,14 @@ func (w *walk) operations(t *testing.T) (all []operation) {
 					maps.Copy(required, value)
 				}
 				// The last names a part of the other project's people, after a parameter that is oddly written.
-				x.queries = append(x.queries, value.Encode(), "model&"+name+"=search")
+				x.Queries = append(x.Queries, value.Encode(), "model&"+name+"=search")
 			}
-			for i := range x.queries {
-				x.queries[i] = strings.Trim(x.queries[i]+"&"+required.Encode(), "&")
+			for i := range x.Queries {
+				x.Queries[i] = strings.Trim(x.Queries[i]+"&"+required.Encode(), "&")
 			}
 			all = append(all, x)
 		}
 	}
-	slices.SortFunc(all, func(a, b operation) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(all, func(a, b Operation) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }

@@ -11,56 +11,56 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-// walk is a control plane with two projects. Everything of the project "zebra" has that word in its id, and
+// Walk is a control plane with two projects. Everything of the project "zebra" has that word in its id, and
 // "quagga" in what only its own people know: names, emails, metadata, amounts.
-type walk struct {
-	*plane
+type Walk struct {
+	*Plane
 	schemas map[string]any
-	victims map[string]string // ids of what belongs to zebra, by the part of a path before them
+	Victims map[string]string // ids of what belongs to zebra, by the part of a path before them
 }
 
-func newWalk(t *testing.T) *walk {
-	p := newPlane(t)
-	w := &walk{plane: p, victims: map[string]string{"accounts": "acme", "entities": "zebra-user", "statements": "2026-01", "nodes": "n2"}}
-	p.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"org"},{"id":"project"},{"id":"user"}]}`)
-	p.apply(fsm.PutAccount{ID: "globex"})
-	p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org"},{"id":"search","type":"project","parent":"eng"},{"id":"alice","type":"user","parent":"search"},
+func NewWalk(t *testing.T) *Walk {
+	p := NewPlane(t)
+	w := &Walk{Plane: p, Victims: map[string]string{"accounts": "acme", "entities": "zebra-user", "statements": "2026-01", "nodes": "n2"}}
+	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"org"},{"id":"project"},{"id":"user"}]}`)
+	p.Apply(fsm.PutAccount{ID: "globex"})
+	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org"},{"id":"search","type":"project","parent":"eng"},{"id":"alice","type":"user","parent":"search"},
 		{"id":"zebra","type":"project","parent":"eng","name":"quagga"},{"id":"zebra-user","type":"user","parent":"zebra","name":"quagga","metadata":{"note":"quagga"}}]}`)
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra-user","capability":"tokens","limit":10000,"cadence":"month"},{"entity":"zebra","capability":"tokens","limit":10000,"cadence":"month"}]}`)
-	budget := p.assignment("zebra-user", "tokens")
-	w.victims["assignments"] = budget.ID
-	p.must("PUT", "/v1/accounts/acme/policies/zebra-policy", `{"name":"quagga","budgets":[{"capability":"usd","limit":7,"cadence":"month"}]}`)
-	p.must("PUT", "/v1/accounts/acme/policies/zebra-policy/bindings", `{"entities":["zebra"]}`)
-	w.victims["policies"] = "zebra-policy"
-	w.victims["keys"] = p.must("POST", "/v1/accounts/acme/keys", `{"name":"quagga","entity":"zebra-user"}`).json["id"].(string)
-	p.must("PUT", "/v1/accounts/acme/roles/keeper", `{"tier":"project","permissions":["key:read"]}`) // roles are the account's, and no secret
-	w.victims["roles"] = "keeper"
-	w.victims["members"] = p.must("POST", "/v1/accounts/acme/members", `{"email":"quagga@acme.test","name":"quagga","roles":[{"role":"keeper","entity":"zebra"}]}`).json["id"].(string)
-	w.victims["tokens"] = "tok_zebra"
-	p.apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: TokenDigest("zebra")}})
-	w.event("zebra-event", "quagga", "zebra-user", "zebra", "eng", "acme")
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra-user","capability":"tokens","limit":10000,"cadence":"month"},{"entity":"zebra","capability":"tokens","limit":10000,"cadence":"month"}]}`)
+	budget := p.Assignment("zebra-user", "tokens")
+	w.Victims["assignments"] = budget.ID
+	p.Must("PUT", "/v1/accounts/acme/policies/zebra-policy", `{"name":"quagga","budgets":[{"capability":"usd","limit":7,"cadence":"month"}]}`)
+	p.Must("PUT", "/v1/accounts/acme/policies/zebra-policy/bindings", `{"entities":["zebra"]}`)
+	w.Victims["policies"] = "zebra-policy"
+	w.Victims["keys"] = p.Must("POST", "/v1/accounts/acme/keys", `{"name":"quagga","entity":"zebra-user"}`).JSON["id"].(string)
+	p.Must("PUT", "/v1/accounts/acme/roles/keeper", `{"tier":"project","permissions":["key:read"]}`) // roles are the account's, and no secret
+	w.Victims["roles"] = "keeper"
+	w.Victims["members"] = p.Must("POST", "/v1/accounts/acme/members", `{"email":"quagga@acme.test","name":"quagga","roles":[{"role":"keeper","entity":"zebra"}]}`).JSON["id"].(string)
+	w.Victims["tokens"] = "tok_zebra"
+	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: TokenDigest("zebra")}})
+	w.Event("zebra-event", "quagga", "zebra-user", "zebra", "eng", "acme")
 	at := time.Now().UnixMilli()
-	p.refusals = []enforcer.NodeRefusal{{Node: 1, Refusal: enforcer.Refusal{At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}}
+	p.Refusals = []enforcer.NodeRefusal{{Node: 1, Refusal: enforcer.Refusal{At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}}
 	return w
 }
 
-// event records an event of the first entity of a chain.
-func (w *walk) event(id, model string, chain ...string) {
+// Event records an event of the first entity of a chain.
+func (w *Walk) Event(id, model string, chain ...string) {
 	at := time.Now().UnixMilli()
-	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: chain[:1], Chain: chain, Model: model,
 		Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: at, ReceivedAt: at, Node: 1, Metadata: map[string]string{"model": model},
 	}}}}})
 }
 
-// colleague invites a member to an entity, and returns their id and that of their budget from the default "each".
-func (w *walk) colleague(name, entity string) (member, budget string) {
+// Colleague invites a member to an entity, and returns their id and that of their budget from the default "each".
+func (w *Walk) Colleague(name, entity string) (member, budget string) {
 	email := name + "@acme.test"
-	member = w.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).json["id"].(string)
-	w.apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, TokenDigest(name), access.Seed{name[0]})))
+	member = w.Must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).JSON["id"].(string)
+	w.Apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, TokenDigest(name), access.Seed{name[0]})))
 	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
-	w.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
-	w.machine.View(func(v *fsm.View) {
+	w.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
+	w.Machine.View(func(v *fsm.View) {
 		if all := v.BudgetsOf("acme", sp); len(all) > 0 {
 			budget = all[0].ID
 		}
@@ -68,17 +68,17 @@ func (w *walk) colleague(name, entity string) (member, budget string) {
 	return member, budget
 }
 
-// spent records a call of a member, some days ago.
-func (w *walk) spent(email, model string, usd int64, daysAgo int) {
+// Spent records a call of a member, some days ago.
+func (w *Walk) Spent(email, model string, usd int64, daysAgo int) {
 	at, id := time.Now().AddDate(0, 0, -daysAgo).UnixMilli(), fmt.Sprint(email, model, usd, daysAgo)
-	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: id, Hash: TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
 		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
 	}}}}})
 }
 
-func (w *walk) holders(t *testing.T) holders {
-	serve := Holders(w.config())
+func (w *Walk) Holders(t *testing.T) holders {
+	serve := Holders(w.Config())
 	return func(key, method, path, body string) client.HolderResponse {
 		return serve(t.Context(), "", client.HolderRequest{Key: key, IP: "192.0.2.1", Method: method, Target: client.HolderPrefix + path, Body: []byte(body)})
 	}

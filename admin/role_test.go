@@ -281,66 +281,66 @@ var roleMatrix = []roleCase{
 }
 
 // target replaces the {x} of a path by something made for this call.
-func (p *plane) target(path string) string {
+func (p *Plane) target(path string) string {
 	token := func(role fsm.Role, account string) string {
 		_, digest := NewToken()
 		id := "tok_" + ulid.Make().String()
-		p.apply(fsm.PutToken{Token: fsm.Token{ID: id, Name: "target", Role: role, Account: account, Digest: digest}})
+		p.Apply(fsm.PutToken{Token: fsm.Token{ID: id, Name: "target", Role: role, Account: account, Digest: digest}})
 		return id
 	}
 	switch {
 	case strings.Contains(path, "{default}"):
-		p.must("PUT", "/v1/accounts/acme/defaults/users", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`)
-		p.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "end_user:a"}}, Called: true})
+		p.Must("PUT", "/v1/accounts/acme/defaults/users", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`)
+		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "end_user:a"}}, Called: true})
 		return strings.ReplaceAll(path, "{default}", "users")
 	case strings.Contains(path, "{grant}"):
-		id := p.creditBudget("carol")
-		p.must("PUT", "/v1/accounts/acme/assignments/"+id+"/credit-grants/pack", `{"amount":1}`)
+		id := p.CreditBudget("carol")
+		p.Must("PUT", "/v1/accounts/acme/assignments/"+id+"/credit-grants/pack", `{"amount":1}`)
 		return strings.NewReplacer("{assignment}", id, "{grant}", "pack").Replace(path)
 	case strings.Contains(path, "{assignment}"):
-		r := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"carol","capability":"requests","limit":5,"cadence":"day"}]}`)
-		id := r.json["assignments"].([]any)[0].(map[string]any)["id"].(string)
+		r := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"carol","capability":"requests","limit":5,"cadence":"day"}]}`)
+		id := r.JSON["assignments"].([]any)[0].(map[string]any)["id"].(string)
 		if strings.Contains(path, "{raise}") {
-			raise := p.must("POST", "/v1/accounts/acme/assignments/"+id+"/raises", `{"amount":1}`)
-			path = strings.ReplaceAll(path, "{raise}", raise.json["id"].(string))
+			raise := p.Must("POST", "/v1/accounts/acme/assignments/"+id+"/raises", `{"amount":1}`)
+			path = strings.ReplaceAll(path, "{raise}", raise.JSON["id"].(string))
 		}
 		return strings.ReplaceAll(path, "{assignment}", id)
 	case strings.Contains(path, "{request}"):
-		r := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"carol","capability":"requests","limit":5,"cadence":"day"}]}`)
-		budget := r.json["assignments"].([]any)[0].(map[string]any)["id"].(string)
-		asked := p.call(p.token(fsm.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/requests", `{"amount":1,"assignment":"`+budget+`"}`)
-		return strings.ReplaceAll(path, "{request}", asked.json["id"].(string))
+		r := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"carol","capability":"requests","limit":5,"cadence":"day"}]}`)
+		budget := r.JSON["assignments"].([]any)[0].(map[string]any)["id"].(string)
+		asked := p.Call(p.Token(fsm.RoleAdmin, "acme"), "POST", "/v1/accounts/acme/requests", `{"amount":1,"assignment":"`+budget+`"}`)
+		return strings.ReplaceAll(path, "{request}", asked.JSON["id"].(string))
 	case strings.Contains(path, "{policy}"):
 		id := "p" + ulid.Make().String()
-		p.must("PUT", "/v1/accounts/acme/policies/"+id, `{}`)
+		p.Must("PUT", "/v1/accounts/acme/policies/"+id, `{}`)
 		return strings.ReplaceAll(path, "{policy}", id)
 	case strings.Contains(path, "{role}"):
 		id := "r" + ulid.Make().String()
-		p.must("PUT", "/v1/accounts/acme/roles/"+id, `{"tier":"project","permissions":["key:read"]}`)
+		p.Must("PUT", "/v1/accounts/acme/roles/"+id, `{"tier":"project","permissions":["key:read"]}`)
 		return strings.ReplaceAll(path, "{role}", id)
 	case strings.Contains(path, "{member}"):
-		r := p.must("POST", "/v1/accounts/acme/members", `{"email":"`+ulid.Make().String()+`@acme.test"}`)
-		return strings.ReplaceAll(path, "{member}", r.json["id"].(string))
+		r := p.Must("POST", "/v1/accounts/acme/members", `{"email":"`+ulid.Make().String()+`@acme.test"}`)
+		return strings.ReplaceAll(path, "{member}", r.JSON["id"].(string))
 	case strings.Contains(path, "{provider}"):
 		path = strings.ReplaceAll(path, "{provider}", "p"+ulid.Make().String())
-		p.must("PUT", strings.TrimSuffix(path, "/test"), `{"kind":"demo"}`)
+		p.Must("PUT", strings.TrimSuffix(path, "/test"), `{"kind":"demo"}`)
 		return path
 	case strings.Contains(path, "{server}"):
 		path = strings.ReplaceAll(path, "{server}", "s1")
-		p.must("PUT", strings.TrimSuffix(path, "/test"), `{"url":"https://example.com/mcp"}`)
+		p.Must("PUT", strings.TrimSuffix(path, "/test"), `{"url":"https://example.com/mcp"}`)
 		return path
 	case strings.Contains(path, "{sink}"):
 		path = strings.ReplaceAll(path, "{sink}", "s1") // an account has room for few
-		p.must("PUT", strings.TrimSuffix(path, "/test"), `{"type":"http","url":"https://example.com/calls"}`)
+		p.Must("PUT", strings.TrimSuffix(path, "/test"), `{"type":"http","url":"https://example.com/calls"}`)
 		return path
 	case strings.Contains(path, "{channel}"):
-		p.must("PUT", "/v1/accounts/acme/channels/c1", `{"type":"email","to":["ada@acme.test"],"status":"disabled"}`)
+		p.Must("PUT", "/v1/accounts/acme/channels/c1", `{"type":"email","to":["ada@acme.test"],"status":"disabled"}`)
 		return strings.NewReplacer("{channel}", "c1", "{delivery}", "dlv_0").Replace(path)
 	case strings.Contains(path, "{key}"):
-		r := p.must("POST", "/v1/accounts/acme/keys", `{"name":"target","entity":"alice"}`)
-		return strings.ReplaceAll(path, "{key}", r.json["id"].(string))
+		r := p.Must("POST", "/v1/accounts/acme/keys", `{"name":"target","entity":"alice"}`)
+		return strings.ReplaceAll(path, "{key}", r.JSON["id"].(string))
 	case strings.HasSuffix(path, "/scim"):
-		p.must("PUT", path, `{}`)
+		p.Must("PUT", path, `{}`)
 	case strings.Contains(path, "{root-token}"):
 		return strings.ReplaceAll(path, "{root-token}", token(fsm.RoleRoot, ""))
 	case strings.Contains(path, "{admin-token}"):
@@ -352,16 +352,16 @@ func (p *plane) target(path string) string {
 }
 
 func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.apply(fsm.PutAccount{ID: "globex"})
-	p.apply(fsm.DeadNode{Node: 2}) // so that it can be forfeited
-	p.settle("evt-1", p.assignment("bob", "usd"), 1)
-	p.used("evt-2", "2026-01-15T00:00:00Z", "gpt", 1)
-	p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bob","capability":"usd","limit":5,"cadence":"year"}]}`)
+	p := NewPlane(t)
+	p.Company()
+	p.Apply(fsm.PutAccount{ID: "globex"})
+	p.Apply(fsm.DeadNode{Node: 2}) // so that it can be forfeited
+	p.Settle("evt-1", p.Assignment("bob", "usd"), 1)
+	p.Used("evt-2", "2026-01-15T00:00:00Z", "gpt", 1)
+	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bob","capability":"usd","limit":5,"cadence":"year"}]}`)
 	secrets := []string{
-		p.token(fsm.RoleService, ""), p.token(fsm.RoleAuditor, ""), p.token(fsm.RoleAdmin, ""), p.root,
-		p.token(fsm.RoleService, "acme"), p.token(fsm.RoleAuditor, "acme"), p.token(fsm.RoleAdmin, "acme"), p.token(fsm.RoleAdmin, "globex"),
+		p.Token(fsm.RoleService, ""), p.Token(fsm.RoleAuditor, ""), p.Token(fsm.RoleAdmin, ""), p.Root,
+		p.Token(fsm.RoleService, "acme"), p.Token(fsm.RoleAuditor, "acme"), p.Token(fsm.RoleAdmin, "acme"), p.Token(fsm.RoleAdmin, "globex"),
 	}
 	names := []string{"service", "auditor", "admin", "root", "acme's service", "acme's auditor", "acme's admin", "globex's admin"}
 	codes := map[int]string{401: "unauthorized", 403: "forbidden", 404: "not_found"}
@@ -370,18 +370,18 @@ func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
 		covered[c.method+" "+c.path] = true
 		want := []int{c.service, c.auditor, c.admin, c.root, c.acmeService, c.acmeAuditor, c.acmeAdmin, c.globexAdmin}
 		for i, secret := range secrets {
-			r := p.call(secret, c.method, p.target(c.path), c.body)
-			if r.status != want[i] || codes[r.status] != "" && r.json["code"] != codes[r.status] {
-				t.Errorf("%s %s %s as %s: %d %s, want %d", c.method, c.path, c.body, names[i], r.status, r.body, want[i])
+			r := p.Call(secret, c.method, p.target(c.path), c.body)
+			if r.Status != want[i] || codes[r.Status] != "" && r.JSON["code"] != codes[r.Status] {
+				t.Errorf("%s %s %s as %s: %d %s, want %d", c.method, c.path, c.body, names[i], r.Status, r.Body, want[i])
 			}
-			if r.header.Get("Bursar-Index") == "" {
+			if r.Header.Get("Bursar-Index") == "" {
 				t.Errorf("%s %s as %s: no Bursar-Index", c.method, c.path, names[i])
 			}
 		}
 		for _, secret := range []string{"", "bt_unknown"} {
-			r := p.call(secret, c.method, c.path, c.body)
-			if r.status != 401 || r.json["code"] != "unauthorized" || r.header.Get("WWW-Authenticate") != "Bearer" {
-				t.Errorf("%s %s with token %q: %d %s, want 401", c.method, c.path, secret, r.status, r.body)
+			r := p.Call(secret, c.method, c.path, c.body)
+			if r.Status != 401 || r.JSON["code"] != "unauthorized" || r.Header.Get("WWW-Authenticate") != "Bearer" {
+				t.Errorf("%s %s with token %q: %d %s, want 401", c.method, c.path, secret, r.Status, r.Body)
 			}
 		}
 	}
@@ -407,8 +407,8 @@ func TestMatrixCoversTheContract(t *testing.T) {
 }
 
 func TestABackupTokenCanDoNothingElse(t *testing.T) {
-	p := newPlane(t)
-	token := p.must("POST", "/v1/tokens", `{"name":"nightly","role":"backup"}`).json["token"].(string)
+	p := NewPlane(t)
+	token := p.Must("POST", "/v1/tokens", `{"name":"nightly","role":"backup"}`).JSON["token"].(string)
 	opens := map[string]int{"POST /v1/cluster/backup": 200, "POST /v1/cluster/backup/report": 204,
 		"POST /v1/cluster/backup/state": 200, "GET /v1/cluster/backup/segment?ledger=acme&through=1": 404}
 	fill := strings.NewReplacer("{account}", "acme", "{", "", "}", "")
@@ -417,10 +417,10 @@ func TestABackupTokenCanDoNothingElse(t *testing.T) {
 		if !open {
 			want = 403
 		}
-		wantStatus(t, c.method+" "+c.path, p.call(token, c.method, fill.Replace(c.path), c.body), want)
+		WantStatus(t, c.method+" "+c.path, p.Call(token, c.method, fill.Replace(c.path), c.body), want)
 	}
-	if r := p.call(p.root, "POST", "/v1/tokens", `{"name":"x","role":"backup","account":"acme"}`); r.field() != "account" {
-		t.Errorf("a backup token of one account: %d %s", r.status, r.body)
+	if r := p.Call(p.Root, "POST", "/v1/tokens", `{"name":"x","role":"backup","account":"acme"}`); r.Field() != "account" {
+		t.Errorf("a backup token of one account: %d %s", r.Status, r.Body)
 	}
 	if fsm.Version2.Admits(fsm.PutToken{Token: fsm.Token{Role: fsm.RoleBackup}}) == nil {
 		t.Error("a cluster of version 2 takes a backup token")

@@ -9,26 +9,26 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) roleRoutes() {
+func (a *API) roleRoutes() {
 	const path = "/v1/accounts/{account}/roles"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-roles", tag: "members",
-		summary: "List an account's roles: the built-in ones, then its own", reach: ofAccount, needs: "role:read", at: anywhere}, a.listRoles)
-	handle(a, route{method: http.MethodPut, path: path + "/{id}", id: "put-role", tag: "members",
-		summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", reach: ofAccount, needs: "role:write"}, a.putRole)
-	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-role", tag: "members",
-		summary: "Delete a role that no member has", reach: ofAccount, needs: "role:write"}, a.deleteRole)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-roles", Tag: "members",
+		Summary: "List an account's roles: the built-in ones, then its own", Reach: OfAccount, Needs: "role:read", At: Anywhere}, a.listRoles)
+	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-role", Tag: "members",
+		Summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", Reach: OfAccount, Needs: "role:write"}, a.putRole)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-role", Tag: "members",
+		Summary: "Delete a role that no member has", Reach: OfAccount, Needs: "role:write"}, a.deleteRole)
 }
 
-func (a *api) listRoles(_ context.Context, in *accountInput) (*answer[client.List[client.Role]], error) {
-	out := answer[client.List[client.Role]]{Body: client.List[client.Role]{Items: []client.Role{}}}
+func (a *API) listRoles(_ context.Context, in *AccountInput) (*Response[client.List[client.Role]], error) {
+	out := Response[client.List[client.Role]]{Body: client.List[client.Role]{Items: []client.Role{}}}
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, r := range people.Of(v).Roles(in.Account) {
 			if r.ExistsAt(v.Version()) {
 				out.Body.Items = append(out.Body.Items, wireRole(r))
 			}
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	return &out, err
 }
@@ -39,21 +39,21 @@ type putRoleInput struct {
 	Body    client.Role
 }
 
-func (a *api) putRole(ctx context.Context, in *putRoleInput) (*answer[client.Role], error) {
-	who := whoAsks(ctx)
+func (a *API) putRole(ctx context.Context, in *putRoleInput) (*Response[client.Role], error) {
+	who := Caller(ctx)
 	r := people.Role{Account: in.Account, ID: in.ID, Name: in.Body.Name, Tier: in.Body.Tier}
 	for _, p := range in.Body.Permissions {
 		r.Permissions = append(r.Permissions, people.Permission(p))
 	}
-	if err := a.propose(ctx, people.Body(people.PutRole{By: who.by(in.Account), Role: r})); err != nil {
+	if err := a.Propose(ctx, people.Body(people.PutRole{By: who.By(in.Account), Role: r})); err != nil {
 		return nil, err
 	}
-	var out answer[client.Role]
+	var out Response[client.Role]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		stored := people.Of(v).Role(in.Account, in.ID)
 		if stored == nil {
-			return goneAgain("role", in.ID)
+			return GoneAgain("role", in.ID)
 		}
 		out.Body = wireRole(stored)
 		return nil
@@ -61,18 +61,18 @@ func (a *api) putRole(ctx context.Context, in *putRoleInput) (*answer[client.Rol
 	return &out, err
 }
 
-func (a *api) deleteRole(ctx context.Context, in *keyInput) (*done, error) {
-	who := whoAsks(ctx)
-	if err := a.propose(ctx, people.Body(people.DeleteRole{By: who.by(in.Account), Account: in.Account, ID: in.ID})); err != nil {
+func (a *API) deleteRole(ctx context.Context, in *ObjectInput) (*Done, error) {
+	who := Caller(ctx)
+	if err := a.Propose(ctx, people.Body(people.DeleteRole{By: who.By(in.Account), Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 func wireRole(r *people.Role) client.Role {
 	out := client.Role{
 		ID: r.ID, Name: r.Name, Tier: r.Tier, Builtin: r.Account == "", Permissions: []string{},
-		CreatedAt: momentOrNull(r.CreatedAt), UpdatedAt: momentOrNull(r.UpdatedAt),
+		CreatedAt: MomentOrNull(r.CreatedAt), UpdatedAt: MomentOrNull(r.UpdatedAt),
 	}
 	for _, p := range r.Permissions {
 		out.Permissions = append(out.Permissions, string(p))

@@ -9,21 +9,21 @@ import (
 
 // New returns the complete handler of the control plane.
 func New(c Config) http.Handler {
-	a := newAPI(c)
+	a := NewAPI(c)
 	registerRoutes(a, c)
 	return a.Handler()
 }
 
-func describedAPI() *api {
-	a := newAPI(Config{})
+func describedAPI() *API {
+	a := NewAPI(Config{})
 	a.DescribeResponses()
 	registerRoutes(a, Config{})
 	return a
 }
 
-func registerRoutes(a *api, c Config) {
-	describeAccount(a.openapi.Components.Schemas)
-	describeProvider(a.openapi.Components.Schemas)
+func registerRoutes(a *API, c Config) {
+	describeAccount(a.OpenAPI().Components.Schemas)
+	describeProvider(a.OpenAPI().Components.Schemas)
 	a.accountRoutes()
 	a.erasureRoutes()
 	a.deletionRoutes()
@@ -84,20 +84,20 @@ func registerRoutes(a *api, c Config) {
 	a.setupRoutes()
 	a.myRoutes()
 	a.loginRoutes()
-	a.oauthRoutes(a.mux)
+	a.oauthRoutes(a.Mux())
 	a.resetRoutes()
 	a.forgotRoutes()
 	a.totpRoutes()
 	a.passkeyRoutes()
-	a.oidcRoutes(a.mux)
+	a.oidcRoutes(a.Mux())
 	a.identityProviderRoutes()
 	a.auditRoutes()
 	a.directoryRoutes()
-	a.scimRoutes(a.mux)
+	a.scimRoutes(a.Mux())
 	a.clusterRoutes()
 	a.backupRoutes()
-	a.probeRoutes(a.mux, c.Gatherer)
-	a.consoleRoutes(a.mux)
+	a.probeRoutes(a.Mux(), c.Gatherer)
+	a.consoleRoutes(a.Mux())
 	a.ServeDocument(Document)
 }
 
@@ -108,8 +108,8 @@ func Document() []byte { return describedAPI().Document() }
 // They pass the same guard as the control plane's routes, but only API keys and trusted tokens open them. It also
 // serves the paths of OAuth. Of c it uses Cluster, Machine, Reserved, Outside, Tokens, Ready, NodeName and Logger.
 func Holders(c Config) func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
-	a := newAPI(c)
+	a := NewAPI(c)
 	a.holderRoutes()
-	a.oauthRoutes(a.mux)
+	a.oauthRoutes(a.Mux())
 	return a.HolderHandler()
 }

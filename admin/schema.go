@@ -166,7 +166,7 @@ func (c *checker) object(s *huma.Schema, path string, depth int) error {
 			break
 		}
 		key := tok.(string) // the decoder allows nothing else here
-		at := join(path, key)
+		at := JoinPath(path, key)
 		if seen[key] {
 			c.wrong(at, "is given more than once")
 		}
@@ -180,13 +180,13 @@ func (c *checker) object(s *huma.Schema, path string, depth int) error {
 	}
 	for _, name := range s.Required {
 		if !seen[name] && !s.Properties[name].ReadOnly {
-			c.wrong(join(path, name), "%s", c.required(s.Properties[name]))
+			c.wrong(JoinPath(path, name), "%s", c.required(s.Properties[name]))
 		}
 	}
 	given := func(one *huma.Schema) bool { return seen[one.Required[0]] }
 	if len(s.AnyOf) > 0 && !slices.ContainsFunc(s.AnyOf, given) { // see api.describeAccount
 		name := s.AnyOf[0].Required[0]
-		c.wrong(join(path, name), "%s", c.required(s.Properties[name]))
+		c.wrong(JoinPath(path, name), "%s", c.required(s.Properties[name]))
 	}
 	return nil
 }
@@ -387,7 +387,7 @@ func typeName(s *huma.Schema) string {
 	return name
 }
 
-func join(path, key string) string {
+func JoinPath(path, key string) string {
 	if path == "" {
 		return key
 	}

@@ -88,7 +88,7 @@ func TestCheckDocumentBoundsItsAnswer(t *testing.T) {
 	registry, schema := assignmentsSchema()
 	items := strings.TrimSuffix(strings.Repeat(`{"a":1},`, 1001), ",")
 	fields := checkDocument(registry, schema, []byte(`{"assignments":[`+items+`]}`))
-	if p := invalidFields(fields); len(p.Errors) != maxFieldErrors {
+	if p := InvalidFields(fields); len(p.Errors) != maxFieldErrors {
 		t.Errorf("%d fields named, want %d", len(p.Errors), maxFieldErrors)
 	}
 }

@@ -25,8 +25,8 @@ import (
 // scimPath is where directories find us.
 const scimPath = "/scim/v2"
 
-func (a *api) scimRoutes(mux *http.ServeMux) {
-	server := scimServer(a.outside.PublicURL, scimUsers{a}, scimGroups{a})
+func (a *API) scimRoutes(mux *http.ServeMux) {
+	server := scimServer(a.Outside().PublicURL, scimUsers{a}, scimGroups{a})
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		c, err := a.directoryOf(r)
 		if err != nil {
@@ -34,8 +34,8 @@ func (a *api) scimRoutes(mux *http.ServeMux) {
 			return
 		}
 		who := fsm.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}
-		who.IP, who.Agent = sender(r)
-		ctx := context.WithValue(asActor(r.Context(), who), directoryKey{}, c)
+		who.IP, who.Agent = SenderOf(r)
+		ctx := context.WithValue(AsActor(r.Context(), who), directoryKey{}, c)
 		server.ServeHTTP(w, r.WithContext(ctx))
 	}
 	mux.HandleFunc(scimPath, handler)
@@ -44,16 +44,16 @@ func (a *api) scimRoutes(mux *http.ServeMux) {
 
 // directoryOf finds the directory that calls, by its token. As in the guard, one that was revoked is refused
 // by a node that was cut off, too.
-func (a *api) directoryOf(r *http.Request) (*scimCaller, error) {
+func (a *API) directoryOf(r *http.Request) (*scimCaller, error) {
 	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	c := &scimCaller{digest: TokenDigest(strings.TrimSpace(secret))}
-	if !strings.EqualFold(scheme, "Bearer") || len(secret) > maxAuthorizationBytes {
+	if !strings.EqualFold(scheme, "Bearer") || len(secret) > MaxAuthorizationBytes {
 		return nil, errDirectoryToken
 	}
-	if err := a.barrier(r.Context()); err != nil {
+	if err := a.Barrier(r.Context()); err != nil {
 		return nil, err
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		if d := people.Of(v).DirectoryOf(c.digest); d != nil && subtle.ConstantTimeCompare(d.Digest[:], c.digest[:]) == 1 {
 			c.account = d.Account
 		}
@@ -76,19 +76,19 @@ type scimCaller struct {
 func directory(r *http.Request) *scimCaller { return r.Context().Value(directoryKey{}).(*scimCaller) }
 
 // proposeSCIM commits what a directory says.
-func (a *api) proposeSCIM(r *http.Request, c people.Command) error {
-	err := a.propose(r.Context(), people.Body(c))
+func (a *API) proposeSCIM(r *http.Request, c people.Command) error {
+	err := a.Propose(r.Context(), people.Body(c))
 	if err == nil {
 		return nil
 	}
-	p := problemOf(err)
-	a.logProblem(r.Context(), p, "")
+	p := ProblemOf(err)
+	a.LogProblem(r.Context(), p, "")
 	return scimError(p)
 }
 
 // scimError converts an error.
 func scimError(err error) error {
-	p := problemOf(err)
+	p := ProblemOf(err)
 	e := &scim.Error{Status: p.Status, Detail: p.Detail}
 	switch p.Status {
 	case http.StatusConflict:
@@ -99,4 +99,4 @@ func scimError(err error) error {
 	return e
 }
 
-var errDirectoryToken = newProblem(http.StatusUnauthorized, codeUnauthed, "the token is not that of a connected directory; bursar scim connect gives one")
+var errDirectoryToken = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "the token is not that of a connected directory; bursar scim connect gives one")

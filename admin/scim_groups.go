@@ -13,7 +13,7 @@ import (
 )
 
 // scimGroups are the groups of the calling directory. It implements scim.Handler.
-type scimGroups struct{ a *api }
+type scimGroups struct{ a *API }
 
 // Create makes a group.
 func (h scimGroups) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {
@@ -25,7 +25,7 @@ func (h scimGroups) Create(r *http.Request, attributes scim.Resource) (scim.Reso
 // Get returns a group.
 func (h scimGroups) Get(r *http.Request, id string) (x scim.Resource, err error) {
 	found := false
-	h.a.machine.View(func(v *fsm.View) {
+	h.a.Machine().View(func(v *fsm.View) {
 		if g := people.Of(v).Group(directory(r).account, id); g != nil {
 			x, found = scimGroup(v, g, withMembers(r)), true
 		}
@@ -41,7 +41,7 @@ func withMembers(r *http.Request) bool { return !scim.Excludes(r, "members") }
 
 // List lists groups in the order in which they came.
 func (h scimGroups) List(r *http.Request, q scim.Query) (page scim.Page, err error) {
-	h.a.machine.View(func(v *fsm.View) {
+	h.a.Machine().View(func(v *fsm.View) {
 		name, text := q.Equality()
 		groups := slices.DeleteFunc(slices.Clone(people.Of(v).Groups(directory(r).account)), func(g *people.Group) bool {
 			if name == "displayName" {

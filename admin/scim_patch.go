@@ -131,7 +131,7 @@ func changeMembers(c *people.PutGroup, op scim.Operation) error {
 	if op.Path.Filter != nil { // Okta's way to name one
 		p, id, ok := op.Path.Filter.Equality()
 		if !ok || !strings.EqualFold(p.Name, "value") {
-			return invalidField("path", "has a filter that is not supported; members are named as members[value eq \"mem_…\"]")
+			return InvalidField("path", "has a filter that is not supported; members are named as members[value eq \"mem_…\"]")
 		}
 		ids = []string{id}
 	}

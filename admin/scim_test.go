@@ -13,113 +13,113 @@ import (
 )
 
 func TestAPasswordThatAnotherAccountChoseOpensNothingWhenADirectoryBringsSomebodyBack(t *testing.T) {
-	d := newDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
-	id := d.create("ada@acme.test")
-	d.patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
-	d.must("POST", "/v1/accounts/acme/members/"+id+"/resume", "")
-	if status, _ := d.member(id); status != "invited" {
+	d := NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
+	id := d.Create("ada@acme.test")
+	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
+	d.Must("POST", "/v1/accounts/acme/members/"+id+"/resume", "")
+	if status, _ := d.Member(id); status != "invited" {
 		t.Errorf("somebody who has never joined is %s when people let him in again", status)
 	}
-	d.patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
-	d.patch("/Users/"+id, `{"op":"replace","value":{"active":true}}`)
-	if status, _ := d.member(id); status != "invited" {
+	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
+	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":true}}`)
+	if status, _ := d.Member(id); status != "invited" {
 		t.Errorf("somebody who has never joined is %s when he is back", status)
 	}
 }
 
 func TestJoinersMoversAndLeaversAsOktaSendsThem(t *testing.T) {
-	d := newDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
-	if r := d.do(200, "GET", `/Users?filter=userName%20eq%20%22ada%40acme.test%22&startIndex=1&count=100`, ""); r.json["totalResults"] != 0.0 {
-		t.Errorf("%s", r.body)
+	d := NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
+	if r := d.Do(200, "GET", `/Users?filter=userName%20eq%20%22ada%40acme.test%22&startIndex=1&count=100`, ""); r.JSON["totalResults"] != 0.0 {
+		t.Errorf("%s", r.Body)
 	}
-	id := d.create("ada@acme.test")
-	if status, _ := d.member(id); status != "invited" {
+	id := d.Create("ada@acme.test")
+	if status, _ := d.Member(id); status != "invited" {
 		t.Errorf("a joiner is %s", status)
 	}
-	d.do(409, "POST", "/Users", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":"ADA@acme.test","active":true}`)
-	if r := d.do(200, "GET", `/Users?filter=userName%20eq%20%22Ada%40acme.test%22`, ""); r.json["totalResults"] != 1.0 {
-		t.Errorf("%s", r.body)
+	d.Do(409, "POST", "/Users", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":"ADA@acme.test","active":true}`)
+	if r := d.Do(200, "GET", `/Users?filter=userName%20eq%20%22Ada%40acme.test%22`, ""); r.JSON["totalResults"] != 1.0 {
+		t.Errorf("%s", r.Body)
 	}
-	group := d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Engineers","members":[]}`).json["id"].(string)
-	d.patch("/Groups/"+group, `{"op":"add","path":"members","value":[{"value":"`+id+`","display":"ada@acme.test"}]}`)
-	if _, roles := d.member(id); roles != "auditor@acme" {
+	group := d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Engineers","members":[]}`).JSON["id"].(string)
+	d.Patch("/Groups/"+group, `{"op":"add","path":"members","value":[{"value":"`+id+`","display":"ada@acme.test"}]}`)
+	if _, roles := d.Member(id); roles != "auditor@acme" {
 		t.Errorf("a group's member has %q", roles)
 	}
-	d.patch("/Groups/"+group, `{"op":"replace","value":{"id":"`+group+`","displayName":"Interns"}}`)
-	if _, roles := d.member(id); roles != "" {
+	d.Patch("/Groups/"+group, `{"op":"replace","value":{"id":"`+group+`","displayName":"Interns"}}`)
+	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("a group that gives nothing gives %q", roles)
 	}
-	d.patch("/Groups/"+group, `{"op":"replace","value":{"displayName":"Engineers"}}`)
-	d.patch("/Groups/"+group, `{"op":"remove","path":"members[value eq \"`+id+`\"]"}`)
-	if _, roles := d.member(id); roles != "" {
+	d.Patch("/Groups/"+group, `{"op":"replace","value":{"displayName":"Engineers"}}`)
+	d.Patch("/Groups/"+group, `{"op":"remove","path":"members[value eq \"`+id+`\"]"}`)
+	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("a mover still has %q", roles)
 	}
-	d.patch("/Groups/"+group, `{"op":"replace","path":"members","value":[{"value":"`+id+`"}]}`)
-	d.patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
-	if status, roles := d.member(id); status != "suspended" || roles != "" {
+	d.Patch("/Groups/"+group, `{"op":"replace","path":"members","value":[{"value":"`+id+`"}]}`)
+	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
+	if status, roles := d.Member(id); status != "suspended" || roles != "" {
 		t.Errorf("a leaver is %s with %q", status, roles)
 	}
-	d.patch("/Users/"+id, `{"op":"replace","value":{"active":true}}`)
-	if status, roles := d.member(id); status != "invited" || roles != "auditor@acme" { // she has never signed in
+	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":true}}`)
+	if status, roles := d.Member(id); status != "invited" || roles != "auditor@acme" { // she has never signed in
 		t.Errorf("back again: %s with %q", status, roles)
 	}
-	d.do(204, "DELETE", "/Users/"+id, "")
-	d.do(404, "GET", "/Users/"+id, "")
-	if r := d.call(d.root, "GET", "/v1/accounts/acme/members/"+id, ""); r.status != http.StatusNotFound {
-		t.Errorf("after DELETE: %s", r.body)
+	d.Do(204, "DELETE", "/Users/"+id, "")
+	d.Do(404, "GET", "/Users/"+id, "")
+	if r := d.Call(d.Root, "GET", "/v1/accounts/acme/members/"+id, ""); r.Status != http.StatusNotFound {
+		t.Errorf("after DELETE: %s", r.Body)
 	}
-	if again := d.create("ada@acme.test"); again != id {
+	if again := d.Create("ada@acme.test"); again != id {
 		t.Errorf("she comes back as %s and was %s", again, id)
 	}
-	if v := d.must("GET", "/v1/accounts/acme/audit/verify", ""); v.json["valid"] != true {
-		t.Errorf("%s", v.body)
+	if v := d.Must("GET", "/v1/accounts/acme/audit/verify", ""); v.JSON["valid"] != true {
+		t.Errorf("%s", v.Body)
 	}
 }
 
 func TestJoinersMoversAndLeaversAsEntraSendsThem(t *testing.T) {
-	d := newDirectory(t, `{"group":"g-1","role":"auditor","entity":"acme"}`)
-	id := d.do(201, "POST", "/Users", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User","urn:ietf:params:scim:schemas:extension:enterprise:2.0:User"],"externalId":"58342554-38d6-4ec8-948c-50044d0a33fd","userName":"ada@acme.test","active":true,
-		"displayName":"Ada","emails":[{"primary":true,"type":"work","value":"ada@acme.test"}],"meta":{"resourceType":"User"},"name":{"formatted":"Ada Lovelace","familyName":"Lovelace","givenName":"Ada"},"roles":[]}`).json["id"].(string)
-	group := d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group","http://schemas.microsoft.com/2006/11/ResourceManagement/ADSCIM/2.0/Group"],"externalId":"g-1","displayName":"bursar-auditors","meta":{"resourceType":"Group"}}`).json["id"].(string)
-	if r := d.do(200, "GET", `/Groups?excludedAttributes=members&filter=displayName+eq+%22bursar-auditors%22`, ""); r.json["totalResults"] != 1.0 || strings.Contains(string(r.body), "members") {
-		t.Errorf("%s", r.body)
+	d := NewDirectory(t, `{"group":"g-1","role":"auditor","entity":"acme"}`)
+	id := d.Do(201, "POST", "/Users", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User","urn:ietf:params:scim:schemas:extension:enterprise:2.0:User"],"externalId":"58342554-38d6-4ec8-948c-50044d0a33fd","userName":"ada@acme.test","active":true,
+		"displayName":"Ada","emails":[{"primary":true,"type":"work","value":"ada@acme.test"}],"meta":{"resourceType":"User"},"name":{"formatted":"Ada Lovelace","familyName":"Lovelace","givenName":"Ada"},"roles":[]}`).JSON["id"].(string)
+	group := d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group","http://schemas.microsoft.com/2006/11/ResourceManagement/ADSCIM/2.0/Group"],"externalId":"g-1","displayName":"bursar-auditors","meta":{"resourceType":"Group"}}`).JSON["id"].(string)
+	if r := d.Do(200, "GET", `/Groups?excludedAttributes=members&filter=displayName+eq+%22bursar-auditors%22`, ""); r.JSON["totalResults"] != 1.0 || strings.Contains(string(r.Body), "members") {
+		t.Errorf("%s", r.Body)
 	}
-	d.patch("/Groups/"+group, `{"op":"Add","path":"members","value":[{"value":"`+id+`"}]}`)
-	if _, roles := d.member(id); roles != "auditor@acme" {
+	d.Patch("/Groups/"+group, `{"op":"Add","path":"members","value":[{"value":"`+id+`"}]}`)
+	if _, roles := d.Member(id); roles != "auditor@acme" {
 		t.Errorf("a group, named by its external id, gives %q", roles)
 	}
-	r := d.patch("/Users/"+id, `{"op":"Replace","path":"displayName","value":"Ada B."},{"op":"Add","path":"emails[type eq \"work\"].value","value":"byron@acme.test"},{"op":"replace","value":{"name.familyName":"Byron","urn:ietf:params:scim:schemas:extension:enterprise:2.0:User:department":"fin"}}`)
-	if r.json["displayName"] != "Ada B." || r.json["name"].(map[string]any)["familyName"] != "Byron" || !strings.Contains(string(r.body), "byron@acme.test") {
-		t.Errorf("%s", r.body)
+	r := d.Patch("/Users/"+id, `{"op":"Replace","path":"displayName","value":"Ada B."},{"op":"Add","path":"emails[type eq \"work\"].value","value":"byron@acme.test"},{"op":"replace","value":{"name.familyName":"Byron","urn:ietf:params:scim:schemas:extension:enterprise:2.0:User:department":"fin"}}`)
+	if r.JSON["displayName"] != "Ada B." || r.JSON["name"].(map[string]any)["familyName"] != "Byron" || !strings.Contains(string(r.Body), "byron@acme.test") {
+		t.Errorf("%s", r.Body)
 	}
-	if x := d.must("GET", "/v1/accounts/acme/members/"+id, ""); x.json["email"] != "ada@acme.test" {
-		t.Errorf("a directory has changed with which address somebody signs in: %s", x.body)
+	if x := d.Must("GET", "/v1/accounts/acme/members/"+id, ""); x.JSON["email"] != "ada@acme.test" {
+		t.Errorf("a directory has changed with which address somebody signs in: %s", x.Body)
 	}
-	d.patch("/Groups/"+group, `{"op":"Remove","path":"members","value":[{"value":"`+id+`"}]}`)
-	if _, roles := d.member(id); roles != "" {
+	d.Patch("/Groups/"+group, `{"op":"Remove","path":"members","value":[{"value":"`+id+`"}]}`)
+	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("a mover still has %q", roles)
 	}
-	d.patch("/Users/"+id, `{"op":"Replace","path":"active","value":"False"}`)
-	if status, _ := d.member(id); status != "suspended" {
+	d.Patch("/Users/"+id, `{"op":"Replace","path":"active","value":"False"}`)
+	if status, _ := d.Member(id); status != "suspended" {
 		t.Errorf("a leaver, as Entra says it by default, is %s", status)
 	}
-	d.do(200, "GET", "/ServiceProviderConfig", "")
-	d.do(200, "GET", "/Schemas", "")
+	d.Do(200, "GET", "/ServiceProviderConfig", "")
+	d.Do(200, "GET", "/Schemas", "")
 }
 
 func TestARemovedAttributeIsGoneUntilItIsSetAgain(t *testing.T) {
-	d := newDirectory(t, "")
-	id := d.create("ada@acme.test")
-	if r := d.patch("/Users/"+id, `{"op":"replace","path":"emails[type eq \"work\"].primary","value":"False"}`); !strings.Contains(string(r.body), `"primary":false`) {
-		t.Errorf("%s", r.body)
+	d := NewDirectory(t, "")
+	id := d.Create("ada@acme.test")
+	if r := d.Patch("/Users/"+id, `{"op":"replace","path":"emails[type eq \"work\"].primary","value":"False"}`); !strings.Contains(string(r.Body), `"primary":false`) {
+		t.Errorf("%s", r.Body)
 	}
 	for name, value := range map[string]string{"active": `true`, "displayName": `"Ada"`, "emails": `[{"value":"a@acme.test"}]`, "name": `{"givenName":"Ada"}`} {
 		remove, add := `{"op":"remove","path":"`+name+`"}`, `{"op":"add","path":"`+name+`","value":`+value+`}`
 		for _, ops := range []string{remove, add, add + "," + remove, remove + "," + add} {
-			if r := d.patch("/Users/"+id, ops); (r.json[name] != nil) != strings.HasSuffix(ops, add) {
-				t.Errorf("after %s: %s", ops, r.body)
+			if r := d.Patch("/Users/"+id, ops); (r.JSON[name] != nil) != strings.HasSuffix(ops, add) {
+				t.Errorf("after %s: %s", ops, r.Body)
 			}
-			if status, _ := d.member(id); status != "invited" {
+			if status, _ := d.Member(id); status != "invited" {
 				t.Errorf("after %s she is %s", ops, status)
 			}
 		}
@@ -127,99 +127,99 @@ func TestARemovedAttributeIsGoneUntilItIsSetAgain(t *testing.T) {
 }
 
 func TestTheLastOwnerStaysWhateverTheDirectorySays(t *testing.T) {
-	d := newDirectory(t, `{"group":"Admins","role":"owner","entity":"acme"}`)
-	id := d.create("ada@acme.test")
-	d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Admins","members":[{"value":"`+id+`"}]}`)
-	d.activate(id)
-	if status, roles := d.member(id); status != "active" || roles != "owner@acme" {
+	d := NewDirectory(t, `{"group":"Admins","role":"owner","entity":"acme"}`)
+	id := d.Create("ada@acme.test")
+	d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Admins","members":[{"value":"`+id+`"}]}`)
+	d.Activate(id)
+	if status, roles := d.Member(id); status != "active" || roles != "owner@acme" {
 		t.Fatalf("%s with %q", status, roles)
 	}
-	r := d.patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
-	if r.json["active"] != false {
-		t.Errorf("the directory would send it for ever: %s", r.body)
+	r := d.Patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
+	if r.JSON["active"] != false {
+		t.Errorf("the directory would send it for ever: %s", r.Body)
 	}
-	d.do(204, "DELETE", "/Users/"+id, "")
-	if status, roles := d.member(id); status != "active" || roles != "owner@acme" {
+	d.Do(204, "DELETE", "/Users/"+id, "")
+	if status, roles := d.Member(id); status != "active" || roles != "owner@acme" {
 		t.Errorf("the last owner is %s with %q", status, roles)
 	}
-	if r := d.must("GET", "/v1/accounts/acme/audit?outcome=refused", ""); !strings.Contains(string(r.body), "last active owner") {
-		t.Errorf("nobody is told: %s", r.body)
+	if r := d.Must("GET", "/v1/accounts/acme/audit?outcome=refused", ""); !strings.Contains(string(r.Body), "last active owner") {
+		t.Errorf("nobody is told: %s", r.Body)
 	}
 }
 
 func TestPeoplesDecisionsOutliveASync(t *testing.T) {
-	d := newDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
-	id := d.create("ada@acme.test")
-	d.activate(id)
-	d.must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
-	other := d.create("bob@acme.test")
-	d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Engineers","members":[{"value":"`+id+`"},{"value":"`+other+`"}]}`)
-	if _, roles := d.member(id); roles != "owner@acme auditor@acme" {
+	d := NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
+	id := d.Create("ada@acme.test")
+	d.Activate(id)
+	d.Must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
+	other := d.Create("bob@acme.test")
+	d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Engineers","members":[{"value":"`+id+`"},{"value":"`+other+`"}]}`)
+	if _, roles := d.Member(id); roles != "owner@acme auditor@acme" {
 		t.Errorf("%q", roles)
 	}
-	d.must("PUT", "/v1/accounts/acme/scim", `{"roles":[]}`)
-	if _, roles := d.member(id); roles != "owner@acme" {
+	d.Must("PUT", "/v1/accounts/acme/scim", `{"roles":[]}`)
+	if _, roles := d.Member(id); roles != "owner@acme" {
 		t.Errorf("a role that people gave went with the group's: %q", roles)
 	}
-	d.activate(other)
-	d.must("POST", "/v1/accounts/acme/members/"+other+"/suspend", "")
-	d.do(200, "PUT", "/Users/"+other, `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":"bob@acme.test","active":true}`)
-	if status, _ := d.member(other); status != "suspended" {
+	d.Activate(other)
+	d.Must("POST", "/v1/accounts/acme/members/"+other+"/suspend", "")
+	d.Do(200, "PUT", "/Users/"+other, `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":"bob@acme.test","active":true}`)
+	if status, _ := d.Member(other); status != "suspended" {
 		t.Errorf("a nightly sync has let in whom people suspended: %s", status)
 	}
 }
 
 func TestADirectoryReachesItsAccountAlone(t *testing.T) {
-	d := newDirectory(t, "")
-	d.must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
-	globex := &scimClient{d.plane, d.must("PUT", "/v1/accounts/globex/scim", `{}`).json["token"].(string)}
-	id := d.create("ada@acme.test")
-	globex.do(404, "GET", "/Users/"+id, "")
-	globex.do(404, "DELETE", "/Users/"+id, "")
-	if r := globex.do(200, "GET", "/Users", ""); r.json["totalResults"] != 0.0 {
-		t.Errorf("%s", r.body)
+	d := NewDirectory(t, "")
+	d.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
+	globex := &SCIMClient{d.Plane, d.Must("PUT", "/v1/accounts/globex/scim", `{}`).JSON["token"].(string)}
+	id := d.Create("ada@acme.test")
+	globex.Do(404, "GET", "/Users/"+id, "")
+	globex.Do(404, "DELETE", "/Users/"+id, "")
+	if r := globex.Do(200, "GET", "/Users", ""); r.JSON["totalResults"] != 0.0 {
+		t.Errorf("%s", r.Body)
 	}
-	same := globex.create("ada@acme.test") // the same person, and another member
-	globex.patch("/Users/"+same, `{"op":"replace","value":{"active":false}}`)
-	if status, _ := d.member(id); status != "invited" {
+	same := globex.Create("ada@acme.test") // the same person, and another member
+	globex.Patch("/Users/"+same, `{"op":"replace","value":{"active":false}}`)
+	if status, _ := d.Member(id); status != "invited" {
 		t.Errorf("another account's directory has made her %s", status)
 	}
-	for _, token := range []string{"", "bt_nobody", d.root} {
-		if r := d.call(token, "GET", scimPath+"/Users", ""); r.status != http.StatusUnauthorized {
-			t.Errorf("with token %q: %d", token, r.status)
+	for _, token := range []string{"", "bt_nobody", d.Root} {
+		if r := d.Call(token, "GET", scimPath+"/Users", ""); r.Status != http.StatusUnauthorized {
+			t.Errorf("with token %q: %d", token, r.Status)
 		}
 	}
-	if r := d.call(d.token, "GET", "/v1/accounts/acme", ""); r.status != http.StatusUnauthorized {
-		t.Errorf("the directory's token opens the rest: %d", r.status)
+	if r := d.Call(d.Token, "GET", "/v1/accounts/acme", ""); r.Status != http.StatusUnauthorized {
+		t.Errorf("the directory's token opens the rest: %d", r.Status)
 	}
-	next := d.must("POST", "/v1/accounts/acme/scim/rotate", "").json["token"].(string)
-	d.do(401, "GET", "/Users", "")
-	d.token = next
-	d.do(200, "GET", "/Users", "")
-	d.must("DELETE", "/v1/accounts/acme/scim", "")
-	d.do(401, "GET", "/Users", "")
-	if status, _ := d.member(id); status != "invited" {
+	next := d.Must("POST", "/v1/accounts/acme/scim/rotate", "").JSON["token"].(string)
+	d.Do(401, "GET", "/Users", "")
+	d.Token = next
+	d.Do(200, "GET", "/Users", "")
+	d.Must("DELETE", "/v1/accounts/acme/scim", "")
+	d.Do(401, "GET", "/Users", "")
+	if status, _ := d.Member(id); status != "invited" {
 		t.Errorf("a member went with the directory: %s", status)
 	}
 }
 
 func TestTheKeysOfLeaversAreListed(t *testing.T) {
-	d := newDirectory(t, "")
-	id := d.create("ada@acme.test")
-	d.must("POST", "/v1/accounts/acme/keys", `{"name":"hers","entity":"alice"}`)
-	d.activate(id)
-	d.newMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner cannot leave
-	d.must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
-	if r := d.call(d.tokenOf("acme", id), "POST", "/v1/accounts/acme/keys", `{"name":"nightly","entity":"alice"}`); r.status != http.StatusOK {
-		t.Fatalf("%d %s", r.status, r.body)
+	d := NewDirectory(t, "")
+	id := d.Create("ada@acme.test")
+	d.Must("POST", "/v1/accounts/acme/keys", `{"name":"hers","entity":"alice"}`)
+	d.Activate(id)
+	d.NewMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner cannot leave
+	d.Must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
+	if r := d.Call(d.TokenOf("acme", id), "POST", "/v1/accounts/acme/keys", `{"name":"nightly","entity":"alice"}`); r.Status != http.StatusOK {
+		t.Fatalf("%d %s", r.Status, r.Body)
 	}
-	if r := d.must("GET", "/v1/accounts/acme/leavers", ""); len(r.json["items"].([]any)) != 0 {
-		t.Errorf("nobody has left: %s", r.body)
+	if r := d.Must("GET", "/v1/accounts/acme/leavers", ""); len(r.JSON["items"].([]any)) != 0 {
+		t.Errorf("nobody has left: %s", r.Body)
 	}
-	d.patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
-	r := d.must("GET", "/v1/accounts/acme/leavers", "")
-	if list := r.json["items"].([]any); len(list) != 1 || strings.Count(string(r.body), "nightly") != 1 || strings.Contains(string(r.body), "hers") {
-		t.Errorf("%s", r.body)
+	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
+	r := d.Must("GET", "/v1/accounts/acme/leavers", "")
+	if list := r.JSON["items"].([]any); len(list) != 1 || strings.Count(string(r.Body), "nightly") != 1 || strings.Contains(string(r.Body), "hers") {
+		t.Errorf("%s", r.Body)
 	}
 }
 
@@ -267,30 +267,30 @@ func FuzzSCIMPatch(f *testing.F) {
 }
 
 func TestADirectoryBringsBackNothingThatWasTaken(t *testing.T) {
-	d := newDirectory(t, `{"group":"Finance","role":"auditor","entity":"acme"}`)
-	group := "/Groups/" + d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Finance"}`).json["id"].(string)
-	id := d.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`).json["id"].(string)
+	d := NewDirectory(t, `{"group":"Finance","role":"auditor","entity":"acme"}`)
+	group := "/Groups/" + d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Finance"}`).JSON["id"].(string)
+	id := d.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`).JSON["id"].(string)
 	const nightly = `{"op":"replace","value":{"active":true}}`
 	add := `{"op":"add","path":"members","value":[{"value":"` + id + `"}]}`
 
-	d.activate(id)
-	d.must("POST", "/v1/accounts/acme/members/"+id+"/suspend", "")
-	d.patch("/Users/"+id, nightly)
-	if status, _ := d.member(id); status != "suspended" {
+	d.Activate(id)
+	d.Must("POST", "/v1/accounts/acme/members/"+id+"/suspend", "")
+	d.Patch("/Users/"+id, nightly)
+	if status, _ := d.Member(id); status != "suspended" {
 		t.Errorf("people suspended her before the directory's first word of her, and she is %s", status)
 	}
 
-	d.patch(group, add+`,{"op":"remove","path":"members","value":[{"value":"`+id+`"}]}`)
-	if _, roles := d.member(id); roles != "" {
+	d.Patch(group, add+`,{"op":"remove","path":"members","value":[{"value":"`+id+`"}]}`)
+	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("added and removed in one patch, she has %q", roles)
 	}
 
-	d.patch(group, add)
-	d.must("DELETE", "/v1/accounts/acme/members/"+id, "")
-	d.patch(group, `{"op":"remove","path":"members"}`)
-	d.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`)
-	d.patch("/Users/"+id, nightly)
-	if _, roles := d.member(id); roles != "" {
+	d.Patch(group, add)
+	d.Must("DELETE", "/v1/accounts/acme/members/"+id, "")
+	d.Patch(group, `{"op":"remove","path":"members"}`)
+	d.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`)
+	d.Patch("/Users/"+id, nightly)
+	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("removed and invited again, she has %q by a group that she has left", roles)
 	}
 }

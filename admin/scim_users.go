@@ -14,11 +14,11 @@ import (
 )
 
 // scimUsers are the members of the calling directory's account. It implements scim.Handler.
-type scimUsers struct{ a *api }
+type scimUsers struct{ a *API }
 
 // Create invites somebody.
 func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {
-	secret, digest := newOpaque(invitationPrefix)
+	secret, digest := NewSecret(InvitationPrefix)
 	c := people.ListMember{
 		Digest: directory(r).digest, Member: "mem_" + ulid.Make().String(), Fresh: true, Person: "per_" + ulid.Make().String(),
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: time.Now().Add(invitationTTL).UnixMilli()},
@@ -29,16 +29,16 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 	}
 	account, id := directory(r).account, ""
 	var invited *client.Member
-	h.a.machine.View(func(v *fsm.View) {
+	h.a.Machine().View(func(v *fsm.View) {
 		s := people.Of(v)
 		id = s.MemberNamed(account, *c.Set.UserName)
 		if m := s.Invited(digest); m != nil && len(s.Providers(account)) == 0 { // else the provider signs him in
 			p := s.Person(m.Person)
-			invited = &client.Member{ID: m.ID, Email: p.Email, Name: p.Name, Invitation: &client.Invitation{ExpiresAt: moment(m.Invitation.ExpiresAt)}}
+			invited = &client.Member{ID: m.ID, Email: p.Email, Name: p.Name, Invitation: &client.Invitation{ExpiresAt: Moment(m.Invitation.ExpiresAt)}}
 		}
 	})
 	if invited != nil {
-		h.a.mailInvitation(r.Context(), account, invited, h.a.invitationLink(secret))
+		h.a.mailInvitation(r.Context(), account, invited, h.a.InvitationLink(secret))
 	}
 	return h.Get(r, id)
 }
@@ -46,7 +46,7 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 // Get returns a member.
 func (h scimUsers) Get(r *http.Request, id string) (x scim.Resource, err error) {
 	found := false
-	h.a.machine.View(func(v *fsm.View) {
+	h.a.Machine().View(func(v *fsm.View) {
 		if l := people.Of(v).Listed(directory(r).account, id); l != nil {
 			x, found = scimUser(v, l), true
 		}
@@ -60,7 +60,7 @@ func (h scimUsers) Get(r *http.Request, id string) (x scim.Resource, err error) 
 // List lists members in the order in which they came.
 func (h scimUsers) List(r *http.Request, q scim.Query) (page scim.Page, err error) {
 	account := directory(r).account
-	h.a.machine.View(func(v *fsm.View) {
+	h.a.Machine().View(func(v *fsm.View) {
 		s := people.Of(v)
 		ids := s.MemberIDs(account)
 		switch name, text := q.Equality(); { // directories ask this before every change, so it has to be quick
@@ -101,7 +101,7 @@ func (h scimUsers) change(r *http.Request, c people.ListMember) (scim.Resource, 
 
 // storable leaves out what a cluster in the middle of an upgrade cannot keep. Those attributes show their defaults.
 func (h scimUsers) storable(set people.ListedSet) people.ListedSet {
-	if h.a.machine.Version() < fsm.Version3 {
+	if h.a.Machine().Version() < fsm.Version3 {
 		set.Unset, set.Primary = 0, nil
 	}
 	return set
@@ -138,7 +138,7 @@ func scimUser(v *fsm.View, l *people.Listed) scim.Resource {
 func scimResource(id, external string, attributes scim.Resource, created, updated int64) scim.Resource {
 	attributes["id"], attributes["externalId"] = id, external
 	attributes["meta"] = scim.Resource{
-		"created": moment(created).Format(time.RFC3339Nano), "lastModified": moment(updated).Format(time.RFC3339Nano),
+		"created": Moment(created).Format(time.RFC3339Nano), "lastModified": Moment(updated).Format(time.RFC3339Nano),
 	}
 	return attributes
 }

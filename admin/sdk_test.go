@@ -15,9 +15,9 @@ import (
 // Everything the SDK can ask of the control plane is understood, and it
 // understands the answers.
 func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	ctx := context.Background()
-	sdk, err := client.NewAdmin([]string{p.server.URL}, p.root)
+	sdk, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,32 +70,32 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 		t.Errorf("assignment = %+v", got)
 	}
 	for _, a := range []*client.Admin{sdk, sdk.Stale()} {
-		if n := len(collect(t, a.Balances(ctx, "globex", client.AssignmentFilter{Entity: "ann", Capability: "images"}))); n != 1 {
+		if n := len(Collect(t, a.Balances(ctx, "globex", client.AssignmentFilter{Entity: "ann", Capability: "images"}))); n != 1 {
 			t.Errorf("%d balances, want 1", n)
 		}
-		rows := collect(t, a.Tree(ctx, "globex", client.TreeFilter{
+		rows := Collect(t, a.Tree(ctx, "globex", client.TreeFilter{
 			EntityTypes: []string{"user"}, Capabilities: []string{"images"}, Search: "AN", Subtree: "team-b", Depth: new(1),
 			MinUtilization: "0", Scope: "unscoped", SortBy: "utilization", Order: "desc",
 		}))
 		if len(rows) != 1 || rows[0].ID != "ann" || rows[0].Utilization == nil || *rows[0].Available != limit {
 			t.Errorf("tree = %+v", rows)
 		}
-		if n := len(collect(t, a.Entities(ctx, "globex"))); n != 4 {
+		if n := len(Collect(t, a.Entities(ctx, "globex"))); n != 4 {
 			t.Errorf("%d entities, want 4 with the root", n)
 		}
-		if n := len(collect(t, a.Accounts(ctx))); n != 2 {
+		if n := len(Collect(t, a.Accounts(ctx))); n != 2 {
 			t.Errorf("%d accounts, want 2", n)
 		}
 		if _, err := a.Cluster(ctx); err != nil {
 			t.Error(err)
 		}
-		if n := len(collect(t, a.EntityTypes(ctx))); n < 2 {
+		if n := len(Collect(t, a.EntityTypes(ctx))); n < 2 {
 			t.Errorf("%d entity types", n)
 		}
-		if n := len(collect(t, a.Capabilities(ctx))); n < 7 {
+		if n := len(Collect(t, a.Capabilities(ctx))); n < 7 {
 			t.Errorf("%d capabilities", n)
 		}
-		if n := len(collect(t, a.Audit(ctx, client.AuditFilter{Account: "globex", Action: "entity."}))); n < 4 {
+		if n := len(Collect(t, a.Audit(ctx, client.AuditFilter{Account: "globex", Action: "entity."}))); n < 4 {
 			t.Errorf("%d audit entries", n)
 		}
 	}
@@ -107,7 +107,7 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 	name := "globex"
 	token, err := sdk.CreateToken(ctx, client.Token{Name: "gateway", Role: "service", Account: &name})
 	ok("CreateToken", err)
-	if !slices.ContainsFunc(collect(t, sdk.Tokens(ctx)), func(x client.Token) bool { return x.ID == token.ID && x.Token == "" }) {
+	if !slices.ContainsFunc(Collect(t, sdk.Tokens(ctx)), func(x client.Token) bool { return x.ID == token.ID && x.Token == "" }) {
 		t.Error("the new token is not listed without its secret")
 	}
 	ok("DeleteToken", sdk.DeleteToken(ctx, token.ID))
@@ -117,9 +117,9 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 		t.Errorf("audit = %+v", v)
 	}
 
-	p.company()
-	p.settle("evt-1", p.assignment("team-a", "tokens"), 7)
-	lines := collect(t, sdk.Ledger(ctx, "acme", client.LedgerFilter{Entity: "team-a", EventID: "evt-1"}))
+	p.Company()
+	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 7)
+	lines := Collect(t, sdk.Ledger(ctx, "acme", client.LedgerFilter{Entity: "team-a", EventID: "evt-1"}))
 	if len(lines) != 1 || lines[0].Usage["tokens"] != 7 {
 		t.Errorf("ledger = %+v", lines)
 	}
@@ -131,7 +131,7 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 		}
 	}
 
-	p.apply(fsm.DeadNode{Node: 2})
+	p.Apply(fsm.DeadNode{Node: 2})
 	ok("ForfeitNode", sdk.ForfeitNode(ctx, "n2", true))
 	ok("RemoveNode", sdk.RemoveNode(ctx, "n2"))
 	ok("TransferLeadership", sdk.TransferLeadership(ctx, ""))

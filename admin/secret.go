@@ -9,18 +9,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-// secretPrefix marks an access token, so that scanners find one that leaked.
-const secretPrefix = "bt_"
+// TokenPrefix marks an access token, so that scanners find one that leaked.
+const TokenPrefix = "bt_"
 
 // secretBytes is the entropy of a secret.
 const secretBytes = 32
 
 // NewToken makes the secret of an access token, and its digest. The secret is only in the answer
 // that hands it out. Everything else uses the digest.
-func NewToken() (secret string, digest [32]byte) { return newOpaque(secretPrefix) }
+func NewToken() (secret string, digest [32]byte) { return NewSecret(TokenPrefix) }
 
-// newOpaque makes a random secret, and its digest. The prefix says what it is for, and may be empty.
-func newOpaque(prefix string) (secret string, digest [32]byte) {
+// NewSecret makes a random secret, and its digest. The prefix says what it is for, and may be empty.
+func NewSecret(prefix string) (secret string, digest [32]byte) {
 	var b [secretBytes]byte
 	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
 	secret = prefix + base64.RawURLEncoding.EncodeToString(b[:])
@@ -34,14 +34,14 @@ func TokenDigest(secret string) [32]byte { return sha256.Sum256([]byte(secret)) 
 // issued matches the secrets that people may send by mistake where an id belongs.
 var issued = regexp.MustCompile(`\b(bk|bt|be|bs|inv)_[0-9A-Za-z_-]{43,}`)
 
-// withoutSecrets returns a text with only the prefix of each secret in it.
-func withoutSecrets(text string) string { return issued.ReplaceAllString(text, "${1}_"+hidden) }
+// WithoutSecrets returns a text with only the prefix of each secret in it.
+func WithoutSecrets(text string) string { return issued.ReplaceAllString(text, "${1}_"+SecretMask) }
 
-// hidden stands for the part of a URL that is a secret.
-const hidden = "…"
+// SecretMask stands for the part of a URL that is a secret.
+const SecretMask = "…"
 
-// newSecret makes the secret of an API key.
-func newSecret() (secret string, digest [32]byte) {
+// NewKeySecret makes the secret of an API key.
+func NewKeySecret() (secret string, digest [32]byte) {
 	var b [32]byte
 	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
 	secret = access.NewSecret(b)
@@ -49,7 +49,7 @@ func newSecret() (secret string, digest [32]byte) {
 	return secret, digest
 }
 
-func newSeed() (s access.Seed) {
+func NewKeySeed() (s access.Seed) {
 	rand.Read(s[:])
 	return s
 }

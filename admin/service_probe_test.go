@@ -12,7 +12,7 @@ import (
 )
 
 func TestAServicesTestSendsStoredSecretsOnlyToTheirAddress(t *testing.T) {
-	f := newFront(t)
+	f := NewFront(t)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/stored" {
 			t.Errorf("%s got %v", r.URL.Path, r.Header)
@@ -23,15 +23,15 @@ func TestAServicesTestSendsStoredSecretsOnlyToTheirAddress(t *testing.T) {
 		_, _ = io.WriteString(w, `{"action":"NONE","id":1,"result":{"tools":[{"name":"search"}]}}`)
 	}))
 	defer service.Close()
-	a, err := client.NewAdmin([]string{f.server.URL}, f.token(fsm.RoleAdmin, "acme"))
+	a, err := client.NewAdmin([]string{f.Server.URL}, f.Token(fsm.RoleAdmin, "acme"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer a.Close()
 	ctx, stored, other := t.Context(), service.URL+"/stored", service.URL+"/other"
 	secrets := `"url":"` + stored + `","credential":"sk-stored","headers":{"X-Team":"blue"}}`
-	f.must("PUT", "/v1/accounts/acme/mcp-servers/s", `{"prices":{"*":5},`+secrets)
-	f.must("PUT", "/v1/accounts/acme/guardrails/s", `{"type":"http",`+secrets)
+	f.Must("PUT", "/v1/accounts/acme/mcp-servers/s", `{"prices":{"*":5},`+secrets)
+	f.Must("PUT", "/v1/accounts/acme/guardrails/s", `{"type":"http",`+secrets)
 	if got, err := a.TestMCPServer(ctx, "acme", "s", nil); err != nil || len(got.Tools) != 1 || *got.Tools[0].USD != 5 {
 		t.Errorf("the stored server: %+v, %v", got, err)
 	}

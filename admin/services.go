@@ -31,7 +31,7 @@ type serviceKind[S, W any] struct {
 	removal func(*stored.Name) stored.Command
 }
 
-func (a *api) serviceRoutes() {
+func (a *API) serviceRoutes() {
 	servers := &serviceKind[stored.MCPServer, client.MCPServer]{
 		name: "mcp-server", path: "/mcp-servers", noun: "MCP server", resource: "provider",
 		all: (*stored.State).MCPServers, one: (*stored.State).MCPServer, wire: server.WireMCPServer, put: a.putMCPServer,
@@ -61,12 +61,12 @@ type putAccountServiceInput[W any] struct {
 }
 
 // routes returns the routes that list, get, put and delete, below a path.
-func (k *serviceKind[S, W]) routes(below, scope, whose string, reach reach) (list, get, put, remove route) {
-	of := func(method, path, verb, plural, summary string, needs people.Permission) route {
-		if reach == ofAll {
+func (k *serviceKind[S, W]) routes(below, scope, whose string, reach Reach) (list, get, put, remove Route) {
+	of := func(method, path, verb, plural, summary string, needs people.Permission) Route {
+		if reach == OfAll {
 			needs = ""
 		}
-		return route{method: method, path: below + k.path + path, id: verb + "-" + scope + k.name + plural, tag: "providers", summary: summary, reach: reach, needs: needs}
+		return Route{Method: method, Path: below + k.path + path, ID: verb + "-" + scope + k.name + plural, Tag: "providers", Summary: summary, Reach: reach, Needs: needs}
 	}
 	read, write := people.Read(k.resource), people.Write(k.resource)
 	return of(http.MethodGet, "", "list", "s", "List "+whose+" "+k.noun+"s, without their secrets", read),
@@ -75,48 +75,48 @@ func (k *serviceKind[S, W]) routes(below, scope, whose string, reach reach) (lis
 		of(http.MethodDelete, "/{id}", "delete", "", "Delete one of "+whose+" "+k.noun+"s", write)
 }
 
-func (k *serviceKind[S, W]) clusterRoutes(a *api) {
-	list, get, put, remove := k.routes("/v1", "", "the cluster's", ofAll)
-	handle(a, list, func(context.Context, *struct{}) (*answer[client.List[W]], error) { return k.list(a, "") })
-	handle(a, get, func(_ context.Context, in *idInput) (*answer[W], error) { return k.get(a, "", in.ID) })
-	handle(a, put, func(ctx context.Context, in *putServiceInput[W]) (*answer[W], error) {
+func (k *serviceKind[S, W]) clusterRoutes(a *API) {
+	list, get, put, remove := k.routes("/v1", "", "the cluster's", OfAll)
+	Handle(a, list, func(context.Context, *struct{}) (*Response[client.List[W]], error) { return k.list(a, "") })
+	Handle(a, get, func(_ context.Context, in *IDInput) (*Response[W], error) { return k.get(a, "", in.ID) })
+	Handle(a, put, func(ctx context.Context, in *putServiceInput[W]) (*Response[W], error) {
 		return k.write(ctx, a, "", in.ID, &in.Body)
 	})
-	handle(a, remove, func(ctx context.Context, in *idInput) (*done, error) { return k.remove(ctx, a, "", in.ID) })
+	Handle(a, remove, func(ctx context.Context, in *IDInput) (*Done, error) { return k.remove(ctx, a, "", in.ID) })
 }
 
-func (k *serviceKind[S, W]) accountRoutes(a *api, scope string) {
-	list, get, put, remove := k.routes("/v1/accounts/{account}", scope, "an account's", ofAccount)
-	handle(a, list, func(_ context.Context, in *accountInput) (*answer[client.List[W]], error) {
+func (k *serviceKind[S, W]) accountRoutes(a *API, scope string) {
+	list, get, put, remove := k.routes("/v1/accounts/{account}", scope, "an account's", OfAccount)
+	Handle(a, list, func(_ context.Context, in *AccountInput) (*Response[client.List[W]], error) {
 		return k.list(a, in.Account)
 	})
-	handle(a, get, func(_ context.Context, in *keyInput) (*answer[W], error) { return k.get(a, in.Account, in.ID) })
-	handle(a, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*answer[W], error) {
+	Handle(a, get, func(_ context.Context, in *ObjectInput) (*Response[W], error) { return k.get(a, in.Account, in.ID) })
+	Handle(a, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*Response[W], error) {
 		return k.write(ctx, a, in.Account, in.ID, &in.Body)
 	})
-	handle(a, remove, func(ctx context.Context, in *keyInput) (*done, error) { return k.remove(ctx, a, in.Account, in.ID) })
+	Handle(a, remove, func(ctx context.Context, in *ObjectInput) (*Done, error) { return k.remove(ctx, a, in.Account, in.ID) })
 }
 
-func (k *serviceKind[S, W]) list(a *api, account string) (_ *answer[client.List[W]], err error) {
-	out := &answer[client.List[W]]{Body: client.List[W]{Items: []W{}}}
-	out.Index, err = a.view(func(v *fsm.View) error {
+func (k *serviceKind[S, W]) list(a *API, account string) (_ *Response[client.List[W]], err error) {
+	out := &Response[client.List[W]]{Body: client.List[W]{Items: []W{}}}
+	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, x := range k.all(stored.Of(v), account) {
 			out.Body.Items = append(out.Body.Items, k.wire(x))
 		}
-		return mayBeNone(v, account)
+		return MustHaveAccountOrNone(v, account)
 	})
 	return out, err
 }
 
-func (k *serviceKind[S, W]) get(a *api, account, id string) (_ *answer[W], err error) {
-	out := new(answer[W])
-	out.Index, err = a.view(func(v *fsm.View) error {
-		if err := mayBeNone(v, account); err != nil {
+func (k *serviceKind[S, W]) get(a *API, account, id string) (_ *Response[W], err error) {
+	out := new(Response[W])
+	out.Index, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccountOrNone(v, account); err != nil {
 			return err
 		}
 		x := k.one(stored.Of(v), account, id)
 		if x == nil {
-			return notFound("no %s %q", k.noun, id)
+			return NotFound("no %s %q", k.noun, id)
 		}
 		out.Body = k.wire(x)
 		return nil
@@ -124,10 +124,10 @@ func (k *serviceKind[S, W]) get(a *api, account, id string) (_ *answer[W], err e
 	return out, err
 }
 
-func (k *serviceKind[S, W]) write(ctx context.Context, a *api, account, id string, x *W) (*answer[W], error) {
+func (k *serviceKind[S, W]) write(ctx context.Context, a *API, account, id string, x *W) (*Response[W], error) {
 	command, err := k.put(ctx, account, id, x)
 	if err == nil {
-		err = a.propose(ctx, stored.Body(command))
+		err = a.Propose(ctx, stored.Body(command))
 	}
 	if err != nil {
 		return nil, err
@@ -135,14 +135,14 @@ func (k *serviceKind[S, W]) write(ctx context.Context, a *api, account, id strin
 	return k.get(a, account, id)
 }
 
-func (k *serviceKind[S, W]) remove(ctx context.Context, a *api, account, id string) (*done, error) {
-	if err := a.propose(ctx, stored.Body(k.removal(&stored.Name{Account: account, ID: id}))); err != nil {
+func (k *serviceKind[S, W]) remove(ctx context.Context, a *API, account, id string) (*Done, error) {
+	if err := a.Propose(ctx, stored.Body(k.removal(&stored.Name{Account: account, ID: id}))); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
-func (a *api) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
+func (a *API) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
 	m, err := checkMCPServer(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
@@ -167,7 +167,7 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 	return m, checkService(&f, &m.Service, x.Headers)
 }
 
-func (a *api) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
+func (a *API) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
 	g, err := checkGuardrail(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
@@ -218,9 +218,9 @@ func checkService(f *fsm.Faults, s *stored.Service, headers map[string]string) e
 }
 
 // sealService encrypts the secrets of a service.
-func (a *api) sealService(ctx context.Context, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
+func (a *API) sealService(ctx context.Context, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
 	if secret != "" {
-		s.Sealed, err = a.seal(ctx, secret, s.Account, secretField)
+		s.Sealed, err = a.Seal(ctx, secret, s.Account, secretField)
 	}
 	if headers != nil && err == nil {
 		s.SealedHeaders, s.Headers, err = a.sealHeaders(ctx, headers, s.Account, headersField)

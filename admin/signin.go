@@ -18,31 +18,31 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) signInRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/session", id: "sign-in", tag: "signing in",
-		summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", reach: ofNobody}, a.signIn)
-	handle(a, route{method: http.MethodGet, path: "/v1/session", id: "get-session", tag: "signing in",
-		summary: "Get the current session", reach: ofAny, needs: anyMember}, a.getSession)
-	handle(a, route{method: http.MethodDelete, path: "/v1/session", id: "sign-out", tag: "signing in",
-		summary: "Sign out, on every node when the call returns", reach: ofNobody}, a.signOut)
-	handle(a, route{method: http.MethodPost, path: "/v1/invitations/accept", id: "accept-invitation", tag: "signing in",
-		summary: "Accept an invitation and sign in; an invitation works once", reach: ofNobody}, a.acceptInvitation)
-	handle(a, route{method: http.MethodPost, path: "/v1/invitations/inspect", id: "inspect-invitation", tag: "signing in", reads: true,
-		summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", reach: ofNobody}, a.inspectInvitation)
+func (a *API) signInRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/session", ID: "sign-in", Tag: "signing in",
+		Summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", Reach: OfNobody}, a.signIn)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/session", ID: "get-session", Tag: "signing in",
+		Summary: "Get the current session", Reach: OfAny, Needs: AnyMember}, a.getSession)
+	Handle(a, Route{Method: http.MethodDelete, Path: "/v1/session", ID: "sign-out", Tag: "signing in",
+		Summary: "Sign out, on every node when the call returns", Reach: OfNobody}, a.signOut)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/invitations/accept", ID: "accept-invitation", Tag: "signing in",
+		Summary: "Accept an invitation and sign in; an invitation works once", Reach: OfNobody}, a.acceptInvitation)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/invitations/inspect", ID: "inspect-invitation", Tag: "signing in", Reads: true,
+		Summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", Reach: OfNobody}, a.inspectInvitation)
 }
 
 // The same for an unknown email, a wrong password, a wrong code and a person who is suspended.
-var errBadCredentials = newProblem(http.StatusUnauthorized, codeBadCredentials, "email, password or code is wrong")
+var errBadCredentials = NewProblem(http.StatusUnauthorized, CodeBadCredentials, "email, password or code is wrong")
 
-var errSecondFactor = newProblem(http.StatusUnauthorized, codeSecondFactor, "the password is right; now send the code of your authenticator app, or a recovery code, as well")
+var errSecondFactor = NewProblem(http.StatusUnauthorized, CodeSecondFactor, "the password is right; now send the code of your authenticator app, or a recovery code, as well")
 
 type signInInput struct{ Body client.SignIn }
 
-func (a *api) signIn(ctx context.Context, in *signInInput) (*answer[client.SignedIn], error) {
-	var out *answer[client.SignedIn]
+func (a *API) signIn(ctx context.Context, in *signInInput) (*Response[client.SignedIn], error) {
+	var out *Response[client.SignedIn]
 	shown := attempt{email: in.Body.Email, password: in.Body.Password, code: in.Body.Code}
 	err := a.prove(ctx, shown, func(p *people.Person, proof people.Proof) (err error) {
-		out, err = a.begin(as(ctx, p), proof)
+		out, err = a.begin(AsPerson(ctx, p), proof)
 		return err
 	})
 	return out, err
@@ -59,12 +59,12 @@ type attempt struct {
 //
 // A browser in which the person has signed in before has guesses of its own. So strangers who guess at the
 // email cannot lock the person out of it.
-func (a *api) prove(ctx context.Context, shown attempt, then func(*people.Person, people.Proof) error) error {
+func (a *API) prove(ctx context.Context, shown attempt, then func(*people.Person, people.Proof) error) error {
 	email := strings.ToLower(strings.TrimSpace(shown.email))
-	b := browserOf(ctx)
+	b := BrowserOf(ctx)
 	p := a.personByEmail(email)
 	queue, key := a.unknown, guess.KeyOf("email", email)
-	if device := b.device(); p != nil && p.Knows(device) {
+	if device := b.Device(); p != nil && p.Knows(device) {
 		queue, key = a.known, guess.KeyOf("device", p.ID+hex.EncodeToString(device[:])) // people may share a browser
 	}
 	matches := false
@@ -98,7 +98,7 @@ func (a *api) prove(ctx context.Context, shown attempt, then func(*people.Person
 		if p != nil {
 			id = p.ID
 		}
-		a.failed(id, b.ip())
+		a.failed(id, b.IP())
 	default: // it says nothing about the password: a code is missing, or the cluster did not answer
 		step = guess.Void
 	}
@@ -113,89 +113,89 @@ func refusedProof(err error) error {
 	return err
 }
 
-func (a *api) personByEmail(email string) (p *people.Person) {
-	a.machine.View(func(v *fsm.View) { p = people.Of(v).PersonByEmail(email) })
+func (a *API) personByEmail(email string) (p *people.Person) {
+	a.Machine().View(func(v *fsm.View) { p = people.Of(v).PersonByEmail(email) })
 	return p
 }
 
 // enters reports whether any account is open to a person.
-func (a *api) enters(p *people.Person) (ok bool) {
-	a.machine.View(func(v *fsm.View) { ok = len(people.Of(v).Memberships(p.ID, now())) > 0 })
+func (a *API) enters(p *people.Person) (ok bool) {
+	a.Machine().View(func(v *fsm.View) { ok = len(people.Of(v).Memberships(p.ID, Now())) > 0 })
 	return ok
 }
 
 // begin signs a person in: it makes a session, and gives the browser its cookies.
-func (a *api) begin(ctx context.Context, proof people.Proof) (*answer[client.SignedIn], error) {
-	c, cookies := newSignIn(browserOf(ctx), proof)
-	if err := a.propose(ctx, people.Body(c)); err != nil {
+func (a *API) begin(ctx context.Context, proof people.Proof) (*Response[client.SignedIn], error) {
+	c, cookies := newSignIn(BrowserOf(ctx), proof)
+	if err := a.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
 	cookies()
-	return a.signedInAs(whoAsks(ctx).person, c.Session.ExpiresAt), nil
+	return a.signedInAs(Caller(ctx).Person(), c.Session.ExpiresAt), nil
 }
 
 // newSignIn returns the command that begins a session in a browser, and what gives the browser its cookies.
-func newSignIn(b *browser, proof people.Proof) (c people.SignIn, cookies func()) {
-	secret, digest := newOpaque("")
-	c = people.SignIn{Proof: proof, Device: b.device(), Session: people.Session{
-		Digest: digest, ID: "ses_" + ulid.Make().String(), IP: b.ip(), Agent: b.agent(), ExpiresAt: time.Now().Add(sessionTTL).UnixMilli(),
+func newSignIn(b *Browser, proof people.Proof) (c people.SignIn, cookies func()) {
+	secret, digest := NewSecret("")
+	c = people.SignIn{Proof: proof, Device: b.Device(), Session: people.Session{
+		Digest: digest, ID: "ses_" + ulid.Make().String(), IP: b.IP(), Agent: b.Agent(), ExpiresAt: time.Now().Add(SessionTTL).UnixMilli(),
 	}}
-	device := b.cookie(cookieDevice)
+	device := b.Cookie(CookieDevice)
 	if device == "" {
-		device, c.Device = newOpaque("")
+		device, c.Device = NewSecret("")
 	}
 	return c, func() {
-		b.set(cookieSession, secret, sessionTTL)
-		b.set(cookieDevice, device, deviceTTL)
+		b.SetCookie(CookieSession, secret, SessionTTL)
+		b.SetCookie(CookieDevice, device, DeviceTTL)
 	}
 }
 
-func (a *api) signedInAs(p *people.Person, ends int64) *answer[client.SignedIn] {
-	a.machine.View(func(v *fsm.View) { p = people.Of(v).Person(p.ID) }) // his name may be new
-	return &answer[client.SignedIn]{Index: a.applied(), Body: client.SignedIn{Person: client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, ExpiresAt: moment(ends)}}
+func (a *API) signedInAs(p *people.Person, ends int64) *Response[client.SignedIn] {
+	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(p.ID) }) // his name may be new
+	return &Response[client.SignedIn]{Index: a.Applied(), Body: client.SignedIn{Person: client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, ExpiresAt: Moment(ends)}}
 }
 
-func (a *api) getSession(ctx context.Context, _ *nothing) (*answer[client.SignedIn], error) {
-	who := whoAsks(ctx)
-	if who.session == nil || who.person == nil {
-		return nil, notFound("the request has a token and no session; GET /v1/me says whose it is")
+func (a *API) getSession(ctx context.Context, _ *Nothing) (*Response[client.SignedIn], error) {
+	who := Caller(ctx)
+	if who.Session() == nil || who.Person() == nil {
+		return nil, NotFound("the request has a token and no session; GET /v1/me says whose it is")
 	}
-	return a.signedInAs(who.person, who.session.ExpiresAt), nil
+	return a.signedInAs(who.Person(), who.Session().ExpiresAt), nil
 }
 
 // signOut ends the session of the request's cookie. Without one there is nothing to end.
-func (a *api) signOut(ctx context.Context, _ *nothing) (*done, error) {
-	b := browserOf(ctx)
-	x, p := a.sessionOf(b)
+func (a *API) signOut(ctx context.Context, _ *Nothing) (*Done, error) {
+	b := BrowserOf(ctx)
+	x, p := a.SessionOf(b)
 	if x != nil {
-		end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.ip()}
+		end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.IP()}
 		if p != nil {
-			end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, personName(p)
+			end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, PersonName(p)
 		}
-		err := a.propose(asActor(ctx, actor), people.Body(end))
+		err := a.Propose(AsActor(ctx, actor), people.Body(end))
 		if e, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || e.Code != fsm.CodeNotFound) {
 			return nil, err
 		}
 	}
-	b.set(cookieSession, "", 0)
-	return &done{Index: a.applied()}, nil
+	b.SetCookie(CookieSession, "", 0)
+	return &Done{Index: a.Applied()}, nil
 }
 
 type acceptInvitationInput struct{ Body client.Acceptance }
 
 // acceptInvitation makes somebody a member. There are three ways: his session, the password that he has, or
 // a new name and password if he has never signed in.
-func (a *api) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (*answer[client.SignedIn], error) {
+func (a *API) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (*Response[client.SignedIn], error) {
 	x := &in.Body
 	accept := people.AcceptInvitation{Invitation: TokenDigest(x.Token), Name: x.Name}
 	p, account := a.invited(accept.Invitation)
 	if p == nil {
-		return nil, notFound("the invitation is unknown, was already used, or has expired; ask for another")
+		return nil, NotFound("the invitation is unknown, was already used, or has expired; ask for another")
 	}
-	b := browserOf(ctx)
-	if session, owner := a.sessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
+	b := BrowserOf(ctx)
+	if session, owner := a.SessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
 		accept.Name, accept.SignIn.Proof = "", people.Proof{Person: p.ID, Epoch: p.Epoch}
-		if err := a.propose(as(ctx, p), people.Body(accept)); err != nil {
+		if err := a.Propose(AsPerson(ctx, p), people.Body(accept)); err != nil {
 			return nil, err
 		}
 		return a.signedInAs(p, session.ExpiresAt), nil
@@ -203,7 +203,7 @@ func (a *api) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 	finish := func(p *people.Person, proof people.Proof) error {
 		var cookies func()
 		accept.SignIn, cookies = newSignIn(b, proof)
-		err := a.propose(as(ctx, p), people.Body(accept))
+		err := a.Propose(AsPerson(ctx, p), people.Body(accept))
 		if err == nil {
 			cookies()
 		}
@@ -215,7 +215,7 @@ func (a *api) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 		err = a.proveInvited(ctx, p, x, finish)
 	} else {
 		if wrong := a.passwordRule(p, account).Check(x.Password); wrong != "" {
-			return nil, invalidField("password", "%s", wrong)
+			return nil, InvalidField("password", "%s", wrong)
 		}
 		if err = a.hash(ctx, a.unknown, func() { accept.Password = string(password.New(x.Password)) }); err == nil {
 			err = finish(p, people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPassword}})
@@ -228,60 +228,60 @@ func (a *api) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 }
 
 // proveInvited has somebody who has signed in before show his password.
-func (a *api) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
+func (a *API) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
 	if x.Password == "" {
-		return newProblem(http.StatusUnauthorized, codeBadCredentials, "you have signed in before: sign in as %s and accept then, or send your password", p.Email)
+		return NewProblem(http.StatusUnauthorized, CodeBadCredentials, "you have signed in before: sign in as %s and accept then, or send your password", p.Email)
 	}
 	return a.prove(ctx, attempt{p.Email, x.Password, x.Code, true}, then)
 }
 
 // invited returns the person whom an invitation is for, and the name of the account. It may be the link by
 // which somebody chooses another password, for no account in particular.
-func (a *api) invited(digest [32]byte) (p *people.Person, account string) {
-	a.machine.View(func(v *fsm.View) {
-		if m := people.Of(v).Invited(digest); m != nil && m.Invitation.ExpiresAt > now() && v.Account(m.Account) != nil {
+func (a *API) invited(digest [32]byte) (p *people.Person, account string) {
+	a.Machine().View(func(v *fsm.View) {
+		if m := people.Of(v).Invited(digest); m != nil && m.Invitation.ExpiresAt > Now() && v.Account(m.Account) != nil {
 			p, account = people.Of(v).Person(m.Person), v.Account(m.Account).Name
 			return
 		}
-		p = people.Of(v).Resetting(digest, now())
+		p = people.Of(v).Resetting(digest, Now())
 	})
 	return p, account
 }
 
 // hash waits for a place to hash a password that is not compared with any.
-func (a *api) hash(ctx context.Context, q *password.Queue, f func()) error {
+func (a *API) hash(ctx context.Context, q *password.Queue, f func()) error {
 	err := q.Do(ctx, func() bool { f(); return true })
 	if errors.Is(err, password.ErrBusy) {
-		return newProblem(http.StatusTooManyRequests, codeOverloaded, "%v; retry in a moment", err)
+		return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "%v; retry in a moment", err)
 	}
 	return err
 }
 
 type inspectInvitationInput struct{ Body client.InvitationQuery }
 
-func (a *api) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*answer[client.InvitationDetails], error) {
-	var out answer[client.InvitationDetails]
+func (a *API) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*Response[client.InvitationDetails], error) {
+	var out Response[client.InvitationDetails]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		s, digest := people.Of(v), TokenDigest(in.Body.Token)
-		if p := s.Resetting(digest, now()); p != nil {
-			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: moment(p.Reset.ExpiresAt)}
+		if p := s.Resetting(digest, Now()); p != nil {
+			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: Moment(p.Reset.ExpiresAt)}
 			return nil
 		}
 		m := s.Invited(digest)
-		if m == nil || m.Invitation.ExpiresAt <= now() {
-			return notFound("the invitation has expired, was already used, or does not exist; ask for another")
+		if m == nil || m.Invitation.ExpiresAt <= Now() {
+			return NotFound("the invitation has expired, was already used, or does not exist; ask for another")
 		}
 		p := s.Person(m.Person)
 		out.Body = client.InvitationDetails{
-			Email: p.Email, Name: p.Name, Account: entityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: moment(m.Invitation.ExpiresAt),
+			Email: p.Email, Name: p.Name, Account: EntityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: Moment(m.Invitation.ExpiresAt),
 		}
 		if by := s.Member(m.Account, m.Invitation.By); by != nil {
 			out.Body.InvitedBy = cmp.Or(s.Person(by.Person).Name, s.Person(by.Person).Email)
 		}
 		for _, g := range m.Grants {
 			if role := s.Role(m.Account, g.Role); role != nil {
-				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: entityName(v, m.Account, g.Entity)})
+				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: EntityName(v, m.Account, g.Entity)})
 			}
 		}
 		return nil

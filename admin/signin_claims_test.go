@@ -62,10 +62,10 @@ func (u saying) Userinfo([]string) ([]byte, error) {
 }
 
 func TestRolesThatTheProviderDoesNotConfirmAreTakenAway(t *testing.T) {
-	f := newFront(t)
+	f := NewFront(t)
 	const begin = "/v1/session/oidc/acme/idp"
 	idp := newIdentityProvider(t, "http://localhost:7080"+begin+"/callback")
-	f.must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret",
+	f.Must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret",
 		"domains":["acme.test"],"roles":[{"group":"eng","role":"auditor","entity":"acme"}]}`, idp.Issuer()))
 	const eng, overage = `,"groups":["eng"]`, `,"_claim_names":{"groups":"src1"}`
 	for i, step := range []struct {
@@ -79,48 +79,48 @@ func TestRolesThatTheProviderDoesNotConfirmAreTakenAway(t *testing.T) {
 		{overage, 200, 403},
 	} {
 		idp.QueueUser(saying{&mockoidc.MockUser{Subject: "1", Email: "ada@acme.test", EmailVerified: true}, step.claims})
-		p := f.browser()
-		r := p.do(0, "GET", p.visit(0, begin), "")
-		if r.status != step.status || strings.Contains(string(r.body), "too many groups") != (step.claims == overage) {
-			t.Errorf("sign-in %d: %d %s", i, r.status, r.body)
+		p := f.NewBrowser()
+		r := p.Do(0, "GET", p.visit(0, begin), "")
+		if r.Status != step.status || strings.Contains(string(r.Body), "too many groups") != (step.claims == overage) {
+			t.Errorf("sign-in %d: %d %s", i, r.Status, r.Body)
 		}
-		wantStatus(t, fmt.Sprint("keys after sign-in ", i), p.do(1, "GET", "/v1/accounts/acme/keys", ""), step.keys)
+		WantStatus(t, fmt.Sprint("keys after sign-in ", i), p.Do(1, "GET", "/v1/accounts/acme/keys", ""), step.keys)
 	}
-	if r := f.must("GET", "/v1/accounts/acme/audit?action=session.create", ""); strings.Count(string(r.body), `"name":"AdaL. via idp"`) != 4 {
-		t.Errorf("the audit trail does not name who signed in: %s", r.body)
+	if r := f.Must("GET", "/v1/accounts/acme/audit?action=session.create", ""); strings.Count(string(r.Body), `"name":"AdaL. via idp"`) != 4 {
+		t.Errorf("the audit trail does not name who signed in: %s", r.Body)
 	}
 }
 
 func TestAnIssuerIsCheckedWhenItIsSaved(t *testing.T) {
-	f := newFront(t)
+	f := NewFront(t)
 	idp := newIdentityProvider(t, "")
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "an inner secret", 500) }))
 	defer other.Close()
-	put := func(issuer, rest string) reply {
-		return f.call(f.root, "PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar",%s}`, issuer, rest))
+	put := func(issuer, rest string) Reply {
+		return f.Call(f.Root, "PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar",%s}`, issuer, rest))
 	}
 	refused := func(issuer, want string) {
 		t.Helper()
-		if r := put(issuer, `"client_secret":"s"`); r.field() != "issuer" || !strings.Contains(string(r.body), want) || strings.Contains(string(r.body), "inner secret") {
-			t.Errorf("%s: %d %s, want %q", issuer, r.status, r.body, want)
+		if r := put(issuer, `"client_secret":"s"`); r.Field() != "issuer" || !strings.Contains(string(r.Body), want) || strings.Contains(string(r.Body), "inner secret") {
+			t.Errorf("%s: %d %s, want %q", issuer, r.Status, r.Body, want)
 		}
 	}
 	refused(idp.Issuer()+"/", `which is \"`+idp.Issuer()+`\"`)
 	refused(other.URL, "no OpenID Connect discovery document")
-	wantStatus(t, "the right issuer", put(idp.Issuer(), `"client_secret":"s"`), 200)
+	WantStatus(t, "the right issuer", put(idp.Issuer(), `"client_secret":"s"`), 200)
 	idp.Server.Close()
 	refused(idp.Issuer(), "cannot be reached")
-	wantStatus(t, "a change while the provider is down", put(idp.Issuer(), `"domains":["acme.test"]`), 200)
+	WantStatus(t, "a change while the provider is down", put(idp.Issuer(), `"domains":["acme.test"]`), 200)
 }
 
 func TestTheAuditTrailNamesWhoSignsInAndOut(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	ada.must(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
-	ada.must(0, "DELETE", "/v1/session", "")
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	ada.Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	ada.Must(0, "DELETE", "/v1/session", "")
 	for _, action := range []string{"session.create", "session.delete"} {
-		if r := f.must("GET", "/v1/accounts/acme/audit?limit=1&action="+action, ""); !strings.Contains(string(r.body), `"name":"Ada"`) {
-			t.Errorf("%s: %s", action, r.body)
+		if r := f.Must("GET", "/v1/accounts/acme/audit?limit=1&action="+action, ""); !strings.Contains(string(r.Body), `"name":"Ada"`) {
+			t.Errorf("%s: %s", action, r.Body)
 		}
 	}
 }

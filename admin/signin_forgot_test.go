@@ -24,78 +24,78 @@ func (m resetMails) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func newMailingFront(t *testing.T) (*front, resetMails) {
+func newMailingFront(t *testing.T) (*Front, resetMails) {
 	mails := make(resetMails, 100)
-	return newFront(t, func(o *Outside) { o.Mail = mail.Printer(mails) }), mails
+	return NewFront(t, func(o *Outside) { o.Mail = mail.Printer(mails) }), mails
 }
 
 var resetLink = regexp.MustCompile(`http://localhost:7080/console/#/reset/(rst_[\w-]+)\n`)
 
 const nextPassword = "a phrase that nobody forgets"
 
-func (f *front) resetToken(mails resetMails, email string) string {
-	f.t.Helper()
-	if err := (client.ForgotPassword{Email: email}).Send(f.t.Context(), []string{f.nodes[0].URL}); err != nil {
-		f.t.Fatal(err)
+func (f *Front) resetToken(mails resetMails, email string) string {
+	f.T.Helper()
+	if err := (client.ForgotPassword{Email: email}).Send(f.T.Context(), []string{f.Nodes[0].URL}); err != nil {
+		f.T.Fatal(err)
 	}
 	return resetLink.FindStringSubmatch(<-mails)[1]
 }
 
-func (f *front) reset(token, password string) reply {
-	return f.browser().do(1, "POST", "/v1/password/reset", fmt.Sprintf(`{"token":%q,"password":%q}`, token, password))
+func (f *Front) reset(token, password string) Reply {
+	return f.NewBrowser().Do(1, "POST", "/v1/password/reset", fmt.Sprintf(`{"token":%q,"password":%q}`, token, password))
 }
 
 func TestAMailedLinkSetsAPasswordOnce(t *testing.T) {
 	f, mails := newMailingFront(t)
-	ada := f.join("ada@acme.test")
+	ada := f.Join("ada@acme.test")
 	token, second := f.resetToken(mails, " Ada@acme.test"), f.resetToken(mails, "ada@acme.test")
-	wantStatus(t, "her session, after asking", ada.do(0, "GET", "/v1/me", ""), 200)
-	wantStatus(t, "a short password", f.reset(token, "short"), 400)
-	wantStatus(t, "a part of the link", f.reset(token[:len(token)-4], nextPassword), 404)
-	if err := (client.PasswordReset{Token: token, Password: nextPassword}).Send(t.Context(), []string{f.nodes[2].URL}); err != nil {
+	WantStatus(t, "her session, after asking", ada.Do(0, "GET", "/v1/me", ""), 200)
+	WantStatus(t, "a short password", f.reset(token, "short"), 400)
+	WantStatus(t, "a part of the link", f.reset(token[:len(token)-4], nextPassword), 404)
+	if err := (client.PasswordReset{Token: token, Password: nextPassword}).Send(t.Context(), []string{f.Nodes[2].URL}); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, "the link again", f.reset(token, goodPassword), 404)
-	wantStatus(t, "the other link", f.reset(second, goodPassword), 404)
-	wantStatus(t, "her session", ada.do(0, "GET", "/v1/me", ""), 401)
-	wantStatus(t, "the old password", ada.do(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, "")), 401)
-	ada.must(0, "POST", "/v1/session", credentialsOf("ada@acme.test", nextPassword, ""))
-	if logs := f.logs.String(); strings.Contains(logs, token) {
+	WantStatus(t, "the link again", f.reset(token, GoodPassword), 404)
+	WantStatus(t, "the other link", f.reset(second, GoodPassword), 404)
+	WantStatus(t, "her session", ada.Do(0, "GET", "/v1/me", ""), 401)
+	WantStatus(t, "the old password", ada.Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")), 401)
+	ada.Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", nextPassword, ""))
+	if logs := f.Logs.String(); strings.Contains(logs, token) {
 		t.Errorf("the link is in the log: %s", logs)
 	}
 }
 
 func TestAResetLeavesTheSecondFactorOn(t *testing.T) {
 	f, mails := newMailingFront(t)
-	ada := f.join("ada@acme.test")
-	code, err := totp.GenerateCode(ada.must(0, "POST", "/v1/me/totp", "").json["secret"].(string), time.Now())
+	ada := f.Join("ada@acme.test")
+	code, err := totp.GenerateCode(ada.Must(0, "POST", "/v1/me/totp", "").JSON["secret"].(string), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	ada.must(0, "POST", "/v1/me/totp/confirm", fmt.Sprintf(`{"code":%q}`, code))
-	if r := f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword); r.status != 204 || r.header.Get("Set-Cookie") != "" {
-		t.Errorf("%d %s, cookie %q", r.status, r.body, r.header.Get("Set-Cookie"))
+	ada.Must(0, "POST", "/v1/me/totp/confirm", fmt.Sprintf(`{"code":%q}`, code))
+	if r := f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword); r.Status != 204 || r.Header.Get("Set-Cookie") != "" {
+		t.Errorf("%d %s, cookie %q", r.Status, r.Body, r.Header.Get("Set-Cookie"))
 	}
-	if r := f.browser().do(0, "POST", "/v1/session", credentialsOf("ada@acme.test", nextPassword, "")); r.json["code"] != codeSecondFactor {
-		t.Errorf("%d %s", r.status, r.body)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", nextPassword, "")); r.JSON["code"] != CodeSecondFactor {
+		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }
 
 func TestAResetLocksOutAPasskeyFromBefore(t *testing.T) {
 	f, mails := newMailingFront(t)
-	device := f.join("ada@acme.test").newAuthenticator() // of the inviter, who had the link too
-	wantStatus(t, "the reset", f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword), 204)
-	p := f.browser()
-	wantStatus(t, "the passkey", p.do(1, "POST", "/v1/session/passkey/finish", device.sign(p, 1)), 401)
+	device := f.Join("ada@acme.test").newAuthenticator() // of the inviter, who had the link too
+	WantStatus(t, "the reset", f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword), 204)
+	p := f.NewBrowser()
+	WantStatus(t, "the passkey", p.Do(1, "POST", "/v1/session/passkey/finish", device.sign(p, 1)), 401)
 }
 
 func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 	f, mails := newMailingFront(t)
-	f.join("ada@acme.test")
-	f.invite("invited@acme.test", "auditor", "acme")
+	f.Join("ada@acme.test")
+	f.Invite("invited@acme.test", "auditor", "acme")
 	ask := func(node int, email string) string {
-		r := f.browser().do(node%3, "POST", "/v1/password/forgot", fmt.Sprintf(`{"email":%q}`, email))
-		return fmt.Sprint(r.status, r.header.Get(headerIndex), string(r.body))
+		r := f.NewBrowser().Do(node%3, "POST", "/v1/password/forgot", fmt.Sprintf(`{"email":%q}`, email))
+		return fmt.Sprint(r.Status, r.Header.Get(HeaderIndex), string(r.Body))
 	}
 	want := ask(0, "nobody@acme.test")
 	for i, email := range []string{"invited@acme.test", "nobody@acme.test", "other@acme.test", "ada@acme.test"} {
@@ -109,11 +109,11 @@ func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 	if got := ask(1, "sixth@acme.test"); !strings.HasPrefix(got, "429") {
 		t.Errorf("the sixth request from one IP address: %s", got)
 	}
-	f.browser().must(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
+	f.NewBrowser().Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
 }
 
 func TestResetRequestsAreLimitedByAddressAndByNode(t *testing.T) {
-	a := newAPI(newPlane(t).config())
+	a := NewAPI(NewPlane(t).Config())
 	requests := make(chan struct{}, maxResetRequests)
 	taken := func(email func(int) string) (n int) {
 		for i := range 2 * maxResetRequests {
@@ -133,10 +133,10 @@ func TestResetRequestsAreLimitedByAddressAndByNode(t *testing.T) {
 
 func TestAResetLinkExpires(t *testing.T) {
 	f, _ := newMailingFront(t)
-	f.join("ada@acme.test")
-	a := newAPI(f.configs[0])
+	f.Join("ada@acme.test")
+	a := NewAPI(f.Configs[0])
 	p := a.personByEmail("ada@acme.test")
-	for ends, works := range map[int64]bool{now() - 1: false, now() + 600_000: true} {
+	for ends, works := range map[int64]bool{Now() - 1: false, Now() + 600_000: true} {
 		secret, err := a.sealTicket(t.Context(), resetTicket{p.ID, p.Epoch, ends})
 		if err != nil || (a.ticketHolder(secret) != nil) != works {
 			t.Errorf("a link that should work: %t; %v", works, err)
@@ -145,8 +145,8 @@ func TestAResetLinkExpires(t *testing.T) {
 }
 
 func TestWithoutMailAResetRequestSaysWhomToAsk(t *testing.T) {
-	r := newFront(t).browser().do(0, "POST", "/v1/password/forgot", `{"email":"ada@acme.test"}`)
-	if r.status != 409 || !strings.Contains(string(r.body), "bursar member reset") {
-		t.Errorf("%d %s", r.status, r.body)
+	r := NewFront(t).NewBrowser().Do(0, "POST", "/v1/password/forgot", `{"email":"ada@acme.test"}`)
+	if r.Status != 409 || !strings.Contains(string(r.Body), "bursar member reset") {
+		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }

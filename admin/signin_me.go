@@ -15,31 +15,31 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) myRoutes() {
+func (a *API) myRoutes() {
 	const sessions, tokens = "/v1/me/sessions", "/v1/me/tokens"
-	handle(a, route{method: http.MethodPut, path: "/v1/me/password", id: "put-my-password", tag: "signing in",
-		summary: "Change your password; all other sessions, all logins and all personal tokens end", reach: ofAny, needs: anyMember}, a.putPassword)
-	handle(a, route{method: http.MethodGet, path: sessions, id: "list-my-sessions", tag: "signing in",
-		summary: "List your sessions", reach: ofAny, needs: anyMember}, a.listSessions)
-	handle(a, route{method: http.MethodDelete, path: sessions, id: "end-my-sessions", tag: "signing in",
-		summary: "Sign out of all sessions, including this one, and end your logins", reach: ofAny, needs: anyMember}, a.endSessions)
-	handle(a, route{method: http.MethodDelete, path: sessions + "/{id}", id: "end-my-session", tag: "signing in",
-		summary: "Sign out of one session", reach: ofAny, needs: anyMember}, a.endSession)
-	handle(a, route{method: http.MethodPost, path: tokens, id: "create-my-token", tag: "signing in",
-		summary: "Create a personal token; its secret is returned only once", reach: ofAny, needs: anyMember}, a.createMyToken)
-	handle(a, route{method: http.MethodGet, path: tokens, id: "list-my-tokens", tag: "signing in",
-		summary: "List your personal tokens, without their secrets", reach: ofAny, needs: anyMember}, a.listMyTokens)
-	handle(a, route{method: http.MethodDelete, path: tokens + "/{id}", id: "delete-my-token", tag: "signing in",
-		summary: "Revoke a personal token, on every node when the call returns", reach: ofAny, needs: anyMember}, a.deleteMyToken)
+	Handle(a, Route{Method: http.MethodPut, Path: "/v1/me/password", ID: "put-my-password", Tag: "signing in",
+		Summary: "Change your password; all other sessions, all logins and all personal tokens end", Reach: OfAny, Needs: AnyMember}, a.putPassword)
+	Handle(a, Route{Method: http.MethodGet, Path: sessions, ID: "list-my-sessions", Tag: "signing in",
+		Summary: "List your sessions", Reach: OfAny, Needs: AnyMember}, a.listSessions)
+	Handle(a, Route{Method: http.MethodDelete, Path: sessions, ID: "end-my-sessions", Tag: "signing in",
+		Summary: "Sign out of all sessions, including this one, and end your logins", Reach: OfAny, Needs: AnyMember}, a.endSessions)
+	Handle(a, Route{Method: http.MethodDelete, Path: sessions + "/{id}", ID: "end-my-session", Tag: "signing in",
+		Summary: "Sign out of one session", Reach: OfAny, Needs: AnyMember}, a.endSession)
+	Handle(a, Route{Method: http.MethodPost, Path: tokens, ID: "create-my-token", Tag: "signing in",
+		Summary: "Create a personal token; its secret is returned only once", Reach: OfAny, Needs: AnyMember}, a.createMyToken)
+	Handle(a, Route{Method: http.MethodGet, Path: tokens, ID: "list-my-tokens", Tag: "signing in",
+		Summary: "List your personal tokens, without their secrets", Reach: OfAny, Needs: AnyMember}, a.listMyTokens)
+	Handle(a, Route{Method: http.MethodDelete, Path: tokens + "/{id}", ID: "delete-my-token", Tag: "signing in",
+		Summary: "Revoke a personal token, on every node when the call returns", Reach: OfAny, Needs: AnyMember}, a.deleteMyToken)
 }
 
 // mySession returns the session that asks, and its person.
 func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
-	who := whoAsks(ctx)
-	if who.person == nil || who.session == nil {
-		return nil, nil, forbidden("this needs a session, not a token: sign in with POST /v1/session")
+	who := Caller(ctx)
+	if who.Person() == nil || who.Session() == nil {
+		return nil, nil, Forbidden("this needs a session, not a token: sign in with POST /v1/session")
 	}
-	return who.session, who.person, nil
+	return who.Session(), who.Person(), nil
 }
 
 // me is mySession for what a person signs in with. That is his own affair: neither a token of his nor an
@@ -47,20 +47,20 @@ func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
 func me(ctx context.Context) (*people.Session, *people.Person, error) {
 	session, p, err := mySession(ctx)
 	if err == nil && !people.Himself(session.Factors) {
-		return nil, nil, forbidden("you signed in with SSO, which is valid only for its account; sign in with your password or a passkey")
+		return nil, nil, Forbidden("you signed in with SSO, which is valid only for its account; sign in with your password or a passkey")
 	}
 	return session, p, err
 }
 
 type putPasswordInput struct{ Body client.NewPassword }
 
-func (a *api) putPassword(ctx context.Context, in *putPasswordInput) (*done, error) {
+func (a *API) putPassword(ctx context.Context, in *putPasswordInput) (*Done, error) {
 	session, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if wrong := a.passwordRule(p, "").Check(in.Body.New); wrong != "" {
-		return nil, invalidField("new", "%s", wrong)
+		return nil, InvalidField("new", "%s", wrong)
 	}
 	if err := a.checkOld(ctx, p, in.Body.Old); err != nil {
 		return nil, err
@@ -69,39 +69,39 @@ func (a *api) putPassword(ctx context.Context, in *putPasswordInput) (*done, err
 	if err := a.hash(ctx, a.known, func() { set.Password = string(password.New(in.Body.New)) }); err != nil {
 		return nil, err
 	}
-	if err := a.propose(as(ctx, p), people.Body(set)); err != nil {
+	if err := a.Propose(AsPerson(ctx, p), people.Body(set)); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 // checkOld has a person show the password that he has. Guesses at it are counted for this session alone.
-func (a *api) checkOld(ctx context.Context, p *people.Person, old string) error {
+func (a *API) checkOld(ctx context.Context, p *people.Person, old string) error {
 	if p.Password == "" {
 		return nil
 	}
-	session := whoAsks(ctx).session
+	session := Caller(ctx).Session()
 	key, matches := guess.KeyOf("session", hex.EncodeToString(session.Digest[:])), false
 	if err := a.guess(ctx, a.known, key, func() { matches = password.Hash(p.Password).Matches(old) }); err != nil {
 		return err
 	}
 	if !matches {
 		a.report(ctx, key, guess.Wrong)
-		a.failed(p.ID, browserOf(ctx).ip())
-		return newProblem(http.StatusUnauthorized, codeBadCredentials, "the current password is wrong")
+		a.failed(p.ID, BrowserOf(ctx).IP())
+		return NewProblem(http.StatusUnauthorized, CodeBadCredentials, "the current password is wrong")
 	}
 	a.report(ctx, key, guess.Right)
 	return nil
 }
 
 // passwordRule returns which passwords are good for a person who is to belong to an account, too.
-func (a *api) passwordRule(p *people.Person, account string) password.Rule {
+func (a *API) passwordRule(p *people.Person, account string) password.Rule {
 	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, account}, Advice: "; with 2FA, 8 are enough"}
 	if p.HasSecondFactor() {
 		r.Min, r.Advice = people.MinSecondPassword, ""
 	}
-	a.machine.View(func(v *fsm.View) {
-		for _, m := range people.Of(v).Memberships(p.ID, now()) {
+	a.Machine().View(func(v *fsm.View) {
+		for _, m := range people.Of(v).Memberships(p.ID, Now()) {
 			if x := v.Account(m.Account); x != nil { // it may be being purged
 				r.Taken = append(r.Taken, x.ID, x.Name)
 			}
@@ -110,35 +110,35 @@ func (a *api) passwordRule(p *people.Person, account string) password.Rule {
 	return r
 }
 
-func (a *api) listSessions(ctx context.Context, _ *nothing) (*answer[client.List[client.Session]], error) {
+func (a *API) listSessions(ctx context.Context, _ *Nothing) (*Response[client.List[client.Session]], error) {
 	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*people.Session
-	index, _ := a.view(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, now()); return nil })
+	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, Now()); return nil })
 	out := client.List[client.Session]{Items: []client.Session{}}
 	for _, x := range all {
 		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
 			continue
 		}
 		out.Items = append(out.Items, client.Session{
-			ID: x.ID, Factors: orNone(x.Factors), IP: x.IP, Agent: x.Agent, Current: x.ID == own.ID, CreatedAt: moment(x.CreatedAt), ExpiresAt: moment(x.ExpiresAt),
+			ID: x.ID, Factors: OrNone(x.Factors), IP: x.IP, Agent: x.Agent, Current: x.ID == own.ID, CreatedAt: Moment(x.CreatedAt), ExpiresAt: Moment(x.ExpiresAt),
 		})
 	}
-	return &answer[client.List[client.Session]]{Index: index, Body: out}, nil
+	return &Response[client.List[client.Session]]{Index: index, Body: out}, nil
 }
 
 type mineInput struct {
 	ID string `path:"id"`
 }
 
-func (a *api) endSession(ctx context.Context, in *mineInput) (*done, error) {
+func (a *API) endSession(ctx context.Context, in *mineInput) (*Done, error) {
 	return a.endMine(ctx, in.ID)
 }
 
 // endSessions ends the logins first, so that the caller can still repeat the request if it fails between the two.
-func (a *api) endSessions(ctx context.Context, _ *nothing) (*done, error) {
+func (a *API) endSessions(ctx context.Context, _ *Nothing) (*Done, error) {
 	if _, _, err := mySession(ctx); err != nil {
 		return nil, err
 	}
@@ -148,55 +148,55 @@ func (a *api) endSessions(ctx context.Context, _ *nothing) (*done, error) {
 	return a.endMine(ctx, "")
 }
 
-func (a *api) endMine(ctx context.Context, id string) (*done, error) {
+func (a *API) endMine(ctx context.Context, id string) (*Done, error) {
 	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.propose(as(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
+		err = a.Propose(AsPerson(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 type createMyTokenInput struct{ Body client.PersonalToken }
 
 // createMyToken makes a token. Somebody whom an identity provider has signed in may have one, too: it opens
 // what his session opens.
-func (a *api) createMyToken(ctx context.Context, in *createMyTokenInput) (*answer[client.PersonalToken], error) {
-	who, x := whoAsks(ctx), &in.Body
-	if who.person == nil || who.session == nil {
-		return nil, forbidden("this needs a session, not a token: sign in with POST /v1/session")
+func (a *API) createMyToken(ctx context.Context, in *createMyTokenInput) (*Response[client.PersonalToken], error) {
+	who, x := Caller(ctx), &in.Body
+	if who.Person() == nil || who.Session() == nil {
+		return nil, Forbidden("this needs a session, not a token: sign in with POST /v1/session")
 	}
-	if who.in(x.Account) == nil {
-		return nil, noAccount(x.Account)
+	if who.In(x.Account) == nil {
+		return nil, NoAccount(x.Account)
 	}
 	secret, digest := NewToken()
-	make := people.MakeToken{By: who.by(x.Account), Epoch: who.person.Epoch, Token: people.Token{
-		Digest: digest, ID: "tok_" + ulid.Make().String(), Person: who.person.ID, Factors: who.session.Factors, Account: x.Account, Name: x.Name,
+	make := people.MakeToken{By: who.By(x.Account), Epoch: who.Person().Epoch, Token: people.Token{
+		Digest: digest, ID: "tok_" + ulid.Make().String(), Person: who.Person().ID, Factors: who.Session().Factors, Account: x.Account, Name: x.Name,
 	}}
 	for _, p := range x.Permissions {
 		make.Token.Permissions = append(make.Token.Permissions, people.Permission(p))
 	}
 	if x.ExpiresAt != nil {
-		make.Token.ExpiresAt = expiryOf(*x.ExpiresAt)
+		make.Token.ExpiresAt = ExpiryOf(*x.ExpiresAt)
 	}
-	if err := a.propose(ctx, people.Body(make)); err != nil {
+	if err := a.Propose(ctx, people.Body(make)); err != nil {
 		return nil, err
 	}
-	make.Token.CreatedAt = now()
-	out := answer[client.PersonalToken]{Index: a.applied(), Body: wireMyToken(&make.Token)}
+	make.Token.CreatedAt = Now()
+	out := Response[client.PersonalToken]{Index: a.Applied(), Body: wireMyToken(&make.Token)}
 	out.Body.Token = secret
 	return &out, nil
 }
 
-func (a *api) listMyTokens(ctx context.Context, _ *nothing) (*answer[client.List[client.PersonalToken]], error) {
+func (a *API) listMyTokens(ctx context.Context, _ *Nothing) (*Response[client.List[client.PersonalToken]], error) {
 	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*people.Token
-	index, _ := a.view(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, now()); return nil })
+	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, Now()); return nil })
 	out := client.List[client.PersonalToken]{Items: []client.PersonalToken{}}
 	for _, x := range all {
 		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
@@ -204,24 +204,24 @@ func (a *api) listMyTokens(ctx context.Context, _ *nothing) (*answer[client.List
 		}
 		out.Items = append(out.Items, wireMyToken(x))
 	}
-	return &answer[client.List[client.PersonalToken]]{Index: index, Body: out}, nil
+	return &Response[client.List[client.PersonalToken]]{Index: index, Body: out}, nil
 }
 
 func wireMyToken(x *people.Token) client.PersonalToken {
-	out := client.PersonalToken{ID: x.ID, Name: x.Name, Account: x.Account, Permissions: []string{}, ExpiresAt: momentOrNull(x.ExpiresAt), CreatedAt: momentOrNull(x.CreatedAt)}
+	out := client.PersonalToken{ID: x.ID, Name: x.Name, Account: x.Account, Permissions: []string{}, ExpiresAt: MomentOrNull(x.ExpiresAt), CreatedAt: MomentOrNull(x.CreatedAt)}
 	for _, p := range x.Permissions {
 		out.Permissions = append(out.Permissions, string(p))
 	}
 	return out
 }
 
-func (a *api) deleteMyToken(ctx context.Context, in *mineInput) (*done, error) {
+func (a *API) deleteMyToken(ctx context.Context, in *mineInput) (*Done, error) {
 	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.propose(as(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
+		err = a.Propose(AsPerson(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }

@@ -40,18 +40,18 @@ const (
 	maxGroups  = 5_000 // of a person
 )
 
-func (a *api) oidcRoutes(mux *http.ServeMux) {
-	a.describePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
-	a.describePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
-	handle(a, route{method: http.MethodGet, path: "/v1/session/oidc/{account}", id: "list-sign-in-providers", tag: "signing in",
-		summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", reach: ofNobody}, a.listSignInProviders)
+func (a *API) oidcRoutes(mux *http.ServeMux) {
+	a.DescribePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
+	a.DescribePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/session/oidc/{account}", ID: "list-sign-in-providers", Tag: "signing in",
+		Summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", Reach: OfNobody}, a.listSignInProviders)
 	mux.HandleFunc("GET "+oidcPath, a.page(a.beginOIDC))
 	mux.HandleFunc("GET "+oidcCallback, a.page(a.finishOIDC))
 }
 
-func (a *api) listSignInProviders(_ context.Context, in *accountInput) (out *answer[client.List[string]], err error) {
-	out = &answer[client.List[string]]{Body: client.List[string]{Items: []string{}}}
-	out.Index, err = a.view(func(v *fsm.View) error {
+func (a *API) listSignInProviders(_ context.Context, in *AccountInput) (out *Response[client.List[string]], err error) {
+	out = &Response[client.List[string]]{Body: client.List[string]{Items: []string{}}}
+	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, p := range people.Of(v).Providers(in.Account) {
 			out.Body.Items = append(out.Body.Items, p.ID)
 		}
@@ -76,13 +76,13 @@ func showMessage(w http.ResponseWriter, status int, title, text, link string) {
 var errOverage = errors.New("the identity provider has not listed the groups")
 
 // page serves a handler that returns where to send the browser.
-func (a *api) page(f func(ctx context.Context, b *browser) (to string, err error)) http.HandlerFunc {
+func (a *API) page(f func(ctx context.Context, b *Browser) (to string, err error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx := a.inBrowser(w, r)
-		err := a.barrier(ctx)
+		ctx := a.InBrowser(w, r)
+		err := a.Barrier(ctx)
 		to := ""
 		if err == nil {
-			to, err = f(ctx, browserOf(ctx))
+			to, err = f(ctx, BrowserOf(ctx))
 		}
 		if err == nil {
 			w.Header().Set("Location", to)
@@ -93,9 +93,9 @@ func (a *api) page(f func(ctx context.Context, b *browser) (to string, err error
 			showMessage(w, http.StatusOK, "You are signed in, without the roles of your groups", overageAdvice, to)
 			return
 		}
-		p := problemOf(err)
-		a.logProblem(r.Context(), p, w.Header().Get(headerRequestID))
-		showMessage(w, p.Status, "You are not signed in", p.Detail, a.outside.PublicURL+consolePath)
+		p := ProblemOf(err)
+		a.LogProblem(r.Context(), p, w.Header().Get(HeaderRequestID))
+		showMessage(w, p.Status, "You are not signed in", p.Detail, a.Outside().PublicURL+ConsolePath)
 	}
 }
 
@@ -109,15 +109,15 @@ type oidcVisit struct {
 	Return   string `json:"return"`
 }
 
-func (a *api) beginOIDC(ctx context.Context, b *browser) (string, error) {
-	p, config, _, err := a.relyingParty(ctx, b.r.PathValue("account"), b.r.PathValue("id"))
+func (a *API) beginOIDC(ctx context.Context, b *Browser) (string, error) {
+	p, config, _, err := a.relyingParty(ctx, b.Request().PathValue("account"), b.Request().PathValue("id"))
 	if err != nil {
 		return "", err
 	}
 	v := oidcVisit{Account: p.Account, Provider: p.ID, Verifier: oauth2.GenerateVerifier()}
-	v.State, _ = newOpaque("")
-	v.Nonce, _ = newOpaque("")
-	if v.Return, err = a.returnTo(b.r.URL.Query().Get("return")); err != nil {
+	v.State, _ = NewSecret("")
+	v.Nonce, _ = NewSecret("")
+	if v.Return, err = a.returnTo(b.Request().URL.Query().Get("return")); err != nil {
 		return "", err
 	}
 	if err := a.beginCeremony(ctx, ceremonyOIDC, v); err != nil {
@@ -130,20 +130,20 @@ func (a *api) beginOIDC(ctx context.Context, b *browser) (string, error) {
 const maxReturnBytes = 1 << 10
 
 // returnTo returns where a browser goes once it is signed in. It leads nowhere but to ourselves.
-func (a *api) returnTo(given string) (string, error) {
-	base, err := url.Parse(a.outside.PublicURL + consolePath)
+func (a *API) returnTo(given string) (string, error) {
+	base, err := url.Parse(a.Outside().PublicURL + ConsolePath)
 	if err != nil {
 		return "", err
 	}
 	to, err := base.Parse(given)
 	if err != nil || len(given) > maxReturnBytes || to.Scheme != base.Scheme || to.Host != base.Host || to.User != nil || strings.ContainsAny(given, "\\\r\n\t") {
-		return "", invalidField("return", "leads elsewhere; give a path of this site, such as /console/")
+		return "", InvalidField("return", "leads elsewhere; give a path of this site, such as /console/")
 	}
 	return to.String(), nil
 }
 
-func (a *api) redirectURI(account, id string) string {
-	return a.outside.PublicURL + strings.NewReplacer("{account}", url.PathEscape(account), "{id}", url.PathEscape(id)).Replace(oidcCallback)
+func (a *API) redirectURI(account, id string) string {
+	return a.Outside().PublicURL + strings.NewReplacer("{account}", url.PathEscape(account), "{id}", url.PathEscape(id)).Replace(oidcCallback)
 }
 
 // issuers remembers what identity providers say of themselves.
@@ -158,7 +158,7 @@ type issuer struct {
 }
 
 // issuer asks an identity provider for its addresses and keys. A tenant has chosen where it is.
-func (a *api) issuer(ctx context.Context, address string) (*oidc.Provider, error) {
+func (a *API) issuer(ctx context.Context, address string) (*oidc.Provider, error) {
 	a.issuers.mu.Lock()
 	known := a.issuers.known[address]
 	a.issuers.mu.Unlock()
@@ -179,17 +179,17 @@ func (a *api) issuer(ctx context.Context, address string) (*oidc.Provider, error
 }
 
 // relyingParty returns an identity provider, and what speaks to it in our name.
-func (a *api) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
+func (a *API) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
 	if p = a.identityProvider(account, id); p == nil {
-		return nil, nil, nil, notFound("there is no such identity provider")
+		return nil, nil, nil, NotFound("there is no such identity provider")
 	}
-	if a.outside.PublicURL == "" {
-		return nil, nil, nil, startedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
+	if a.Outside().PublicURL == "" {
+		return nil, nil, nil, StartedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
 	}
 	if i, err = a.issuer(a.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)
 	}
-	secret, err := a.vault.Open(p.Sealed, account, clientSecretField(id))
+	secret, err := a.Vault().Open(p.Sealed, account, clientSecretField(id))
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -200,7 +200,7 @@ func (a *api) relyingParty(ctx context.Context, account, id string) (p *people.P
 
 // noIssuer is the problem of an identity provider that does not answer as it should.
 func noIssuer(err error) error {
-	p := newProblem(http.StatusServiceUnavailable, codeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
+	p := NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
 	return p.WithCause(err)
 }
 
@@ -221,8 +221,8 @@ func scopes(i *oidc.Provider, groups string) []string {
 }
 
 // outsideContext has calls to identity providers go out by the safe client.
-func (a *api) outsideContext(ctx context.Context) context.Context {
-	c := outbound.Client(a.outside.Allow)
+func (a *API) outsideContext(ctx context.Context) context.Context {
+	c := outbound.Client(a.Outside().Allow)
 	c.Transport = boundedAnswers{c.Transport}
 	return oidc.ClientContext(ctx, c)
 }
@@ -246,18 +246,18 @@ func (t boundedAnswers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &bounded, nil
 }
 
-func (a *api) finishOIDC(ctx context.Context, b *browser) (string, error) {
+func (a *API) finishOIDC(ctx context.Context, b *Browser) (string, error) {
 	var v oidcVisit
 	spent, err := a.finishCeremony(b, ceremonyOIDC, &v)
 	if err != nil {
 		return "", err
 	}
-	q := b.r.URL.Query()
-	if v.Account != b.r.PathValue("account") || v.Provider != b.r.PathValue("id") || subtle.ConstantTimeCompare([]byte(v.State), []byte(q.Get("state"))) != 1 {
+	q := b.Request().URL.Query()
+	if v.Account != b.Request().PathValue("account") || v.Provider != b.Request().PathValue("id") || subtle.ConstantTimeCompare([]byte(v.State), []byte(q.Get("state"))) != 1 {
 		return "", errCeremony
 	}
 	if q.Get("error") != "" || q.Get("code") == "" {
-		return "", forbidden("the identity provider has not signed you in: %s %s", q.Get("error"), q.Get("error_description"))
+		return "", Forbidden("the identity provider has not signed you in: %s %s", q.Get("error"), q.Get("error_description"))
 	}
 	p, config, issuer, err := a.relyingParty(ctx, v.Account, v.Provider)
 	if err != nil {
@@ -276,12 +276,12 @@ func (a *api) finishOIDC(ctx context.Context, b *browser) (string, error) {
 		Ceremony: *spent, Session: in.Session, Person: "per_" + ulid.Make().String(), Member: "mem_" + ulid.Make().String(),
 		Groups: who.groups(p.GroupsClaim), Told: true, // a role that the provider does not confirm is taken away
 	}
-	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: actorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.ip()}
-	err = a.propose(asActor(ctx, actor), people.Body(c))
+	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
+	err = a.Propose(AsActor(ctx, actor), people.Body(c))
 	overage := len(p.Roles) > 0 && who.overage(p.GroupsClaim)
 	switch {
-	case overage && err != nil && problemOf(err).Status == http.StatusForbidden:
-		return "", forbidden("%s (%s)", overageAdvice, problemOf(err).Detail)
+	case overage && err != nil && ProblemOf(err).Status == http.StatusForbidden:
+		return "", Forbidden("%s (%s)", overageAdvice, ProblemOf(err).Detail)
 	case err != nil:
 		return "", err
 	case overage:

@@ -48,75 +48,75 @@ func newIdentityProvider(t testing.TB, redirect string) *mockoidc.MockOIDC {
 }
 
 // visit sends the browser to an identity provider, signs in there, and returns where it is sent back to.
-func (p *person) visit(node int, path string) string {
-	p.f.t.Helper()
-	r := p.do(node, "GET", path, "")
-	if r.status != http.StatusSeeOther {
-		p.f.t.Fatalf("%s: %d %s", path, r.status, r.body)
+func (p *Person) visit(node int, path string) string {
+	p.F.T.Helper()
+	r := p.Do(node, "GET", path, "")
+	if r.Status != http.StatusSeeOther {
+		p.F.T.Fatalf("%s: %d %s", path, r.Status, r.Body)
 	}
-	c := http.Client{Jar: p.jar, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
+	c := http.Client{Jar: p.Jar, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
 		if r.URL.Port() == "7080" {
 			return http.ErrUseLastResponse
 		}
 		return nil
 	}}
-	back, err := c.Get(r.header.Get("Location"))
+	back, err := c.Get(r.Header.Get("Location"))
 	if err != nil {
-		p.f.t.Fatal(err)
+		p.F.T.Fatal(err)
 	}
 	defer back.Body.Close()
 	if back.Header.Get("Location") == "" {
 		page, _ := io.ReadAll(back.Body)
-		p.f.t.Fatalf("not sent back: %s %s", back.Status, page)
+		p.F.T.Fatalf("not sent back: %s %s", back.Status, page)
 	}
 	u, _ := url.Parse(back.Header.Get("Location"))
 	return u.RequestURI()
 }
 
 func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
-	f := newFront(t)
+	f := NewFront(t)
 	const path = "/v1/accounts/acme/identity-providers/idp"
 	issuer := newIdentityProvider(t, "http://localhost:7080/v1/session/oidc/acme/idp/callback").Issuer()
 	body := func(domain, role string) string {
 		return fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":[%q],"roles":%s}`, issuer, domain, role)
 	}
-	r := f.join("ada@acme.test").must(0, "PUT", path, body("elsewhere.test", "[]"))
-	if r.json["redirect_uri"] != "http://localhost:7080/v1/session/oidc/acme/idp/callback" || strings.Contains(string(r.body), "the client's secret") || r.json["client_secret_set"] != true {
-		t.Errorf("%s", r.body)
+	r := f.Join("ada@acme.test").Must(0, "PUT", path, body("elsewhere.test", "[]"))
+	if r.JSON["redirect_uri"] != "http://localhost:7080/v1/session/oidc/acme/idp/callback" || strings.Contains(string(r.Body), "the client's secret") || r.JSON["client_secret_set"] != true {
+		t.Errorf("%s", r.Body)
 	}
 	const begin = "/v1/session/oidc/acme/idp?return=" + "%2Fconsole%2F%23%2Facme%2Fledger"
-	p := f.browser()
-	if r := p.do(1, "GET", p.visit(0, begin), ""); r.status != 403 || !strings.Contains(string(r.body), "does not vouch") {
-		t.Errorf("with an email of another domain: %d %s", r.status, r.body)
+	p := f.NewBrowser()
+	if r := p.Do(1, "GET", p.visit(0, begin), ""); r.Status != 403 || !strings.Contains(string(r.Body), "does not vouch") {
+		t.Errorf("with an email of another domain: %d %s", r.Status, r.Body)
 	}
 
 	// He was invited. His company's provider proves who he is.
-	f.must("PUT", path, body("example.com", `[]`))
-	f.invite("jane.doe@example.com", "auditor", "acme")
+	f.Must("PUT", path, body("example.com", `[]`))
+	f.Invite("jane.doe@example.com", "auditor", "acme")
 	back := p.visit(1, begin)
-	if r := f.browser().do(2, "GET", back, ""); r.status != 403 {
-		t.Errorf("in another browser: %d", r.status)
+	if r := f.NewBrowser().Do(2, "GET", back, ""); r.Status != 403 {
+		t.Errorf("in another browser: %d", r.Status)
 	}
-	r = p.do(2, "GET", back, "") // on another node
-	if r.status != http.StatusSeeOther || r.header.Get("Location") != "http://localhost:7080/console/#/acme/ledger" {
-		t.Fatalf("%d to %q %s", r.status, r.header.Get("Location"), r.body)
+	r = p.Do(2, "GET", back, "") // on another node
+	if r.Status != http.StatusSeeOther || r.Header.Get("Location") != "http://localhost:7080/console/#/acme/ledger" {
+		t.Fatalf("%d to %q %s", r.Status, r.Header.Get("Location"), r.Body)
 	}
-	if r := p.do(1, "GET", back, ""); r.status != 403 {
-		t.Errorf("a second time: %d", r.status)
+	if r := p.Do(1, "GET", back, ""); r.Status != 403 {
+		t.Errorf("a second time: %d", r.Status)
 	}
-	p.must(0, "GET", "/v1/accounts/acme/ledger", "")
-	if r := p.do(0, "PUT", "/v1/me/password", `{"new":"a password of the admin's choice"}`); r.status != 403 {
-		t.Errorf("he chooses a password: %d %s", r.status, r.body)
+	p.Must(0, "GET", "/v1/accounts/acme/ledger", "")
+	if r := p.Do(0, "PUT", "/v1/me/password", `{"new":"a password of the admin's choice"}`); r.Status != 403 {
+		t.Errorf("he chooses a password: %d %s", r.Status, r.Body)
 	}
-	f.must("PUT", "/v1/accounts/acme", `{"sign_in":{"require":"oidc"}}`)
-	p.must(0, "GET", "/v1/accounts/acme/ledger", "")
-	if r := f.call(f.root, "DELETE", path, ""); r.status != 409 {
-		t.Errorf("deleting the only provider, which is required: %d", r.status)
+	f.Must("PUT", "/v1/accounts/acme", `{"sign_in":{"require":"oidc"}}`)
+	p.Must(0, "GET", "/v1/accounts/acme/ledger", "")
+	if r := f.Call(f.Root, "DELETE", path, ""); r.Status != 409 {
+		t.Errorf("deleting the only provider, which is required: %d", r.Status)
 	}
 }
 
 func TestABrowserIsSentNowhereElse(t *testing.T) {
-	a := newAPI(Config{Outside: Outside{PublicURL: "https://bursar.test/app"}})
+	a := NewAPI(Config{Outside: Outside{PublicURL: "https://bursar.test/app"}})
 	for given, want := range map[string]string{
 		"": "https://bursar.test/app/console/", "#/acme/keys": "https://bursar.test/app/console/#/acme/keys", "/app/console/": "https://bursar.test/app/console/",
 		"https://bursar.test/app/console/": "https://bursar.test/app/console/",
@@ -129,7 +129,7 @@ func TestABrowserIsSentNowhereElse(t *testing.T) {
 }
 
 func FuzzWhatABrowserBringsBack(f *testing.F) {
-	a := newAPI(Config{Outside: Outside{PublicURL: "https://bursar.test"}})
+	a := NewAPI(Config{Outside: Outside{PublicURL: "https://bursar.test"}})
 	ours := regexp.MustCompile(`^https://bursar\.test($|[/?#])`)
 	f.Add("", "//bursar.test?x")
 	f.Add("AAAA", "/console/")
@@ -150,15 +150,15 @@ func FuzzWhatABrowserBringsBack(f *testing.F) {
 // Nobody has signed in at the provider, so nobody is signed in here.
 func FuzzACallbackWithoutASignInOpensNothing(f *testing.F) {
 	const begin = "/v1/session/oidc/acme/idp"
-	front := newFront(f)
+	front := NewFront(f)
 	issuer := newIdentityProvider(f, "http://localhost:7080"+begin+"/callback").Issuer()
-	front.must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":["acme.test"]}`, issuer))
-	begun := front.browser().do(0, "GET", begin, "")
-	to, err := url.Parse(begun.header.Get("Location"))
+	front.Must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":["acme.test"]}`, issuer))
+	begun := front.NewBrowser().Do(0, "GET", begin, "")
+	to, err := url.Parse(begun.Header.Get("Location"))
 	if err != nil {
 		f.Fatal(err)
 	}
-	cookie, err := http.ParseSetCookie(begun.header.Get("Set-Cookie"))
+	cookie, err := http.ParseSetCookie(begun.Header.Get("Set-Cookie"))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -172,9 +172,9 @@ func FuzzACallbackWithoutASignInOpensNothing(f *testing.F) {
 		r, w := httptest.NewRequest("GET", begin+"/callback", nil), httptest.NewRecorder()
 		r.URL.RawQuery = strings.ReplaceAll(query, "STATE", to.Query().Get("state"))
 		r.Header.Set("Cookie", cookie.Name+"="+string(value))
-		front.nodes[1].Config.Handler.ServeHTTP(w, r)
+		front.Nodes[1].Config.Handler.ServeHTTP(w, r)
 		cookies := strings.Join(w.Header()["Set-Cookie"], "\n")
-		if w.Code < 400 || w.Code == http.StatusInternalServerError || strings.Contains(cookies, cookieSession+"=") || strings.Contains(w.Body.String(), "<script") {
+		if w.Code < 400 || w.Code == http.StatusInternalServerError || strings.Contains(cookies, CookieSession+"=") || strings.Contains(w.Body.String(), "<script") {
 			t.Errorf("%q: %d, cookies %q\n%s", query, w.Code, cookies, w.Body)
 		}
 	})

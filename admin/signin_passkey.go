@@ -18,33 +18,33 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) passkeyRoutes() {
+func (a *API) passkeyRoutes() {
 	const mine, session = "/v1/me/passkeys", "/v1/session/passkey"
-	handle(a, route{method: http.MethodPost, path: mine + "/begin", id: "begin-my-passkey", tag: "signing in",
-		summary: "Begin to add a passkey: the response is for navigator.credentials.create", reach: ofAny, needs: anyMember}, a.beginNewPasskey)
-	handle(a, route{method: http.MethodPost, path: mine + "/finish", id: "finish-my-passkey", tag: "signing in",
-		summary: "Add a passkey: the body is the browser's credential, with an optional name", reach: ofAny, needs: anyMember}, a.finishNewPasskey)
-	handle(a, route{method: http.MethodGet, path: mine, id: "list-my-passkeys", tag: "signing in",
-		summary: "List your passkeys", reach: ofAny, needs: anyMember}, a.listPasskeys)
-	handle(a, route{method: http.MethodDelete, path: mine + "/{id}", id: "delete-my-passkey", tag: "signing in",
-		summary: "Remove one of your passkeys", reach: ofAny, needs: anyMember}, a.deletePasskey)
-	handle(a, route{method: http.MethodPost, path: session + "/begin", id: "begin-passkey", tag: "signing in",
-		summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", reach: ofNobody}, a.beginPasskey)
-	handle(a, route{method: http.MethodPost, path: session + "/finish", id: "finish-passkey", tag: "signing in",
-		summary: "Sign in with a passkey: the body is the browser's credential", reach: ofNobody}, a.finishPasskey)
+	Handle(a, Route{Method: http.MethodPost, Path: mine + "/begin", ID: "begin-my-passkey", Tag: "signing in",
+		Summary: "Begin to add a passkey: the response is for navigator.credentials.create", Reach: OfAny, Needs: AnyMember}, a.beginNewPasskey)
+	Handle(a, Route{Method: http.MethodPost, Path: mine + "/finish", ID: "finish-my-passkey", Tag: "signing in",
+		Summary: "Add a passkey: the body is the browser's credential, with an optional name", Reach: OfAny, Needs: AnyMember}, a.finishNewPasskey)
+	Handle(a, Route{Method: http.MethodGet, Path: mine, ID: "list-my-passkeys", Tag: "signing in",
+		Summary: "List your passkeys", Reach: OfAny, Needs: AnyMember}, a.listPasskeys)
+	Handle(a, Route{Method: http.MethodDelete, Path: mine + "/{id}", ID: "delete-my-passkey", Tag: "signing in",
+		Summary: "Remove one of your passkeys", Reach: OfAny, Needs: AnyMember}, a.deletePasskey)
+	Handle(a, Route{Method: http.MethodPost, Path: session + "/begin", ID: "begin-passkey", Tag: "signing in",
+		Summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", Reach: OfNobody}, a.beginPasskey)
+	Handle(a, Route{Method: http.MethodPost, Path: session + "/finish", ID: "finish-passkey", Tag: "signing in",
+		Summary: "Sign in with a passkey: the body is the browser's credential", Reach: OfNobody}, a.finishPasskey)
 }
 
 // webAuthn is a document whose form the WebAuthn standard and the browser agree on.
 type webAuthn map[string]any
 
 // passkeys returns what checks passkeys, which belong to the host that people have in their browsers.
-func (a *api) passkeys() (*webauthn.WebAuthn, error) {
-	u, err := url.Parse(a.outside.PublicURL)
+func (a *API) passkeys() (*webauthn.WebAuthn, error) {
+	u, err := url.Parse(a.Outside().PublicURL)
 	if err != nil || u.Host == "" {
-		return nil, startedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
+		return nil, StartedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return nil, conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
+		return nil, Conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
 	}
 	return webauthn.New(&webauthn.Config{RPID: u.Hostname(), RPDisplayName: "Bursar", RPOrigins: []string{u.Scheme + "://" + u.Host}})
 }
@@ -67,7 +67,7 @@ func (k keyHolder) WebAuthnCredentials() (all []webauthn.Credential) {
 	return all
 }
 
-func (a *api) beginNewPasskey(ctx context.Context, _ *nothing) (*answer[webAuthn], error) {
+func (a *API) beginNewPasskey(ctx context.Context, _ *Nothing) (*Response[webAuthn], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func (a *api) beginNewPasskey(ctx context.Context, _ *nothing) (*answer[webAuthn
 }
 
 // offer gives the browser a ceremony, and answers with what its passkey has to sign.
-func (a *api) offer(ctx context.Context, kind string, options any, data *webauthn.SessionData, err error) (*answer[webAuthn], error) {
+func (a *API) offer(ctx context.Context, kind string, options any, data *webauthn.SessionData, err error) (*Response[webAuthn], error) {
 	if err == nil {
 		err = a.beginCeremony(ctx, kind, data)
 	}
@@ -95,14 +95,14 @@ func (a *api) offer(ctx context.Context, kind string, options any, data *webauth
 	if err != nil {
 		return nil, err
 	}
-	out := answer[webAuthn]{Index: a.applied()}
+	out := Response[webAuthn]{Index: a.Applied()}
 	return &out, json.Unmarshal(text, &out.Body)
 }
 
 // offered takes back from the browser what offer has given it, with what checks the passkey's answer.
-func (a *api) offered(ctx context.Context, kind string) (w *webauthn.WebAuthn, data webauthn.SessionData, spent *people.Ceremony, err error) {
+func (a *API) offered(ctx context.Context, kind string) (w *webauthn.WebAuthn, data webauthn.SessionData, spent *people.Ceremony, err error) {
 	if w, err = a.passkeys(); err == nil {
-		spent, err = a.finishCeremony(browserOf(ctx), kind, &data)
+		spent, err = a.finishCeremony(BrowserOf(ctx), kind, &data)
 	}
 	return w, data, spent, err
 }
@@ -112,7 +112,7 @@ type webAuthnInput struct {
 	Body    webAuthn
 }
 
-func (a *api) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*answer[client.Passkey], error) {
+func (a *API) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*Response[client.Passkey], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -137,11 +137,11 @@ func (a *api) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*answer[
 	if add.Passkey.Credential, err = json.Marshal(credential); err != nil {
 		return nil, err
 	}
-	if err := a.propose(as(ctx, p), people.Body(add)); err != nil {
+	if err := a.Propose(AsPerson(ctx, p), people.Body(add)); err != nil {
 		return nil, err
 	}
-	add.Passkey.CreatedAt = now()
-	return &answer[client.Passkey]{Index: a.applied(), Body: wirePasskey(&add.Passkey)}, nil
+	add.Passkey.CreatedAt = Now()
+	return &Response[client.Passkey]{Index: a.Applied(), Body: wirePasskey(&add.Passkey)}, nil
 }
 
 // wrongPasskey says why a browser's answer does not fit. The library's details are for developers.
@@ -150,14 +150,14 @@ func wrongPasskey(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
 		detail += ": " + e.DevInfo
 	}
-	return newProblem(http.StatusBadRequest, codeInvalid, "the passkey's response is invalid: %s", detail)
+	return NewProblem(http.StatusBadRequest, CodeInvalid, "the passkey's response is invalid: %s", detail)
 }
 
 func wirePasskey(p *people.Passkey) client.Passkey {
-	return client.Passkey{ID: base64.RawURLEncoding.EncodeToString(p.ID), Name: p.Name, CreatedAt: moment(p.CreatedAt)}
+	return client.Passkey{ID: base64.RawURLEncoding.EncodeToString(p.ID), Name: p.Name, CreatedAt: Moment(p.CreatedAt)}
 }
 
-func (a *api) listPasskeys(ctx context.Context, _ *nothing) (*answer[client.List[client.Passkey]], error) {
+func (a *API) listPasskeys(ctx context.Context, _ *Nothing) (*Response[client.List[client.Passkey]], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -166,26 +166,26 @@ func (a *api) listPasskeys(ctx context.Context, _ *nothing) (*answer[client.List
 	for i := range p.Passkeys {
 		out.Items = append(out.Items, wirePasskey(&p.Passkeys[i]))
 	}
-	return &answer[client.List[client.Passkey]]{Index: a.applied(), Body: out}, nil
+	return &Response[client.List[client.Passkey]]{Index: a.Applied(), Body: out}, nil
 }
 
-func (a *api) deletePasskey(ctx context.Context, in *mineInput) (*done, error) {
+func (a *API) deletePasskey(ctx context.Context, in *mineInput) (*Done, error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	id, err := base64.RawURLEncoding.DecodeString(in.ID)
 	if err != nil {
-		return nil, notFound("you have no passkey %q", in.ID)
+		return nil, NotFound("you have no passkey %q", in.ID)
 	}
-	if err := a.propose(as(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
+	if err := a.Propose(AsPerson(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 // beginPasskey asks for any passkey of this host. Nobody says who he is, so nobody learns who exists.
-func (a *api) beginPasskey(ctx context.Context, _ *nothing) (*answer[webAuthn], error) {
+func (a *API) beginPasskey(ctx context.Context, _ *Nothing) (*Response[webAuthn], error) {
 	w, err := a.passkeys()
 	if err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (a *api) beginPasskey(ctx context.Context, _ *nothing) (*answer[webAuthn], 
 	return a.offer(ctx, ceremonyPasskey, options, data, err)
 }
 
-func (a *api) finishPasskey(ctx context.Context, in *webAuthnInput) (*answer[client.SignedIn], error) {
+func (a *API) finishPasskey(ctx context.Context, in *webAuthnInput) (*Response[client.SignedIn], error) {
 	w, data, spent, err := a.offered(ctx, ceremonyPasskey)
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func (a *api) finishPasskey(ctx context.Context, in *webAuthnInput) (*answer[cli
 	}
 	var p *people.Person
 	_, credential, err := w.ValidatePasskeyLogin(func(_, person []byte) (webauthn.User, error) {
-		a.machine.View(func(v *fsm.View) { p = people.Of(v).Person(string(person)) })
+		a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(string(person)) })
 		if p == nil {
 			return nil, errBadCredentials
 		}
@@ -213,14 +213,14 @@ func (a *api) finishPasskey(ctx context.Context, in *webAuthnInput) (*answer[cli
 	}, data, response)
 	if err != nil || credential.Authenticator.CloneWarning {
 		if p != nil {
-			a.failed(p.ID, browserOf(ctx).ip())
+			a.failed(p.ID, BrowserOf(ctx).IP())
 		}
-		return nil, newProblem(http.StatusUnauthorized, codeBadCredentials, "the passkey is not known here, or was removed")
+		return nil, NewProblem(http.StatusUnauthorized, CodeBadCredentials, "the passkey is not known here, or was removed")
 	}
 	proof := people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPasskey}, Ceremony: spent, Passkey: &people.Passkey{ID: credential.ID}}
 	if proof.Passkey.Credential, err = json.Marshal(credential); err != nil {
 		return nil, err
 	}
-	out, err := a.begin(as(ctx, p), proof)
+	out, err := a.begin(AsPerson(ctx, p), proof)
 	return out, refusedProof(err)
 }

@@ -26,61 +26,61 @@ func newPasskey() virtualwebauthn.Credential {
 }
 
 // newAuthenticator adds a passkey to a person who is signed in. The request begins on one node and ends on another.
-func (p *person) newAuthenticator() *authenticator {
-	p.f.t.Helper()
-	me := p.must(0, "GET", "/v1/me", "").json["person"].(map[string]any)["id"].(string)
+func (p *Person) newAuthenticator() *authenticator {
+	p.F.T.Helper()
+	me := p.Must(0, "GET", "/v1/me", "").JSON["person"].(map[string]any)["id"].(string)
 	a := &authenticator{
 		virtualwebauthn.NewAuthenticatorWithOptions(virtualwebauthn.AuthenticatorOptions{UserHandle: []byte(me)}), newPasskey(),
 		virtualwebauthn.RelyingParty{Name: "Bursar", ID: "localhost", Origin: "http://localhost:7080"},
 	}
-	options, err := virtualwebauthn.ParseAttestationOptions(string(p.must(1, "POST", "/v1/me/passkeys/begin", "").body))
+	options, err := virtualwebauthn.ParseAttestationOptions(string(p.Must(1, "POST", "/v1/me/passkeys/begin", "").Body))
 	if err != nil {
-		p.f.t.Fatal(err)
+		p.F.T.Fatal(err)
 	}
 	made := virtualwebauthn.CreateAttestationResponse(a.at, a.Authenticator, a.key, *options)
-	p.must(2, "POST", "/v1/me/passkeys/finish", made)
+	p.Must(2, "POST", "/v1/me/passkeys/finish", made)
 	a.AddCredential(a.key)
 	return a
 }
 
 // sign answers what a node has asked a browser to have signed.
-func (a *authenticator) sign(p *person, node int) string {
-	p.f.t.Helper()
-	options, err := virtualwebauthn.ParseAssertionOptions(string(p.must(node, "POST", "/v1/session/passkey/begin", "").body))
+func (a *authenticator) sign(p *Person, node int) string {
+	p.F.T.Helper()
+	options, err := virtualwebauthn.ParseAssertionOptions(string(p.Must(node, "POST", "/v1/session/passkey/begin", "").Body))
 	if err != nil {
-		p.f.t.Fatal(err)
+		p.F.T.Fatal(err)
 	}
 	return virtualwebauthn.CreateAssertionResponse(a.at, a.Authenticator, a.key, *options)
 }
 
 func TestAPasskeySignsInOnceForEachChallenge(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
 	device := ada.newAuthenticator()
-	p := f.browser()
+	p := f.NewBrowser()
 	signed := device.sign(p, 1)
 	if n := p.atOnce("POST", "/v1/session/passkey/finish", signed); n != 1 {
 		t.Errorf("one challenge signed in %d times", n)
 	}
-	if r := f.browser().do(0, "POST", "/v1/session/passkey/finish", signed); r.status != 403 {
-		t.Errorf("in a browser that has not begun it: %d %s", r.status, r.body)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session/passkey/finish", signed); r.Status != 403 {
+		t.Errorf("in a browser that has not begun it: %d %s", r.Status, r.Body)
 	}
-	p.must(2, "POST", "/v1/session/passkey/finish", device.sign(p, 0))
+	p.Must(2, "POST", "/v1/session/passkey/finish", device.sign(p, 0))
 	var sessions struct{ Items []struct{ Factors []string } }
-	if err := json.Unmarshal(p.must(0, "GET", "/v1/me/sessions", "").body, &sessions); err != nil || len(sessions.Items[0].Factors) != 1 || sessions.Items[0].Factors[0] != "passkey" {
+	if err := json.Unmarshal(p.Must(0, "GET", "/v1/me/sessions", "").Body, &sessions); err != nil || len(sessions.Items[0].Factors) != 1 || sessions.Items[0].Factors[0] != "passkey" {
 		t.Errorf("%+v, %v", sessions, err)
 	}
-	list := p.must(1, "GET", "/v1/me/passkeys", "")
-	p.must(1, "DELETE", "/v1/me/passkeys/"+list.items("id")[0], "")
-	if r := p.do(2, "POST", "/v1/session/passkey/finish", device.sign(p, 0)); r.status != 401 {
-		t.Errorf("a passkey that was removed: %d %s", r.status, r.body)
+	list := p.Must(1, "GET", "/v1/me/passkeys", "")
+	p.Must(1, "DELETE", "/v1/me/passkeys/"+list.Items("id")[0], "")
+	if r := p.Do(2, "POST", "/v1/session/passkey/finish", device.sign(p, 0)); r.Status != 401 {
+		t.Errorf("a passkey that was removed: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestPasskeysSayThatAnIPAddressWillNotDo(t *testing.T) {
 	for _, public := range []string{"http://127.0.0.1:7080", "https://[::1]"} {
-		_, err := newAPI(Config{Outside: Outside{PublicURL: public}}).passkeys()
-		if err == nil || problemOf(err).Status != 409 || problemOf(err).Detail[:25] != "passkeys need a host name" {
+		_, err := NewAPI(Config{Outside: Outside{PublicURL: public}}).passkeys()
+		if err == nil || ProblemOf(err).Status != 409 || ProblemOf(err).Detail[:25] != "passkeys need a host name" {
 			t.Errorf("%s: %v", public, err)
 		}
 	}

@@ -19,78 +19,78 @@ import (
 )
 
 func TestAnInvitationIsAcceptedOnceAndSignsIn(t *testing.T) {
-	f := newFront(t)
-	token := f.invite("ada@acme.test", "owner", "acme")
-	accept := fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, token, goodPassword)
-	p := f.browser()
-	if r := p.do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Ada","password":"short"}`, token)); r.status != 400 || r.field() != "password" {
-		t.Errorf("a short password: %d %s", r.status, r.body)
+	f := NewFront(t)
+	token := f.Invite("ada@acme.test", "owner", "acme")
+	accept := fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, token, GoodPassword)
+	p := f.NewBrowser()
+	if r := p.Do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Ada","password":"short"}`, token)); r.Status != 400 || r.Field() != "password" {
+		t.Errorf("a short password: %d %s", r.Status, r.Body)
 	}
-	r := p.must(0, "POST", "/v1/invitations/accept", accept)
-	if cookie := strings.Join(r.header["Set-Cookie"], "\n"); !strings.Contains(cookie, "bursar=") || strings.Count(cookie, "HttpOnly; SameSite=Lax") != 2 {
+	r := p.Must(0, "POST", "/v1/invitations/accept", accept)
+	if cookie := strings.Join(r.Header["Set-Cookie"], "\n"); !strings.Contains(cookie, "bursar=") || strings.Count(cookie, "HttpOnly; SameSite=Lax") != 2 {
 		t.Errorf("cookies:\n%s", cookie)
 	}
-	if person := r.json["person"].(map[string]any); person["email"] != "ada@acme.test" || person["name"] != "Ada" || r.json["expires_at"] == nil {
-		t.Errorf("%s", r.body)
+	if person := r.JSON["person"].(map[string]any); person["email"] != "ada@acme.test" || person["name"] != "Ada" || r.JSON["expires_at"] == nil {
+		t.Errorf("%s", r.Body)
 	}
-	for node := range f.nodes { // at once, on every node
-		if r := p.do(node, "GET", "/v1/accounts/acme", ""); r.status != 200 {
-			t.Errorf("node %d: %d %s", node, r.status, r.body)
+	for node := range f.Nodes { // at once, on every node
+		if r := p.Do(node, "GET", "/v1/accounts/acme", ""); r.Status != 200 {
+			t.Errorf("node %d: %d %s", node, r.Status, r.Body)
 		}
 	}
-	if r := f.browser().do(1, "POST", "/v1/invitations/accept", accept); r.status != 404 {
-		t.Errorf("accepted twice: %d %s", r.status, r.body)
+	if r := f.NewBrowser().Do(1, "POST", "/v1/invitations/accept", accept); r.Status != 404 {
+		t.Errorf("accepted twice: %d %s", r.Status, r.Body)
 	}
-	p.must(2, "DELETE", "/v1/session", "")
-	if r := p.do(1, "GET", "/v1/me", ""); r.status != 401 {
-		t.Errorf("signed out: %d %s", r.status, r.body)
+	p.Must(2, "DELETE", "/v1/session", "")
+	if r := p.Do(1, "GET", "/v1/me", ""); r.Status != 401 {
+		t.Errorf("signed out: %d %s", r.Status, r.Body)
 	}
-	p.must(1, "POST", "/v1/session", credentialsOf(" Ada@Acme.test", goodPassword, ""))
-	if r := p.must(0, "GET", "/v1/session", ""); r.json["person"].(map[string]any)["name"] != "Ada" {
-		t.Errorf("%s", r.body)
+	p.Must(1, "POST", "/v1/session", CredentialsOf(" Ada@Acme.test", GoodPassword, ""))
+	if r := p.Must(0, "GET", "/v1/session", ""); r.JSON["person"].(map[string]any)["name"] != "Ada" {
+		t.Errorf("%s", r.Body)
 	}
 }
 
 func TestWhoeverHasSignedInBeforeAcceptsWithSessionOrPassword(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
 	invite := func() string {
-		f.must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
-		r := f.must("POST", "/v1/accounts/globex/members", `{"email":"ada@acme.test","roles":[{"role":"auditor","entity":"globex"}]}`)
-		link := r.json["invitation"].(map[string]any)["link"].(string)
+		f.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
+		r := f.Must("POST", "/v1/accounts/globex/members", `{"email":"ada@acme.test","roles":[{"role":"auditor","entity":"globex"}]}`)
+		link := r.JSON["invitation"].(map[string]any)["link"].(string)
 		return link[strings.LastIndexByte(link, '/')+1:]
 	}
 	token := invite()
-	if r := f.browser().do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Eve","password":"another good password"}`, token)); r.status != 401 {
-		t.Errorf("with another password: %d %s", r.status, r.body)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Eve","password":"another good password"}`, token)); r.Status != 401 {
+		t.Errorf("with another password: %d %s", r.Status, r.Body)
 	}
-	if r := f.join("bob@acme.test").do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q}`, token)); r.status != 401 {
-		t.Errorf("signed in as somebody else: %d %s", r.status, r.body)
+	if r := f.Join("bob@acme.test").Do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q}`, token)); r.Status != 401 {
+		t.Errorf("signed in as somebody else: %d %s", r.Status, r.Body)
 	}
-	ada.must(1, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q}`, token))
-	if r := ada.do(2, "GET", "/v1/accounts/globex", ""); r.status != 200 {
-		t.Errorf("the other account: %d %s", r.status, r.body)
+	ada.Must(1, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q}`, token))
+	if r := ada.Do(2, "GET", "/v1/accounts/globex", ""); r.Status != 200 {
+		t.Errorf("the other account: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestFailedSignInsLookAlike(t *testing.T) {
-	f := newFront(t)
-	f.join("ada@acme.test")
-	f.join("bob@acme.test")
-	for _, m := range f.must("GET", "/v1/accounts/acme/members", "").json["items"].([]any) {
+	f := NewFront(t)
+	f.Join("ada@acme.test")
+	f.Join("bob@acme.test")
+	for _, m := range f.Must("GET", "/v1/accounts/acme/members", "").JSON["items"].([]any) {
 		if m := m.(map[string]any); m["email"] == "bob@acme.test" {
-			f.must("POST", "/v1/accounts/acme/members/"+m["id"].(string)+"/suspend", "")
+			f.Must("POST", "/v1/accounts/acme/members/"+m["id"].(string)+"/suspend", "")
 		}
 	}
 	var first string
 	for i, body := range []string{
-		credentialsOf("ada@acme.test", "wrong", ""), credentialsOf("nobody@acme.test", goodPassword, ""), credentialsOf("bob@acme.test", goodPassword, ""),
+		CredentialsOf("ada@acme.test", "wrong", ""), CredentialsOf("nobody@acme.test", GoodPassword, ""), CredentialsOf("bob@acme.test", GoodPassword, ""),
 	} {
-		r := f.browser().do(i, "POST", "/v1/session", body)
-		if r.status != 401 || r.json["code"] != "bad_credentials" || i > 0 && string(r.body) != first {
-			t.Errorf("%s: %d %s", body, r.status, r.body)
+		r := f.NewBrowser().Do(i, "POST", "/v1/session", body)
+		if r.Status != 401 || r.JSON["code"] != "bad_credentials" || i > 0 && string(r.Body) != first {
+			t.Errorf("%s: %d %s", body, r.Status, r.Body)
 		}
-		first = string(r.body)
+		first = string(r.Body)
 	}
 }
 
@@ -100,25 +100,25 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes half a minute with the race detector")
 	}
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	ada.must(0, "DELETE", "/v1/session", "")
-	before, began := f.cluster.index, time.Now()
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	ada.Must(0, "DELETE", "/v1/session", "")
+	before, began := f.Cluster.Index, time.Now()
 	for _, email := range []string{"ada@acme.test", "nobody@acme.test"} {
 		var looked, locked atomic.Int32
 		var all sync.WaitGroup
 		for worker := range 20 {
-			eve := f.browser()
+			eve := f.NewBrowser()
 			all.Go(func() {
 				for i := range 500 {
-					r := eve.do((worker+i)%3, "POST", "/v1/session", credentialsOf(email, fmt.Sprint("guess ", worker, " ", i), ""))
+					r := eve.Do((worker+i)%3, "POST", "/v1/session", CredentialsOf(email, fmt.Sprint("guess ", worker, " ", i), ""))
 					switch {
-					case r.status == 401:
+					case r.Status == 401:
 						looked.Add(1)
-					case r.status == 429 && r.header.Get("Retry-After") != "":
+					case r.Status == 429 && r.Header.Get("Retry-After") != "":
 						locked.Add(1)
 					default:
-						t.Errorf("%d %s", r.status, r.body)
+						t.Errorf("%d %s", r.Status, r.Body)
 					}
 				}
 			})
@@ -127,43 +127,43 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 		if looked.Load() != 5 || locked.Load() != 9_995 {
 			t.Errorf("%s: %d guesses were looked at, %d refused", email, looked.Load(), locked.Load())
 		}
-		if r := f.browser().do(1, "POST", "/v1/session", credentialsOf(email, goodPassword, "")); r.status != 429 {
-			t.Errorf("%s, with the right password from elsewhere: %d %s", email, r.status, r.body)
+		if r := f.NewBrowser().Do(1, "POST", "/v1/session", CredentialsOf(email, GoodPassword, "")); r.Status != 429 {
+			t.Errorf("%s, with the right password from elsewhere: %d %s", email, r.Status, r.Body)
 		}
 	}
-	ada.must(2, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
+	ada.Must(2, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
 	time.Sleep(failuresEvery)
-	audited := func() []string { return f.must("GET", "/v1/audit?action=session.fail&account=acme", "").items("seq") }
+	audited := func() []string { return f.Must("GET", "/v1/audit?action=session.fail&account=acme", "").Items("seq") }
 	for len(audited()) == 0 && time.Since(began) < 2*time.Minute {
 		time.Sleep(10 * time.Millisecond)
 	}
-	f.cluster.mu.Lock()
-	entries := f.cluster.index - before
-	f.cluster.mu.Unlock()
+	f.Cluster.Mu.Lock()
+	entries := f.Cluster.Index - before
+	f.Cluster.Mu.Unlock()
 	if entries > 20 {
 		t.Errorf("%d log entries for 20,000 guesses", entries)
 	}
 	if n := len(audited()); n == 0 || n > 10 {
 		t.Errorf("%d audit entries", n)
 	}
-	if alerts := f.must("GET", "/v1/accounts/acme/alerts?event=member.locked", "").items("target"); len(alerts) != 1 {
+	if alerts := f.Must("GET", "/v1/accounts/acme/alerts?event=member.locked", "").Items("target"); len(alerts) != 1 {
 		t.Errorf("alerts about members %q, want one", alerts)
 	}
 }
 
 // atOnce makes the same request at all nodes, and returns how many succeed.
-func (p *person) atOnce(method, path, body string) (succeeded int32) {
+func (p *Person) atOnce(method, path, body string) (succeeded int32) {
 	var n atomic.Int32
 	var all sync.WaitGroup
-	for node := range p.f.nodes {
-		other := p.f.browser() // with the same cookies, and none that an answer takes away
-		u, _ := url.Parse(p.f.nodes[node].URL)
-		other.jar.SetCookies(u, p.jar.Cookies(u))
+	for node := range p.F.Nodes {
+		other := p.F.NewBrowser() // with the same cookies, and none that an answer takes away
+		u, _ := url.Parse(p.F.Nodes[node].URL)
+		other.Jar.SetCookies(u, p.Jar.Cookies(u))
 		all.Go(func() {
-			if r := other.do(node, method, path, body); r.status == 200 {
+			if r := other.Do(node, method, path, body); r.Status == 200 {
 				n.Add(1)
-			} else if r.status != 401 && r.status != 403 {
-				p.f.t.Errorf("%s: %d %s", path, r.status, r.body)
+			} else if r.Status != 401 && r.Status != 403 {
+				p.F.T.Errorf("%s: %d %s", path, r.Status, r.Body)
 			}
 		})
 	}
@@ -172,11 +172,11 @@ func (p *person) atOnce(method, path, body string) (succeeded int32) {
 }
 
 func TestACodeWorksOnceOnWhateverNode(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	offer := ada.must(0, "POST", "/v1/me/totp", "")
-	secret := offer.json["secret"].(string)
-	if uri := offer.json["uri"].(string); !strings.HasPrefix(uri, "otpauth://totp/Bursar:ada@acme.test?") {
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	offer := ada.Must(0, "POST", "/v1/me/totp", "")
+	secret := offer.JSON["secret"].(string)
+	if uri := offer.JSON["uri"].(string); !strings.HasPrefix(uri, "otpauth://totp/Bursar:ada@acme.test?") {
 		t.Errorf("uri %s", uri)
 	}
 	code := func(later time.Duration) string {
@@ -186,118 +186,118 @@ func TestACodeWorksOnceOnWhateverNode(t *testing.T) {
 		}
 		return c
 	}
-	if r := ada.do(1, "POST", "/v1/me/totp/confirm", `{"code":"000000"}`); r.status != 400 {
-		t.Errorf("a wrong first code: %d %s", r.status, r.body)
+	if r := ada.Do(1, "POST", "/v1/me/totp/confirm", `{"code":"000000"}`); r.Status != 400 {
+		t.Errorf("a wrong first code: %d %s", r.Status, r.Body)
 	}
 	first := code(0) // it stays good if the next step begins meanwhile
-	confirmed := ada.must(1, "POST", "/v1/me/totp/confirm", `{"code":"`+first+`"}`)
-	recovery := confirmed.json["recovery_codes"].([]any)
+	confirmed := ada.Must(1, "POST", "/v1/me/totp/confirm", `{"code":"`+first+`"}`)
+	recovery := confirmed.JSON["recovery_codes"].([]any)
 
-	if r := f.browser().do(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, "")); r.status != 401 || r.json["code"] != "second_factor_required" {
-		t.Errorf("without a code: %d %s", r.status, r.body)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")); r.Status != 401 || r.JSON["code"] != "second_factor_required" {
+		t.Errorf("without a code: %d %s", r.Status, r.Body)
 	}
-	if r := f.browser().do(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, first)); r.status != 401 {
-		t.Errorf("the code that turned codes on: %d %s", r.status, r.body)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, first)); r.Status != 401 {
+		t.Errorf("the code that turned codes on: %d %s", r.Status, r.Body)
 	}
-	if n := ada.atOnce("POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, code(30*time.Second))); n != 1 {
+	if n := ada.atOnce("POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, code(30*time.Second))); n != 1 {
 		t.Errorf("one code signed in %d times", n)
 	}
-	bob := f.browser()
-	if n := bob.atOnce("POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, strings.ToUpper(recovery[3].(string)))); n != 1 {
+	bob := f.NewBrowser()
+	if n := bob.atOnce("POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, strings.ToUpper(recovery[3].(string)))); n != 1 {
 		t.Errorf("one recovery code signed in %d times", n)
 	}
 
 	// With codes on, eight characters are enough, and then codes cannot be turned off.
-	ada.must(2, "PUT", "/v1/me/password", `{"old":"`+goodPassword+`","new":"eight888"}`)
+	ada.Must(2, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"eight888"}`)
 	off := `{"code":"` + recovery[4].(string) + `"}`
-	if r := ada.do(0, "DELETE", "/v1/me/totp", off); r.status != 409 {
-		t.Errorf("turning codes off with a short password: %d %s", r.status, r.body)
+	if r := ada.Do(0, "DELETE", "/v1/me/totp", off); r.Status != 409 {
+		t.Errorf("turning codes off with a short password: %d %s", r.Status, r.Body)
 	}
-	ada.must(0, "PUT", "/v1/me/password", `{"old":"eight888","new":"`+goodPassword+`"}`)
-	ada.must(0, "DELETE", "/v1/me/totp", off)
-	f.browser().must(1, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
+	ada.Must(0, "PUT", "/v1/me/password", `{"old":"eight888","new":"`+GoodPassword+`"}`)
+	ada.Must(0, "DELETE", "/v1/me/totp", off)
+	f.NewBrowser().Must(1, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
 }
 
 func TestANewPasswordEndsAllOtherSessions(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	elsewhere := f.browser()
-	elsewhere.must(1, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
-	token := ada.must(0, "POST", "/v1/me/tokens", `{"name":"ci","account":"acme","permissions":["ledger:read"]}`).json["token"].(string)
-	if r := f.call(token, "GET", "/v1/accounts/acme/ledger", ""); r.status != 200 {
-		t.Errorf("the token reads the ledger: %d %s", r.status, r.body)
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	elsewhere := f.NewBrowser()
+	elsewhere.Must(1, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	token := ada.Must(0, "POST", "/v1/me/tokens", `{"name":"ci","account":"acme","permissions":["ledger:read"]}`).JSON["token"].(string)
+	if r := f.Call(token, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 200 {
+		t.Errorf("the token reads the ledger: %d %s", r.Status, r.Body)
 	}
-	if r := f.call(token, "GET", "/v1/accounts/acme/policies", ""); r.status != 403 {
-		t.Errorf("the token reads policies: %d", r.status)
+	if r := f.Call(token, "GET", "/v1/accounts/acme/policies", ""); r.Status != 403 {
+		t.Errorf("the token reads policies: %d", r.Status)
 	}
-	if r := f.call(token, "PUT", "/v1/me/password", `{"old":"`+goodPassword+`","new":"the thief's password"}`); r.status != 403 {
-		t.Errorf("a token changes the password: %d", r.status)
+	if r := f.Call(token, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"the thief's password"}`); r.Status != 403 {
+		t.Errorf("a token changes the password: %d", r.Status)
 	}
-	if r := ada.do(0, "PUT", "/v1/me/password", `{"old":"wrong","new":"another good password"}`); r.status != 401 {
-		t.Errorf("with a wrong old one: %d", r.status)
+	if r := ada.Do(0, "PUT", "/v1/me/password", `{"old":"wrong","new":"another good password"}`); r.Status != 401 {
+		t.Errorf("with a wrong old one: %d", r.Status)
 	}
 	for _, bad := range []string{"fourteen chars", "ada@acme.test", strings.Repeat("x", 129)} {
-		if r := ada.do(0, "PUT", "/v1/me/password", `{"old":"`+goodPassword+`","new":"`+bad+`"}`); r.status != 400 || r.field() != "new" {
-			t.Errorf("%q: %d %s", bad, r.status, r.body)
+		if r := ada.Do(0, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"`+bad+`"}`); r.Status != 400 || r.Field() != "new" {
+			t.Errorf("%q: %d %s", bad, r.Status, r.Body)
 		}
 	}
-	ada.must(0, "PUT", "/v1/me/password", `{"old":"`+goodPassword+`","new":"another good password"}`)
-	if r := elsewhere.do(2, "GET", "/v1/me", ""); r.status != 401 {
-		t.Errorf("the other session: %d", r.status)
+	ada.Must(0, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"another good password"}`)
+	if r := elsewhere.Do(2, "GET", "/v1/me", ""); r.Status != 401 {
+		t.Errorf("the other session: %d", r.Status)
 	}
-	if r := f.call(token, "GET", "/v1/accounts/acme/ledger", ""); r.status != 401 {
-		t.Errorf("the token: %d", r.status)
+	if r := f.Call(token, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 401 {
+		t.Errorf("the token: %d", r.Status)
 	}
-	ada.must(2, "GET", "/v1/me", "")
+	ada.Must(2, "GET", "/v1/me", "")
 }
 
 func TestSomebodyWhoHasLostEverythingBeginsAnew(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	r := f.must("POST", "/v1/persons/reset", `{"email":"Ada@acme.test"}`)
-	link := r.json["link"].(string)
-	if r := ada.do(1, "GET", "/v1/me", ""); r.status != 401 {
-		t.Errorf("her session: %d", r.status)
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	r := f.Must("POST", "/v1/persons/reset", `{"email":"Ada@acme.test"}`)
+	link := r.JSON["link"].(string)
+	if r := ada.Do(1, "GET", "/v1/me", ""); r.Status != 401 {
+		t.Errorf("her session: %d", r.Status)
 	}
-	if r := f.browser().do(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, "")); r.status != 401 {
-		t.Errorf("her old password: %d", r.status)
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")); r.Status != 401 {
+		t.Errorf("her old password: %d", r.Status)
 	}
 	choose := fmt.Sprintf(`{"token":%q,"password":"another good password"}`, link[strings.LastIndexByte(link, '/')+1:])
-	ada.must(2, "POST", "/v1/invitations/accept", choose)
-	ada.must(0, "GET", "/v1/accounts/acme/keys", "") // she is still the owner
-	if r := f.browser().do(0, "POST", "/v1/invitations/accept", choose); r.status != 404 {
-		t.Errorf("the link, a second time: %d %s", r.status, r.body)
+	ada.Must(2, "POST", "/v1/invitations/accept", choose)
+	ada.Must(0, "GET", "/v1/accounts/acme/keys", "") // she is still the owner
+	if r := f.NewBrowser().Do(0, "POST", "/v1/invitations/accept", choose); r.Status != 404 {
+		t.Errorf("the link, a second time: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestSessionsAreListedAndEnded(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	elsewhere := f.browser()
-	elsewhere.must(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
-	list := elsewhere.must(1, "GET", "/v1/me/sessions", "").json["items"].([]any)
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	elsewhere := f.NewBrowser()
+	elsewhere.Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	list := elsewhere.Must(1, "GET", "/v1/me/sessions", "").JSON["items"].([]any)
 	if len(list) != 2 || list[0].(map[string]any)["current"] != true {
 		t.Fatalf("%d sessions, first %v", len(list), list[0])
 	}
-	elsewhere.must(1, "DELETE", "/v1/me/sessions/"+list[1].(map[string]any)["id"].(string), "")
-	if r := ada.do(0, "GET", "/v1/me", ""); r.status != 401 {
-		t.Errorf("the session that was ended: %d", r.status)
+	elsewhere.Must(1, "DELETE", "/v1/me/sessions/"+list[1].(map[string]any)["id"].(string), "")
+	if r := ada.Do(0, "GET", "/v1/me", ""); r.Status != 401 {
+		t.Errorf("the session that was ended: %d", r.Status)
 	}
-	elsewhere.must(1, "DELETE", "/v1/me/sessions", "")
-	if r := elsewhere.do(0, "GET", "/v1/me", ""); r.status != 401 {
-		t.Errorf("after all were ended: %d", r.status)
+	elsewhere.Must(1, "DELETE", "/v1/me/sessions", "")
+	if r := elsewhere.Do(0, "GET", "/v1/me", ""); r.Status != 401 {
+		t.Errorf("after all were ended: %d", r.Status)
 	}
 }
 
 func TestAnotherSitesPageSignsNobodyInOrOut(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	u, _ := url.Parse(f.nodes[0].URL)
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	u, _ := url.Parse(f.Nodes[0].URL)
 	for _, c := range []struct{ method, path, body string }{
-		{"POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, "")}, {"DELETE", "/v1/session", ""}, {"PUT", "/v1/accounts/acme", `{"name":"Mine"}`},
+		{"POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")}, {"DELETE", "/v1/session", ""}, {"PUT", "/v1/accounts/acme", `{"name":"Mine"}`},
 	} {
-		req, _ := http.NewRequest(c.method, f.nodes[0].URL+c.path, strings.NewReader(c.body))
-		for _, cookie := range ada.jar.Cookies(u) {
+		req, _ := http.NewRequest(c.method, f.Nodes[0].URL+c.path, strings.NewReader(c.body))
+		for _, cookie := range ada.Jar.Cookies(u) {
 			req.AddCookie(cookie)
 		}
 		req.Header.Set("Origin", "https://evil.test")
@@ -310,41 +310,41 @@ func TestAnotherSitesPageSignsNobodyInOrOut(t *testing.T) {
 			t.Errorf("%s %s from another site: %d", c.method, c.path, res.StatusCode)
 		}
 	}
-	ada.must(0, "GET", "/v1/me", "")
+	ada.Must(0, "GET", "/v1/me", "")
 }
 
 func TestAnAccountMayRequireASecondFactor(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
 	rule := `{"sign_in":{"require":"second_factor"}}`
-	if r := ada.do(0, "PUT", "/v1/accounts/acme", rule); r.status != 409 {
-		t.Errorf("an owner locks himself out: %d %s", r.status, r.body)
+	if r := ada.Do(0, "PUT", "/v1/accounts/acme", rule); r.Status != 409 {
+		t.Errorf("an owner locks himself out: %d %s", r.Status, r.Body)
 	}
-	if r := f.must("PUT", "/v1/accounts/acme", rule); r.json["name"] != "Acme" || r.json["sign_in"].(map[string]any)["require"] != "second_factor" {
-		t.Errorf("%s", r.body)
+	if r := f.Must("PUT", "/v1/accounts/acme", rule); r.JSON["name"] != "Acme" || r.JSON["sign_in"].(map[string]any)["require"] != "second_factor" {
+		t.Errorf("%s", r.Body)
 	}
-	if r := ada.do(1, "GET", "/v1/accounts/acme/keys", ""); r.status != 403 || r.json["code"] != "second_factor_required" {
-		t.Errorf("with a password alone: %d %s", r.status, r.body)
+	if r := ada.Do(1, "GET", "/v1/accounts/acme/keys", ""); r.Status != 403 || r.JSON["code"] != "second_factor_required" {
+		t.Errorf("with a password alone: %d %s", r.Status, r.Body)
 	}
-	secret := ada.must(2, "POST", "/v1/me/totp", "").json["secret"].(string)
+	secret := ada.Must(2, "POST", "/v1/me/totp", "").JSON["secret"].(string)
 	code, _ := totp.GenerateCode(secret, time.Now())
-	ada.must(0, "POST", "/v1/me/totp/confirm", `{"code":"`+code+`"}`)
-	ada.must(1, "GET", "/v1/accounts/acme/keys", "")
-	f.must("PUT", "/v1/accounts/acme", `{"sign_in":{"require":""}}`)
-	if r := f.call(f.root, "PUT", "/v1/accounts/acme", `{"sign_in":{"require":"oidc"}}`); r.status != 409 {
-		t.Errorf("an identity provider is required, and there is none: %d %s", r.status, r.body)
+	ada.Must(0, "POST", "/v1/me/totp/confirm", `{"code":"`+code+`"}`)
+	ada.Must(1, "GET", "/v1/accounts/acme/keys", "")
+	f.Must("PUT", "/v1/accounts/acme", `{"sign_in":{"require":""}}`)
+	if r := f.Call(f.Root, "PUT", "/v1/accounts/acme", `{"sign_in":{"require":"oidc"}}`); r.Status != 409 {
+		t.Errorf("an identity provider is required, and there is none: %d %s", r.Status, r.Body)
 	}
 }
 
 // The cookie works with a token of the cluster as well, and ends with it.
 func TestAConsoleSessionStandsForItsToken(t *testing.T) {
-	f := newFront(t)
-	made := f.must("POST", "/v1/tokens", `{"name":"Laptop","role":"admin"}`)
-	token := made.json["token"].(string)
-	req, _ := http.NewRequest("POST", f.nodes[0].URL+"/console/session", nil)
+	f := NewFront(t)
+	made := f.Must("POST", "/v1/tokens", `{"name":"Laptop","role":"admin"}`)
+	token := made.JSON["token"].(string)
+	req, _ := http.NewRequest("POST", f.Nodes[0].URL+"/console/session", nil)
 	req.Header.Set("Authorization", "Bearer "+token)
-	p := f.browser()
-	res, err := (&http.Client{Jar: p.jar}).Do(req)
+	p := f.NewBrowser()
+	res, err := (&http.Client{Jar: p.Jar}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -352,73 +352,73 @@ func TestAConsoleSessionStandsForItsToken(t *testing.T) {
 	if cookie := res.Header.Get("Set-Cookie"); res.StatusCode != 204 || !strings.Contains(cookie, "HttpOnly") || strings.Contains(cookie, token) {
 		t.Fatalf("signing in: %d, %q", res.StatusCode, cookie)
 	}
-	p.must(1, "PUT", "/v1/accounts/new", `{"name":"New"}`)
-	if r := p.must(2, "GET", "/console/session", ""); string(r.body) != "{\"signed_in\":true}\n" {
-		t.Errorf("%s", r.body)
+	p.Must(1, "PUT", "/v1/accounts/new", `{"name":"New"}`)
+	if r := p.Must(2, "GET", "/console/session", ""); string(r.Body) != "{\"signed_in\":true}\n" {
+		t.Errorf("%s", r.Body)
 	}
-	f.must("DELETE", "/v1/tokens/"+made.json["id"].(string), "")
-	if r := p.do(1, "GET", "/v1/accounts", ""); r.status != 401 {
-		t.Errorf("after the token was revoked: %d %s", r.status, r.body)
+	f.Must("DELETE", "/v1/tokens/"+made.JSON["id"].(string), "")
+	if r := p.Do(1, "GET", "/v1/accounts", ""); r.Status != 401 {
+		t.Errorf("after the token was revoked: %d %s", r.Status, r.Body)
 	}
-	if r := p.do(2, "GET", "/console/session", ""); string(r.body) != "{\"signed_in\":false}\n" {
-		t.Errorf("after the token was revoked: %s", r.body)
+	if r := p.Do(2, "GET", "/console/session", ""); string(r.Body) != "{\"signed_in\":false}\n" {
+		t.Errorf("after the token was revoked: %s", r.Body)
 	}
-	if r := f.call(f.token(fsm.RoleService, ""), "POST", "/console/session", ""); r.status != http.StatusForbidden {
-		t.Errorf("a service token signs in: %d", r.status)
+	if r := f.Call(f.Token(fsm.RoleService, ""), "POST", "/console/session", ""); r.Status != http.StatusForbidden {
+		t.Errorf("a service token signs in: %d", r.Status)
 	}
 }
 
 // Whatever a stranger sends as a token or a cookie, he is nobody.
 func FuzzASecretThatWasNeverIssuedOpensNothing(f *testing.F) {
-	p := newPlane(f)
-	a := newAPI(p.config())
+	p := NewPlane(f)
+	a := NewAPI(p.Config())
 	f.Add("Bearer bt_x", "bursar=x")
 	f.Add("", "bursar=; bursar-device=\"; __Host-bursar=a=b")
 	f.Add("bearer  ", "bursar=bursar")
 	f.Fuzz(func(t *testing.T, authorization, cookie string) {
 		r := httptest.NewRequest("GET", "/v1/me", nil)
 		r.Header = http.Header{"Authorization": {authorization}, "Cookie": {cookie}}
-		if who, err := a.identify(r); err == nil {
+		if who, err := a.Identify(r); err == nil {
 			t.Errorf("%q, %q is %+v", authorization, cookie, who)
 		}
-		browserOf(a.inBrowser(nil, r)).device()
+		BrowserOf(a.InBrowser(nil, r)).Device()
 	})
 }
 
 // After a reset the person has no password. Whoever has another invitation of hers must not choose the next.
 func TestOnlyTheLinkOfAResetSetsTheNextPassword(t *testing.T) {
-	f := newFront(t)
-	f.join("ada@acme.test")
-	f.must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
-	link := f.must("POST", "/v1/accounts/other/members", `{"email":"ada@acme.test","roles":[{"role":"owner","entity":"other"}]}`).json["invitation"].(map[string]any)["link"].(string)
-	f.must("POST", "/v1/persons/reset", `{"email":"ada@acme.test"}`)
-	accept := fmt.Sprintf(`{"token":%q,"name":"Mallory","password":%q}`, link[strings.LastIndexByte(link, '/')+1:], goodPassword+"!")
-	if r := f.browser().do(0, "POST", "/v1/invitations/accept", accept); r.status != 409 {
-		t.Errorf("%d %s", r.status, r.body)
+	f := NewFront(t)
+	f.Join("ada@acme.test")
+	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
+	link := f.Must("POST", "/v1/accounts/other/members", `{"email":"ada@acme.test","roles":[{"role":"owner","entity":"other"}]}`).JSON["invitation"].(map[string]any)["link"].(string)
+	f.Must("POST", "/v1/persons/reset", `{"email":"ada@acme.test"}`)
+	accept := fmt.Sprintf(`{"token":%q,"name":"Mallory","password":%q}`, link[strings.LastIndexByte(link, '/')+1:], GoodPassword+"!")
+	if r := f.NewBrowser().Do(0, "POST", "/v1/invitations/accept", accept); r.Status != 409 {
+		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }
 
 func TestAnInvitationSaysWhatItIsForAndTheActorOfASignInHasAName(t *testing.T) {
-	f := newFront(t)
-	ada := f.join("ada@acme.test")
-	link := ada.must(0, "POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).json["invitation"].(map[string]any)["link"].(string)
+	f := NewFront(t)
+	ada := f.Join("ada@acme.test")
+	link := ada.Must(0, "POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).JSON["invitation"].(map[string]any)["link"].(string)
 	query := client.InvitationQuery{Token: link[strings.LastIndexByte(link, '/')+1:]}
-	got, err := query.Inspect(t.Context(), []string{f.nodes[1].URL})
+	got, err := query.Inspect(t.Context(), []string{f.Nodes[1].URL})
 	want := client.InvitationDetails{Email: "bob@acme.test", Account: got.Account, InvitedBy: "Ada", Roles: []client.InvitedRole{{Role: "Auditor", Entity: got.Account}}, ExpiresAt: got.ExpiresAt}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" || !strings.EqualFold(got.Account, "acme") {
 		t.Errorf("%v, account %q (-want +got)\n%s", err, got.Account, diff)
 	}
-	f.browser().must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, query.Token, goodPassword))
-	if r := f.browser().do(0, "POST", "/v1/invitations/inspect", fmt.Sprintf(`{"token":%q}`, query.Token)); r.status != 404 {
-		t.Errorf("a used invitation: %d %s", r.status, r.body)
+	f.NewBrowser().Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, query.Token, GoodPassword))
+	if r := f.NewBrowser().Do(0, "POST", "/v1/invitations/inspect", fmt.Sprintf(`{"token":%q}`, query.Token)); r.Status != 404 {
+		t.Errorf("a used invitation: %d %s", r.Status, r.Body)
 	}
 
-	sdk, err := client.NewAdmin([]string{f.server.URL}, f.root)
+	sdk, err := client.NewAdmin([]string{f.Server.URL}, f.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer sdk.Close()
-	person := ada.must(0, "GET", "/v1/me", "").json["person"].(map[string]any)["id"].(string)
+	person := ada.Must(0, "GET", "/v1/me", "").JSON["person"].(map[string]any)["id"].(string)
 	names, err := sdk.Names(t.Context(), "acme", person)
 	if diff := cmp.Diff([]client.Name{{ID: person, Kind: "member", Name: "Ada", Email: "ada@acme.test"}}, names); err != nil || diff != "" {
 		t.Errorf("%v (-want +got)\n%s", err, diff)

@@ -20,14 +20,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) totpRoutes() {
+func (a *API) totpRoutes() {
 	const path = "/v1/me/totp"
-	handle(a, route{method: http.MethodPost, path: path, id: "offer-totp", tag: "signing in",
-		summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", reach: ofAny, needs: anyMember}, a.offerTOTP)
-	handle(a, route{method: http.MethodPost, path: path + "/confirm", id: "confirm-totp", tag: "signing in",
-		summary: "Enable 2FA with the first code; the recovery codes are returned only once", reach: ofAny, needs: anyMember}, a.confirmTOTP)
-	handle(a, route{method: http.MethodDelete, path: path, id: "delete-totp", tag: "signing in",
-		summary: "Disable 2FA, with a code or a recovery code", reach: ofAny, needs: anyMember}, a.deleteTOTP)
+	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "offer-totp", Tag: "signing in",
+		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", Reach: OfAny, Needs: AnyMember}, a.offerTOTP)
+	Handle(a, Route{Method: http.MethodPost, Path: path + "/confirm", ID: "confirm-totp", Tag: "signing in",
+		Summary: "Enable 2FA with the first code; the recovery codes are returned only once", Reach: OfAny, Needs: AnyMember}, a.confirmTOTP)
+	Handle(a, Route{Method: http.MethodDelete, Path: path, ID: "delete-totp", Tag: "signing in",
+		Summary: "Disable 2FA, with a code or a recovery code", Reach: OfAny, Needs: AnyMember}, a.deleteTOTP)
 }
 
 // Of one-time codes and their replacements.
@@ -41,7 +41,7 @@ const (
 // totpField is where a person's seed is sealed for.
 func totpField(person string) string { return "person/" + person + "/totp" }
 
-func (a *api) offerTOTP(ctx context.Context, _ *nothing) (*answer[client.TOTP], error) {
+func (a *API) offerTOTP(ctx context.Context, _ *Nothing) (*Response[client.TOTP], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -50,32 +50,32 @@ func (a *api) offerTOTP(ctx context.Context, _ *nothing) (*answer[client.TOTP], 
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := a.seal(as(ctx, p), key.Secret(), "", totpField(p.ID))
+	sealed, err := a.Seal(AsPerson(ctx, p), key.Secret(), "", totpField(p.ID))
 	if err == nil {
-		err = a.propose(as(ctx, p), people.Body(people.OfferTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: sealed}))
+		err = a.Propose(AsPerson(ctx, p), people.Body(people.OfferTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: sealed}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.TOTP]{Index: a.applied(), Body: client.TOTP{Secret: key.Secret(), URI: key.URL()}}, nil
+	return &Response[client.TOTP]{Index: a.Applied(), Body: client.TOTP{Secret: key.Secret(), URI: key.URL()}}, nil
 }
 
 type codeInput struct{ Body client.OneTimeCode }
 
-func (a *api) confirmTOTP(ctx context.Context, in *codeInput) (*answer[client.RecoveryCodes], error) {
+func (a *API) confirmTOTP(ctx context.Context, in *codeInput) (*Response[client.RecoveryCodes], error) {
 	session, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if p.TOTP == nil || p.TOTP.Confirmed {
-		return nil, conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
+		return nil, Conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
 	}
 	step, err := a.stepOf(p, in.Body.Code)
 	if err != nil {
 		return nil, err
 	}
 	if step == 0 {
-		return nil, invalidField("code", "is not what the app shows now; check that the clock of your device is right")
+		return nil, InvalidField("code", "is not what the app shows now; check that the clock of your device is right")
 	}
 	confirm := people.ConfirmTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: p.TOTP.Sealed, Step: step, Session: session.Digest}
 	out := client.RecoveryCodes{}
@@ -83,37 +83,37 @@ func (a *api) confirmTOTP(ctx context.Context, in *codeInput) (*answer[client.Re
 		code, digest := newRecoveryCode()
 		out.RecoveryCodes, confirm.Recovery = append(out.RecoveryCodes, code), append(confirm.Recovery, digest)
 	}
-	if err := a.propose(as(ctx, p), people.Body(confirm)); err != nil {
+	if err := a.Propose(AsPerson(ctx, p), people.Body(confirm)); err != nil {
 		return nil, err
 	}
-	return &answer[client.RecoveryCodes]{Index: a.applied(), Body: out}, nil
+	return &Response[client.RecoveryCodes]{Index: a.Applied(), Body: out}, nil
 }
 
-func (a *api) deleteTOTP(ctx context.Context, in *codeInput) (*done, error) {
+func (a *API) deleteTOTP(ctx context.Context, in *codeInput) (*Done, error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if p.TOTP == nil {
-		return nil, notFound("2FA is not enabled")
+		return nil, NotFound("2FA is not enabled")
 	}
 	drop := people.DropTOTP{Proof: people.Proof{Person: p.ID, Epoch: p.Epoch}}
 	if p.HasSecondFactor() {
 		err = a.guessCode(ctx, p, in.Body.Code, &drop.Proof)
 	}
 	if err == nil {
-		err = a.propose(as(ctx, p), people.Body(drop))
+		err = a.Propose(AsPerson(ctx, p), people.Body(drop))
 	}
 	if err != nil {
 		return nil, refusedProof(err)
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 // guessCode is proveCode for somebody who is signed in. Guesses are counted for his session. They are
 // counted apart from those at the password, because a right guess forgives the wrong ones before it.
-func (a *api) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
-	session := whoAsks(ctx).session
+func (a *API) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
+	session := Caller(ctx).Session()
 	key := guess.KeyOf("code", hex.EncodeToString(session.Digest[:]))
 	if err := a.takeGuess(ctx, key); err != nil {
 		return err
@@ -124,12 +124,12 @@ func (a *api) guessCode(ctx context.Context, p *people.Person, code string, proo
 		return nil
 	}
 	a.report(ctx, key, guess.Wrong)
-	a.failed(p.ID, browserOf(ctx).ip())
+	a.failed(p.ID, BrowserOf(ctx).IP())
 	return err
 }
 
 // proveCode adds to a proof what a code shows, if the person has turned codes on.
-func (a *api) proveCode(p *people.Person, code string, proof *people.Proof) error {
+func (a *API) proveCode(p *people.Person, code string, proof *people.Proof) error {
 	if !p.HasSecondFactor() {
 		return nil
 	}
@@ -156,8 +156,8 @@ func (a *api) proveCode(p *people.Person, code string, proof *people.Proof) erro
 
 // stepOf returns the time step whose code it is, or 0. The library would not say which step matched, and so
 // would take a code twice; the state machine takes each step once.
-func (a *api) stepOf(p *people.Person, code string) (step int64, err error) {
-	secret, err := a.vault.Open(p.TOTP.Sealed, "", totpField(p.ID))
+func (a *API) stepOf(p *people.Person, code string) (step int64, err error) {
+	secret, err := a.Vault().Open(p.TOTP.Sealed, "", totpField(p.ID))
 	if err != nil {
 		return 0, err
 	}

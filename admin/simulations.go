@@ -21,9 +21,9 @@ const (
 	maxSimulatedItems = 1_000
 )
 
-func (a *api) simulationRoutes() {
-	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/simulations", id: "simulate", tag: "policies", reads: true,
-		summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", reach: ofAccount, needs: "ledger:read"}, a.simulate)
+func (a *API) simulationRoutes() {
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/simulations", ID: "simulate", Tag: "policies", Reads: true,
+		Summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", Reach: OfAccount, Needs: "ledger:read"}, a.simulate)
 }
 
 type simulateInput struct {
@@ -31,8 +31,8 @@ type simulateInput struct {
 	Body    client.Simulation
 }
 
-func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.Simulated], error) {
-	release, err := a.beginReading("simulations")
+func (a *API) simulate(ctx context.Context, in *simulateInput) (*Response[client.Simulated], error) {
+	release, err := a.BeginReading("simulations")
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 		from = *in.Body.From
 	}
 	if !from.Before(to) {
-		return nil, invalidField("from", "must be earlier than the field to")
+		return nil, InvalidField("from", "must be earlier than the field to")
 	}
 	proposal, warnings, err := a.proposal(in)
 	if err != nil {
@@ -56,9 +56,9 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 	}
 	replay := whatif.New(in.Account, *proposal)
 	filter.From = from.UnixMilli()
-	index := a.applied()
+	index := a.Applied()
 	for first, after := true, uint64(0); first || after != 0; first = false {
-		lines, next, err := a.machine.ListLedger(in.Account, filter, after, pageMax)
+		lines, next, err := a.Machine().ListLedger(in.Account, filter, after, PageMax)
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -72,26 +72,26 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 			}
 		}
 		if replay.Calls > maxSimulated {
-			return nil, invalidField("from", "and to have more than %d calls between them; choose a shorter time", maxSimulated)
+			return nil, InvalidField("from", "and to have more than %d calls between them; choose a shorter time", maxSimulated)
 		}
 		after = next
 	}
-	out := client.Simulated{Calls: replay.Calls, Refused: replay.Refusals, LowerBound: true, Items: []client.SimulatedRefusal{}, Warnings: orNone(warnings)}
+	out := client.Simulated{Calls: replay.Calls, Refused: replay.Refusals, LowerBound: true, Items: []client.SimulatedRefusal{}, Warnings: OrNone(warnings)}
 	refused := replay.Refused()
 	for i := range refused[:min(len(refused), maxSimulatedItems)] {
 		out.Items = append(out.Items, wireSimulated(&refused[i]))
 	}
-	return &answer[client.Simulated]{Index: index, Body: out}, nil
+	return &Response[client.Simulated]{Index: index, Body: out}, nil
 }
 
 // nameKeysMembers gives the lines of a member's own key his email, because policies take them for his.
 // Budgets and policies have names, so the lines get those too.
-func (a *api) nameKeysMembers(account string, lines []fsm.Line) {
-	names := a.machine.Names(account)
+func (a *API) nameKeysMembers(account string, lines []fsm.Line) {
+	names := a.Machine().Names(account)
 	for i := range lines {
 		names.Reveal(&lines[i].Event)
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for i := range lines {
 			e := &lines[i].Event
 			if key := access.Of(v).Key(account, e.Key); key != nil && key.Member != "" {
@@ -108,13 +108,13 @@ func wireSimulated(x *whatif.Refused) client.SimulatedRefusal {
 	} else {
 		by.BoundTo = x.BoundTo
 	}
-	return client.SimulatedRefusal{Entity: x.Entity, Refused: x.Calls, By: by, FirstAt: moment(x.FirstAt), USD: x.USD}
+	return client.SimulatedRefusal{Entity: x.Entity, Refused: x.Calls, By: by, FirstAt: Moment(x.FirstAt), USD: x.USD}
 }
 
 // proposal reads what a simulation proposes, as strictly as if it were written.
-func (a *api) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
+func (a *API) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
 	p = new(whatif.Proposal)
-	if p.Book, err = a.bookAt(0); err != nil {
+	if p.Book, err = a.BookAt(0); err != nil {
 		return nil, nil, err
 	}
 	for i := range in.Body.Policies {
@@ -131,12 +131,12 @@ func (a *api) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string
 			warnings = append(warnings, fmt.Sprintf("%s: concurrent: the ledger does not know how long calls took, so the cap refused nothing", x.ID))
 		}
 	}
-	_, err = a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+	_, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		for i := range in.Body.Assignments {
-			d := domainAssignment(in.Account, "", &in.Body.Assignments[i])
+			d := DomainAssignment(in.Account, "", &in.Body.Assignments[i])
 			if err := checkProposed(v, fmt.Sprintf("assignments[%d]", i), &d); err != nil {
 				return err
 			}
@@ -148,7 +148,7 @@ func (a *api) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string
 			}
 			for _, id := range x.Entities {
 				if v.Entity(in.Account, id) == nil {
-					return invalidField(fmt.Sprintf("policies[%d].bindings", i), "names %q, which is not an entity of account %q", id, in.Account)
+					return InvalidField(fmt.Sprintf("policies[%d].bindings", i), "names %q, which is not an entity of account %q", id, in.Account)
 				}
 			}
 		}
@@ -160,9 +160,9 @@ func (a *api) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string
 func checkProposed(v *fsm.View, field string, d *fsm.Assignment) error {
 	switch {
 	case v.Entity(d.Account, d.Entity) == nil:
-		return invalidField(field+".entity", "is %q, which is not an entity of account %q", d.Entity, d.Account)
+		return InvalidField(field+".entity", "is %q, which is not an entity of account %q", d.Entity, d.Account)
 	case v.Capability(d.Capability) == nil:
-		return invalidField(field+".capability", "is %q, which is not a capability", d.Capability)
+		return InvalidField(field+".capability", "is %q, which is not a capability", d.Capability)
 	}
 	return fsm.ValidateCadence(field+".cadence", d.Cadence)
 }

@@ -3,21 +3,21 @@ package admin
 import "testing"
 
 func TestASimulationSaysWhoWouldHaveBeenRefused(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for _, id := range []string{"e1", "e2", "e3"} {
-		p.settle(id, p.assignment("bob", "usd"), 4)
+		p.Settle(id, p.Assignment("bob", "usd"), 4)
 	}
-	r := p.must("POST", "/v1/accounts/acme/simulations", `{"assignments":[{"entity":"bob","capability":"usd","limit":9,"cadence":"month"}],
+	r := p.Must("POST", "/v1/accounts/acme/simulations", `{"assignments":[{"entity":"bob","capability":"usd","limit":9,"cadence":"month"}],
 		"policies":[{"id":"nothing","policy":{"models":{"block":["claude"]},"ips":{"allow":["10.0.0.0/8"]}},"bindings":{"entities":["bob"]}}]}`)
-	if r.json["calls"] != 3.0 || r.json["refused"] != 1.0 || r.json["lower_bound"] != true || len(r.json["warnings"].([]any)) != 1 {
-		t.Errorf("%s", r.body)
+	if r.JSON["calls"] != 3.0 || r.JSON["refused"] != 1.0 || r.JSON["lower_bound"] != true || len(r.JSON["warnings"].([]any)) != 1 {
+		t.Errorf("%s", r.Body)
 	}
-	item := r.json["items"].([]any)[0].(map[string]any)
+	item := r.JSON["items"].([]any)[0].(map[string]any)
 	if item["entity"] != "bob" || item["usd"] != 4.0 || item["by"].(map[string]any)["entity"] != "bob" {
 		t.Errorf("%v", item)
 	}
-	if got := p.assignment("bob", "usd"); !got.Unlimited {
+	if got := p.Assignment("bob", "usd"); !got.Unlimited {
 		t.Errorf("the proposal was written: %+v", got)
 	}
 	for body, field := range map[string]string{
@@ -26,8 +26,8 @@ func TestASimulationSaysWhoWouldHaveBeenRefused(t *testing.T) {
 		`{"policies":[{"id":"p","policy":{},"bindings":{"entities":["nobody"]}}]}`:             "policies[0].bindings",
 		`{"from":"2026-01-02T00:00:00Z","to":"2026-01-01T00:00:00Z"}`:                          "from",
 	} {
-		if r := p.call(p.root, "POST", "/v1/accounts/acme/simulations", body); r.status != 400 || r.field() != field {
-			t.Errorf("%s: %d %s", body, r.status, r.body)
+		if r := p.Call(p.Root, "POST", "/v1/accounts/acme/simulations", body); r.Status != 400 || r.Field() != field {
+			t.Errorf("%s: %d %s", body, r.Status, r.Body)
 		}
 	}
 }

@@ -13,19 +13,19 @@ import (
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *api) sinkRoutes() {
+func (a *API) sinkRoutes() {
 	const path = "/v1/accounts/{account}/sinks"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-sinks", tag: "providers",
-		summary: "List an account's log exports (sinks)", reach: ofAccount, needs: "content:read"}, a.listSinks)
-	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-sink", tag: "providers",
-		summary: "Get a sink, without the values of its headers", reach: ofAccount, needs: "content:read"},
-		func(_ context.Context, in *keyInput) (*answer[client.Sink], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-sinks", Tag: "providers",
+		Summary: "List an account's log exports (sinks)", Reach: OfAccount, Needs: "content:read"}, a.listSinks)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-sink", Tag: "providers",
+		Summary: "Get a sink, without the values of its headers", Reach: OfAccount, Needs: "content:read"},
+		func(_ context.Context, in *ObjectInput) (*Response[client.Sink], error) {
 			return a.getSink(in.Account, in.ID)
 		})
-	handle(a, route{method: http.MethodPut, path: path + "/{id}", id: "put-sink", tag: "providers",
-		summary: "Create or change a log export (sink): metadata, and content only with privacy false", reach: ofAccount, needs: "content:write"}, a.putSink)
-	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-sink", tag: "providers",
-		summary: "Delete a log export (sink)", reach: ofAccount, needs: "content:write"}, a.deleteSink)
+	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-sink", Tag: "providers",
+		Summary: "Create or change a log export (sink): metadata, and content only with privacy false", Reach: OfAccount, Needs: "content:write"}, a.putSink)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-sink", Tag: "providers",
+		Summary: "Delete a log export (sink)", Reach: OfAccount, Needs: "content:write"}, a.deleteSink)
 }
 
 type putSinkInput struct {
@@ -34,27 +34,27 @@ type putSinkInput struct {
 	Body    client.Sink
 }
 
-func (a *api) listSinks(_ context.Context, in *accountInput) (*answer[client.List[client.Sink]], error) {
-	out := &answer[client.List[client.Sink]]{Body: client.List[client.Sink]{Items: []client.Sink{}}}
-	index, err := a.view(func(v *fsm.View) error {
+func (a *API) listSinks(_ context.Context, in *AccountInput) (*Response[client.List[client.Sink]], error) {
+	out := &Response[client.List[client.Sink]]{Body: client.List[client.Sink]{Items: []client.Sink{}}}
+	index, err := a.View(func(v *fsm.View) error {
 		for _, s := range stored.Of(v).Sinks(in.Account) {
 			out.Body.Items = append(out.Body.Items, wireSink(s))
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	out.Index = index
 	return out, err
 }
 
-func (a *api) getSink(account, id string) (*answer[client.Sink], error) {
-	out := new(answer[client.Sink])
-	index, err := a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+func (a *API) getSink(account, id string) (*Response[client.Sink], error) {
+	out := new(Response[client.Sink])
+	index, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		s := stored.Of(v).Sink(account, id)
 		if s == nil {
-			return notFound("no sink %q in account %q", id, account)
+			return NotFound("no sink %q in account %q", id, account)
 		}
 		out.Body = wireSink(s)
 		return nil
@@ -66,7 +66,7 @@ func (a *api) getSink(account, id string) (*answer[client.Sink], error) {
 // million is what a sample of 1 is stored as.
 const million = 1_000_000
 
-func (a *api) putSink(ctx context.Context, in *putSinkInput) (*answer[client.Sink], error) {
+func (a *API) putSink(ctx context.Context, in *putSinkInput) (*Response[client.Sink], error) {
 	x := &in.Body
 	s := &stored.Sink{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, Sample: million, Content: x.Privacy != nil && !*x.Privacy}
 	if x.Entity != nil {
@@ -85,33 +85,33 @@ func (a *api) putSink(ctx context.Context, in *putSinkInput) (*answer[client.Sin
 			return nil, err
 		}
 	}
-	if err := a.propose(ctx, stored.Body(stored.Command{PutSink: s})); err != nil {
+	if err := a.Propose(ctx, stored.Body(stored.Command{PutSink: s})); err != nil {
 		return nil, err
 	}
 	return a.getSink(in.Account, in.ID)
 }
 
 // sealHeaders encrypts the headers of a sink or a provider, and returns their names.
-func (a *api) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
+func (a *API) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
 	text, err := json.Marshal(headers)
 	if err != nil {
 		return nil, nil, err
 	}
-	sealed, err = a.seal(ctx, string(text), account, field)
+	sealed, err = a.Seal(ctx, string(text), account, field)
 	return sealed, slices.Sorted(maps.Keys(headers)), err
 }
 
-func (a *api) deleteSink(ctx context.Context, in *keyInput) (*done, error) {
-	if err := a.propose(ctx, stored.Body(stored.Command{DeleteSink: &stored.Name{Account: in.Account, ID: in.ID}})); err != nil {
+func (a *API) deleteSink(ctx context.Context, in *ObjectInput) (*Done, error) {
+	if err := a.Propose(ctx, stored.Body(stored.Command{DeleteSink: &stored.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 func wireSink(s *stored.Sink) client.Sink {
 	sample, privacy := float64(s.Sample)/million, !s.Content
 	return client.Sink{
-		ID: s.ID, Type: s.Type, URL: s.URL, HeaderNames: orNone(s.Headers), Entity: orNull(s.Entity), Sample: &sample, Privacy: &privacy,
-		CreatedAt: momentOrNull(s.CreatedAt), UpdatedAt: momentOrNull(s.UpdatedAt),
+		ID: s.ID, Type: s.Type, URL: s.URL, HeaderNames: OrNone(s.Headers), Entity: OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
+		CreatedAt: MomentOrNull(s.CreatedAt), UpdatedAt: MomentOrNull(s.UpdatedAt),
 	}
 }

@@ -119,14 +119,14 @@ func (c *spendCollector) refresh() {
 
 func readSpend(m *fsm.Machine) (*spend, error) {
 	var edition fsm.PriceEdition
-	m.View(func(v *fsm.View) { edition = v.PriceEditionAt(now()) })
+	m.View(func(v *fsm.View) { edition = v.PriceEditionAt(Now()) })
 	book, err := m.Book(edition)
 	if err != nil {
 		return nil, err
 	}
 	s := &spend{models: map[string]float64{}, accounts: map[string]float64{}}
 	for after := ""; ; {
-		accounts, next, err := m.ListAccounts(after, pageMax)
+		accounts, next, err := m.ListAccounts(after, PageMax)
 		if err != nil {
 			return nil, err
 		}

@@ -65,15 +65,15 @@ func (s Spikes) Look(ctx context.Context, at int64, propose func(context.Context
 
 // spendDays reads an account's dollars, of today and of the days before.
 type spendDays struct {
-	source         usageSource
-	today, history []usageSpan
+	source         UsageSource
+	today, history []UsageSpan
 }
 
 // dollarsBy returns the dollars of some days, by what key makes of each row.
-func dollarsBy[K comparable](ctx context.Context, source usageSource, spans []usageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
+func dollarsBy[K comparable](ctx context.Context, source UsageSource, spans []UsageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
 	all := map[K]int64{}
 	q.Capability, q.Limit = fsm.CapUSD, fsm.MaxPage
-	return all, source.each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	return all, source.Each(ctx, spans, q, func(row *fsm.UsageRow) error {
 		for _, u := range row.Usage {
 			all[key(row)] += u.Amount
 		}
@@ -93,8 +93,8 @@ func (d *spendDays) highest(ctx context.Context, q fsm.UsageQuery, by fsm.Dimens
 // spike returns today's spike of what a query selects, or nil.
 func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike, error) {
 	days, err := dollarsBy(ctx, d.source, slices.Concat(d.history, d.today), q, func(r *fsm.UsageRow) int64 { return r.Bucket })
-	x := &client.Spike{Spent: days[d.today[0].from]}
-	maps.DeleteFunc(days, func(day, n int64) bool { return day == d.today[0].from || n <= 0 })
+	x := &client.Spike{Spent: days[d.today[0].From]}
+	maps.DeleteFunc(days, func(day, n int64) bool { return day == d.today[0].From || n <= 0 })
 	if err != nil || len(days) < spikeDays {
 		return nil, err
 	}
@@ -115,8 +115,8 @@ func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike,
 func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alerts []fsm.Alert, err error) {
 	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: account.Zone()}.Normal()
 	from, to := day.Period(at)
-	first, _ := day.Period(from - spikeHistory*dayMS + dayMS/2)
-	d := &spendDays{usageSource(report.Stored(ctx, s.Machine, account.ID)), []usageSpan{{fsm.BucketDay, from, to}}, []usageSpan{{fsm.BucketDay, first, from}}}
+	first, _ := day.Period(from - spikeHistory*DayMS + DayMS/2)
+	d := &spendDays{UsageSource(report.Stored(ctx, s.Machine, account.ID)), []UsageSpan{{fsm.BucketDay, from, to}}, []UsageSpan{{fsm.BucketDay, first, from}}}
 	members, err := d.highest(ctx, fsm.UsageQuery{}, fsm.ByMember, spikeLeast)
 	if err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (s Spikes) spenders(account string, members, keys []string) (all []spender)
 	s.Machine.View(func(v *fsm.View) {
 		for _, email := range members {
 			if m := people.Of(v).MemberByEmail(account, email); m != nil {
-				add(memberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
+				add(MemberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
 			}
 		}
 		for _, id := range keys {

@@ -11,34 +11,34 @@ import (
 
 func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
 	const dollar = 1_000_000_000
-	w := newWalk(t)
-	bob, _ := w.colleague("bob", "search")
-	w.colleague("steady", "search")
-	w.colleague("new", "search")
+	w := NewWalk(t)
+	bob, _ := w.Colleague("bob", "search")
+	w.Colleague("steady", "search")
+	w.Colleague("new", "search")
 	for day := 1; day <= 4; day++ {
-		w.spent("bob@acme.test", "small", 5*dollar, 2*day)
-		w.spent("steady@acme.test", "small", 40*dollar, day)
+		w.Spent("bob@acme.test", "small", 5*dollar, 2*day)
+		w.Spent("steady@acme.test", "small", 40*dollar, day)
 	}
-	w.spent("bob@acme.test", "small", 4*dollar, 0)
-	w.spent("bob@acme.test", "large", 26*dollar, 0)
-	w.spent("steady@acme.test", "large", 100*dollar, 0)
-	w.spent("new@acme.test", "large", 500*dollar, 0)
+	w.Spent("bob@acme.test", "small", 4*dollar, 0)
+	w.Spent("bob@acme.test", "large", 26*dollar, 0)
+	w.Spent("steady@acme.test", "large", 100*dollar, 0)
+	w.Spent("new@acme.test", "large", 500*dollar, 0)
 	proposed := 0
 	for range 2 {
-		err := Spikes{Machine: w.machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), now(), func(_ context.Context, b fsm.Body) error {
+		err := Spikes{Machine: w.Machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), Now(), func(_ context.Context, b fsm.Body) error {
 			proposed++
-			w.apply(b)
+			w.Apply(b)
 			return nil
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	alerts := decoded[client.List[client.Alert]](t, w.must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").body).Items
+	alerts := Decoded[client.List[client.Alert]](t, w.Must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").Body).Items
 	if len(alerts) != 1 || proposed != 1 || alerts[0].Target != bob {
 		t.Fatalf("%d proposed: %+v", proposed, alerts)
 	}
-	if got, want := decoded[client.Spike](t, alerts[0].Details), (client.Spike{Who: "bob", Model: "large", Spent: 30 * dollar, Usual: 5 * dollar}); got != want {
+	if got, want := Decoded[client.Spike](t, alerts[0].Details), (client.Spike{Who: "bob", Model: "large", Spent: 30 * dollar, Usual: 5 * dollar}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }

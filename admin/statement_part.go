@@ -10,13 +10,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *api) buyerRoutes() {
+func (a *API) buyerRoutes() {
 	const path = "/v1/accounts/{account}/buyers/{id}"
-	handle(a, route{method: http.MethodGet, path: path, id: "get-buyer", tag: "statements",
-		summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", reach: ofAccount, needs: "statement:read", at: "path.id"}, a.getBuyer)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-buyer", tag: "statements",
-		summary: "Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too",
-		reach:   ofAccount, needs: "statement:write", or: []people.Permission{"statement:read", "member:write"}, at: "path.id"}, a.putBuyer)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-buyer", Tag: "statements",
+		Summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", Reach: OfAccount, Needs: "statement:read", At: "path.id"}, a.getBuyer)
+	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements",
+		Summary: "Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too",
+		Reach:   OfAccount, Needs: "statement:write", Or: []people.Permission{"statement:read", "member:write"}, At: "path.id"}, a.putBuyer)
 }
 
 type buyerInput struct {
@@ -24,14 +24,14 @@ type buyerInput struct {
 	ID      string `path:"id" doc:"of an entity, such as an org"`
 }
 
-func (a *api) getBuyer(_ context.Context, in *buyerInput) (*answer[client.Party], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveBilled(v, in.Account, in.ID) })
+func (a *API) getBuyer(_ context.Context, in *buyerInput) (*Response[client.Party], error) {
+	index, err := a.View(func(v *fsm.View) error { return mustHaveBilled(v, in.Account, in.ID) })
 	if err != nil {
 		return nil, err
 	}
-	settings, err := a.machine.InvoiceSettings(in.Account)
+	settings, err := a.Machine().InvoiceSettings(in.Account)
 	party, _ := settings.Buyers.Of(in.ID)
-	return &answer[client.Party]{Index: index, Body: wireParty(&party)}, err
+	return &Response[client.Party]{Index: index, Body: wireParty(&party)}, err
 }
 
 type putBuyerInput struct {
@@ -40,34 +40,34 @@ type putBuyerInput struct {
 	Body    client.Party
 }
 
-func (a *api) putBuyer(ctx context.Context, in *putBuyerInput) (*answer[client.Party], error) {
-	if err := a.propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: fsm.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
+func (a *API) putBuyer(ctx context.Context, in *putBuyerInput) (*Response[client.Party], error) {
+	if err := a.Propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: fsm.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
 		return nil, err
 	}
 	return a.getBuyer(ctx, &buyerInput{in.Account, in.ID})
 }
 
 func mustHaveBilled(v *fsm.View, account, entity string) error {
-	if err := mustHaveAccount(v, account); err != nil {
+	if err := MustHaveAccount(v, account); err != nil {
 		return err
 	}
 	if v.Entity(account, entity) == nil {
-		return notFound("no entity %q in account %q", shown(entity), account)
+		return NotFound("no entity %q in account %q", Shown(entity), account)
 	}
 	return nil
 }
 
 // finalStatement returns a final statement, or an entity's part of it. If places is not nil, it takes one of them
 // while it reads lines.
-func (a *api) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
-	whole, err := a.machine.Statement(account, month)
+func (a *API) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
+	whole, err := a.Machine().Statement(account, month)
 	if err != nil || entity == "" || entity == account {
 		return whole, err
 	}
 	release := func() {}
 	defer func() { release() }()
-	return report.StatementPart(ctx, a.machine, whole, entity, func() (err error) {
-		if _, err = a.view(func(v *fsm.View) error { return mustHaveBilled(v, account, entity) }); err == nil {
+	return report.StatementPart(ctx, a.Machine(), whole, entity, func() (err error) {
+		if _, err = a.View(func(v *fsm.View) error { return mustHaveBilled(v, account, entity) }); err == nil {
 			release, err = takePlace(places)
 		}
 		return err
@@ -83,15 +83,15 @@ func takePlace(places chan struct{}) (release func(), err error) {
 	case places <- struct{}{}:
 		return func() { <-places }, nil
 	default:
-		return func() {}, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating %d statements", cap(places))
+		return func() {}, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already generating %d statements", cap(places))
 	}
 }
 
-// beginReading takes one of the places at which statements are added up, for other work that reads as many lines.
+// BeginReading takes one of the places at which statements are added up, for other work that reads as many lines.
 // work is its name in the plural. release gives the place back.
-func (a *api) beginReading(work string) (release func(), err error) {
+func (a *API) BeginReading(work string) (release func(), err error) {
 	if release, err = takePlace(a.drafts); err != nil {
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already running %d %s", maxDrafts, work)
+		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already running %d %s", maxDrafts, work)
 	}
 	return release, nil
 }

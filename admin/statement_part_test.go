@@ -14,19 +14,19 @@ import (
 )
 
 // billedOrgs has two orgs that have spent $100 and $40 in January, at a markup of 15%.
-func billedOrgs(t *testing.T) *walk {
-	w := newWalk(t)
-	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Engineering"},{"id":"sales","type":"org"},{"id":"idle","type":"org"}]}`)
+func billedOrgs(t *testing.T) *Walk {
+	w := NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Engineering"},{"id":"sales","type":"org"},{"id":"idle","type":"org"}]}`)
 	w.charge("before", 0, 7e9, "search", "eng", "acme") // opens the first statement, and is not billed
 	w.charge("a", 1, 100e9, "search", "eng", "acme")
 	w.charge("b", 1, 40e9, "sales", "acme")
-	w.must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"Acme Ltd"},"numbers":{"prefix":"A-","digits":2},"markups":[{"percent":"15"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"Acme Ltd"},"numbers":{"prefix":"A-","digits":2},"markups":[{"percent":"15"}]}`)
 	return w
 }
 
 // charge records a call in a month of 2026.
-func (w *walk) charge(id string, month time.Month, usd int64, chain ...string) {
-	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+func (w *Walk) charge(id string, month time.Month, usd int64, chain ...string) {
+	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: chain[:1], Chain: chain, Model: "gpt", Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: usd}},
 		At: time.Date(2026, month, 15, 12, 0, 0, 0, time.UTC).UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
@@ -34,38 +34,38 @@ func (w *walk) charge(id string, month time.Month, usd int64, chain ...string) {
 
 func TestAnOrgsPartOfAFinalStatementNeverChanges(t *testing.T) {
 	w := billedOrgs(t)
-	admin := w.holding(people.OrgAdmin, "eng")
-	wantStatus(t, "its own buyer", w.call(admin, "PUT", "/v1/accounts/acme/buyers/eng", `{"name":"Acme Engineering GmbH","tax_id":"DE1"}`), 200)
-	wantStatus(t, "another org's", w.call(admin, "PUT", "/v1/accounts/acme/buyers/sales", `{"name":"x"}`), 403)
-	wantStatus(t, "the account's settings", w.call(admin, "PUT", "/v1/accounts/acme/invoice", `{}`), 403)
-	w.must("POST", statementsPath, `{"month":"2026-01"}`)
+	admin := w.Holding(people.OrgAdmin, "eng")
+	WantStatus(t, "its own buyer", w.Call(admin, "PUT", "/v1/accounts/acme/buyers/eng", `{"name":"Acme Engineering GmbH","tax_id":"DE1"}`), 200)
+	WantStatus(t, "another org's", w.Call(admin, "PUT", "/v1/accounts/acme/buyers/sales", `{"name":"x"}`), 403)
+	WantStatus(t, "the account's settings", w.Call(admin, "PUT", "/v1/accounts/acme/invoice", `{}`), 403)
+	w.Must("POST", statementsPath, `{"month":"2026-01"}`)
 
 	// The statement keeps the org's part. That of a project is computed from the lines.
 	paths := []string{"/2026-01?format=json", "/2026-01?format=pdf", "/2026-01?format=focus", "/preview?month=2026-01", "/2026-01?entity=search", "/2026-01?entity=search&format=pdf"}
 	read := func() (all [][]byte) {
 		for _, path := range paths {
-			r := w.call(admin, "GET", statementsPath+path, "")
-			wantStatus(t, path, r, 200)
-			all = append(all, r.body)
+			r := w.Call(admin, "GET", statementsPath+path, "")
+			WantStatus(t, path, r, 200)
+			all = append(all, r.Body)
 		}
 		return all
 	}
 	first := read()
-	s := decoded[client.Statement](t, first[0])
+	s := Decoded[client.Statement](t, first[0])
 	got := fmt.Sprint(s.Final, s.Lines.Count, s.Invoice.Payable.Due, s.Totals[0].Opening, " ", s.EntityName, " ", *s.Invoice.Number, " ", s.Invoice.Buyer.Name)
 	if want := "true 1 115000000000 0 Engineering A-01-eng Acme Engineering GmbH"; got != want || !bytes.Equal(first[0], first[3]) {
 		t.Errorf("the part is %s, want %s, also as a preview", got, want)
 	}
-	if project := decoded[client.Statement](t, first[4]); project.Invoice.Payable.Due != 115e9 || project.Invoice.Buyer.Name != "Acme Ltd" {
+	if project := Decoded[client.Statement](t, first[4]); project.Invoice.Payable.Due != 115e9 || project.Invoice.Buyer.Name != "Acme Ltd" {
 		t.Errorf("the project's part: %+v", project.Invoice)
 	}
 
-	w.must("PUT", "/v1/accounts/acme/invoice", `{"markups":[{"percent":"30"}],"tax":{"percent":"19"}}`)
-	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Renamed"}]}`)
-	if kept := w.must("GET", "/v1/accounts/acme/buyers/eng", "").json["tax_id"]; kept != "DE1" {
+	w.Must("PUT", "/v1/accounts/acme/invoice", `{"markups":[{"percent":"30"}],"tax":{"percent":"19"}}`)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Renamed"}]}`)
+	if kept := w.Must("GET", "/v1/accounts/acme/buyers/eng", "").JSON["tax_id"]; kept != "DE1" {
 		t.Errorf("new invoice settings left the org's tax id %q", kept)
 	}
-	w.must("PUT", "/v1/accounts/acme/buyers/eng", `{}`)
+	w.Must("PUT", "/v1/accounts/acme/buyers/eng", `{}`)
 	w.charge("late", 1, 10e9, "search", "eng", "acme")
 	for i, again := range read() {
 		if !bytes.Equal(first[i], again) {
@@ -73,22 +73,22 @@ func TestAnOrgsPartOfAFinalStatementNeverChanges(t *testing.T) {
 		}
 	}
 
-	preview := decoded[client.Statement](t, w.call(admin, "GET", statementsPath+"/preview?month=2026-02", "").body)
-	w.must("POST", statementsPath, `{"month":"2026-02"}`)
-	next := decoded[client.Statement](t, w.call(admin, "GET", statementsPath+"/2026-02", "").body)
+	preview := Decoded[client.Statement](t, w.Call(admin, "GET", statementsPath+"/preview?month=2026-02", "").Body)
+	w.Must("POST", statementsPath, `{"month":"2026-02"}`)
+	next := Decoded[client.Statement](t, w.Call(admin, "GET", statementsPath+"/2026-02", "").Body)
 	if len(next.Adjustments) != 1 || next.Invoice.Payable.Net != 13e9 || preview.Final || preview.Invoice.Payable.Due != next.Invoice.Payable.Due {
 		t.Errorf("the late call is not an adjustment of February's preview and part:\n%+v\n%+v", preview, next)
 	}
 	for _, entity := range []string{"sales", "acme"} {
-		wantStatus(t, "the part of "+entity, w.call(admin, "GET", statementsPath+"/2026-01?entity="+entity, ""), 403)
+		WantStatus(t, "the part of "+entity, w.Call(admin, "GET", statementsPath+"/2026-01?entity="+entity, ""), 403)
 	}
-	wantStatus(t, "the part of nothing", w.call(w.root, "GET", statementsPath+"/2026-01?entity=nobody", ""), 404)
+	WantStatus(t, "the part of nothing", w.Call(w.Root, "GET", statementsPath+"/2026-01?entity=nobody", ""), 404)
 }
 
 func TestAStatementKeepsTheOrgsPartsAndVerifiesThem(t *testing.T) {
 	w := billedOrgs(t)
-	w.must("POST", statementsPath, `{"month":"2026-01"}`)
-	whole, err := w.machine.Statement("acme", "2026-01")
+	w.Must("POST", statementsPath, `{"month":"2026-01"}`)
+	whole, err := w.Machine.Statement("acme", "2026-01")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestAStatementKeepsTheOrgsPartsAndVerifiesThem(t *testing.T) {
 	if sum != whole.Payable.Due || sum != 161e9 {
 		t.Errorf("the parts come to %d, and the whole to %d", sum, whole.Payable.Due)
 	}
-	lines, _, err := w.machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, 100)
+	lines, _, err := w.Machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, 100)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,9 +125,9 @@ func TestAStatementKeepsTheOrgsPartsAndVerifiesThem(t *testing.T) {
 }
 
 func TestOnlyAnEntityThatCanBeBilledHasABuyer(t *testing.T) {
-	w := newWalk(t)
-	for id, want := range map[string]int{"acme": 400, w.victims["keys"]: 400, "nobody": 404, "search": 200} {
-		wantStatus(t, id, w.call(w.root, "PUT", "/v1/accounts/acme/buyers/"+id, `{"name":"x"}`), want)
+	w := NewWalk(t)
+	for id, want := range map[string]int{"acme": 400, w.Victims["keys"]: 400, "nobody": 404, "search": 200} {
+		WantStatus(t, id, w.Call(w.Root, "PUT", "/v1/accounts/acme/buyers/"+id, `{"name":"x"}`), want)
 	}
-	wantStatus(t, "a name with a line break", w.call(w.root, "PUT", "/v1/accounts/acme/buyers/eng", `{"name":"x\ny"}`), 400)
+	WantStatus(t, "a name with a line break", w.Call(w.Root, "PUT", "/v1/accounts/acme/buyers/eng", `{"name":"x\ny"}`), 400)
 }

@@ -22,7 +22,7 @@ var percentForm = regexp.MustCompile(`^([+-]?\d{1,6})(?:\.(\d{1,4}))?$`)
 func domainRate(field, percent string) (fsm.Rate, error) {
 	m := percentForm.FindStringSubmatch(percent)
 	if m == nil {
-		return 0, invalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
+		return 0, InvalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
 	}
 	n, err := strconv.ParseInt(m[1]+(m[2] + "0000")[:4], 10, 64)
 	return fsm.Rate(n), err
@@ -38,7 +38,7 @@ func wireTax(t *fsm.Tax) *client.Tax {
 }
 
 // domainRates adds markups and tax to settings. A mistyped entity would silently bill at another rate, so it is refused.
-func (a *api) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
+func (a *API) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
 	if x.Tax != nil {
 		rate, err := domainRate("tax.percent", x.Tax.Percent)
 		if err != nil {
@@ -49,8 +49,8 @@ func (a *api) domainRates(account string, x *client.InvoiceSettings, s *fsm.Invo
 	if len(x.Markups) == 0 {
 		return nil
 	}
-	_, err := a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+	_, err := a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		for i, m := range x.Markups {
@@ -62,7 +62,7 @@ func (a *api) domainRates(account string, x *client.InvoiceSettings, s *fsm.Invo
 			case m.Entity == account:
 				m.Entity = ""
 			case m.Entity != "" && v.Entity(account, m.Entity) == nil:
-				return invalidField(field+"entity", "is %.128q, which is not an entity of account %q", m.Entity, account)
+				return InvalidField(field+"entity", "is %.128q, which is not an entity of account %q", m.Entity, account)
 			}
 			s.Markups = append(s.Markups, fsm.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
 		}
@@ -91,7 +91,7 @@ func addCharges(w *client.Statement, s *fsm.Statement) {
 			name = r.Name
 		}
 		t := subtotals[id]
-		subtotals[id] = client.StatementSubtotal{Group: orNull(id), Name: name, Cost: t.Cost + usage[s.Invoice.Capability], Markup: t.Markup + markup, Amount: t.Amount + amount}
+		subtotals[id] = client.StatementSubtotal{Group: OrNull(id), Name: name, Cost: t.Cost + usage[s.Invoice.Capability], Markup: t.Markup + markup, Amount: t.Amount + amount}
 		return &client.RowCharge{Percent: wireRate(r.Markup), Markup: markup, Amount: amount}
 	}
 	for i := range s.Usage {
@@ -106,7 +106,7 @@ func addCharges(w *client.Statement, s *fsm.Statement) {
 }
 
 // withDays reads what FOCUS needs beyond the statement. If places is not nil, it takes one of them meanwhile.
-func (a *api) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
+func (a *API) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
 	if s.format != formatFOCUS {
 		return s, nil
 	}
@@ -115,13 +115,13 @@ func (a *api) withDays(ctx context.Context, s *stated, places chan struct{}) (*s
 		return nil, err
 	}
 	defer release()
-	rows, err := report.StatementDays(ctx, a.machine, s.Statement)
-	names := a.machine.Names(s.Account)
+	rows, err := report.StatementDays(ctx, a.Machine(), s.Statement)
+	names := a.Machine().Names(s.Account)
 	subject, _ := s.Layout.GroupBy.Subject()
 	for i := range rows {
 		r := &rows[i]
-		day := statement.Day{Start: moment(r.Period), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
-		day.Cost = amountsOf(r.Usage)[s.Invoice.Capability]
+		day := statement.Day{Start: Moment(r.Period), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
+		day.Cost = AmountsOf(r.Usage)[s.Invoice.Capability]
 		s.days = append(s.days, day)
 	}
 	return s, err

@@ -18,10 +18,10 @@ import (
 )
 
 // chargedBack has a January of $16.014, and settings that group it by cost center.
-func chargedBack(t *testing.T) *plane {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"team-a","type":"team","metadata":{"cc":"100"}},
+func chargedBack(t *testing.T) *Plane {
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"team-a","type":"team","metadata":{"cc":"100"}},
 		{"id":"bob","type":"user","parent":"team-a","metadata":{"cc":" =200"}}]}`)
 	for i, x := range []struct {
 		chain, model, subjects string
@@ -42,16 +42,16 @@ func chargedBack(t *testing.T) *plane {
 			e.Subjects = fsm.Subjects(x.subjects)
 		}
 		copy(e.Hash[:], e.ID)
-		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
+		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
 	}
-	p.must("PUT", "/v1/accounts/acme/invoice", `{"show_cost":true,"layout":{"group_by":"metadata:cc"},"tax":{"name":"VAT","percent":"19"},
+	p.Must("PUT", "/v1/accounts/acme/invoice", `{"show_cost":true,"layout":{"group_by":"metadata:cc"},"tax":{"name":"VAT","percent":"19"},
 		"markups":[{"percent":"10"},{"model":"@cf/*","percent":"0"},{"entity":"bob","percent":"-50"}]}`)
 	return p
 }
 
 func subtotalsOf(s *client.Statement) (out []string) {
 	for _, t := range s.Subtotals {
-		out = append(out, fmt.Sprintf("%s: %d %d %d", orEmpty(t.Group), t.Cost, t.Markup, t.Amount))
+		out = append(out, fmt.Sprintf("%s: %d %d %d", OrEmpty(t.Group), t.Cost, t.Markup, t.Amount))
 	}
 	return out
 }
@@ -59,7 +59,7 @@ func subtotalsOf(s *client.Statement) (out []string) {
 func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	p := chargedBack(t)
 	var s, again client.Statement
-	decode(t, p.must("POST", statementsPath, ""), &s)
+	Decode(t, p.Must("POST", statementsPath, ""), &s)
 	want := []string{": 1004000000 100400000 1100000000", " =200: 4002000000 -2001000000 2000000000", "100: 11008000000 1000400000 12000000000"}
 	if diff := cmp.Diff(want, subtotalsOf(&s)); diff != "" || s.Invoice.Total != 16_014_000_000 {
 		t.Errorf("total %d, subtotals (-want +got)\n%s", s.Invoice.Total, diff)
@@ -68,17 +68,17 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	if diff := cmp.Diff(payable, s.Invoice.Payable); diff != "" {
 		t.Errorf("payable (-want +got)\n%s", diff)
 	}
-	p.must("PUT", "/v1/accounts/acme/invoice", `{"markups":[{"percent":"99"}]}`)
-	p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"alice","type":"user","parent":"team-a","metadata":{"cc":"300"}}]}`)
-	decode(t, p.must("GET", statementsPath+"/2026-01", ""), &again)
+	p.Must("PUT", "/v1/accounts/acme/invoice", `{"markups":[{"percent":"99"}]}`)
+	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"alice","type":"user","parent":"team-a","metadata":{"cc":"300"}}]}`)
+	Decode(t, p.Must("GET", statementsPath+"/2026-01", ""), &again)
 	if diff := cmp.Diff(s, again); diff != "" {
 		t.Errorf("new settings changed it\n%s", diff)
 	}
-	stored, err := p.machine.Statement("acme", "2026-01")
+	stored, err := p.Machine.Statement("acme", "2026-01")
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines, _, err := p.machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
+	lines, _, err := p.Machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
 	sum := report.RecomputeStatement(stored)
 	for i := 0; err == nil && i < len(lines); i++ {
 		err = sum.Add(&lines[i])
@@ -91,7 +91,7 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 		t.Errorf("a changed amount due gives %q", wrong)
 	}
 	for format, texts := range map[string][]string{"html": {"USD 17.98 due", "VAT 19%", "50% discount", "Unassigned"}, "csv": {"' =200,-50,-1.001,1\n", ",due,"}} {
-		body := string(p.must("GET", statementsPath+"/2026-01?format="+format, "").body)
+		body := string(p.Must("GET", statementsPath+"/2026-01?format="+format, "").Body)
 		for _, text := range texts {
 			if !strings.Contains(body, text) {
 				t.Errorf("%s lacks %q:\n%s", format, text, body)
@@ -102,9 +102,9 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 
 func TestAVoidLeavesTheGroupAndTheMarkupOfItsCall(t *testing.T) {
 	p := chargedBack(t)
-	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-0","kind":"void","reason":"twice"}`)
+	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-0","kind":"void","reason":"twice"}`)
 	var s client.Statement
-	decode(t, p.must("GET", statementsPath+"/preview?group_by=subject:job&merge_models=true", ""), &s)
+	Decode(t, p.Must("GET", statementsPath+"/preview?group_by=subject:job&merge_models=true", ""), &s)
 	want := []string{": 3004000000 -899600000 2100000000", "a: 2002000000 -1001000000 1000000000", "b: 1004000000 0 1000000000"}
 	if diff := cmp.Diff(want, subtotalsOf(&s)); diff != "" {
 		t.Errorf("subtotals by tag (-want +got)\n%s", diff)
@@ -116,11 +116,11 @@ func TestUsageByCostCenterCountsEachLineOnce(t *testing.T) {
 	var got []string
 	for after := ""; ; {
 		var page client.List[client.UsageSum]
-		decode(t, p.must("GET", "/v1/accounts/acme/usage?group_by=metadata:cc&bucket=month&limit=2&after="+after, ""), &page)
+		Decode(t, p.Must("GET", "/v1/accounts/acme/usage?group_by=metadata:cc&bucket=month&limit=2&after="+after, ""), &page)
 		for _, u := range page.Items {
-			got = append(got, fmt.Sprintf("%s: %d %d", orEmpty(u.Group["metadata:cc"]), u.Usage["usd"], u.Events))
+			got = append(got, fmt.Sprintf("%s: %d %d", OrEmpty(u.Group["metadata:cc"]), u.Usage["usd"], u.Events))
 		}
-		if after = orEmpty(page.Next); after == "" {
+		if after = OrEmpty(page.Next); after == "" {
 			break
 		}
 	}
@@ -131,11 +131,11 @@ func TestUsageByCostCenterCountsEachLineOnce(t *testing.T) {
 
 func TestFOCUSAddsUpToTheAmountDueAndReconciles(t *testing.T) {
 	p := chargedBack(t)
-	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-3","kind":"void","reason":"twice"}`)
+	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-3","kind":"void","reason":"twice"}`)
 	for _, month := range []string{"2026-01", "2026-02"} {
 		var s client.Statement
-		decode(t, p.must("POST", statementsPath, ""), &s)
-		body := p.must("GET", statementsPath+"/"+month+"?format=focus", "").body
+		Decode(t, p.Must("POST", statementsPath, ""), &s)
+		body := p.Must("GET", statementsPath+"/"+month+"?format=focus", "").Body
 		rows, err := csv.NewReader(bytes.NewReader(body)).ReadAll()
 		if err != nil {
 			t.Fatal(err)
@@ -155,22 +155,22 @@ func TestFOCUSAddsUpToTheAmountDueAndReconciles(t *testing.T) {
 			break
 		}
 		var got client.Reconciliation
-		decode(t, p.must("POST", "/v1/accounts/acme/reconciliations", fmt.Sprintf(`{"csv":%q}`, body)), &got)
+		Decode(t, p.Must("POST", "/v1/accounts/acme/reconciliations", fmt.Sprintf(`{"csv":%q}`, body)), &got)
 		if got.Format != "focus" || got.Beyond != 0 || len(got.Totals) != 1 || got.Totals[0].Theirs != "15.01" {
 			t.Errorf("read back: %+v\n%s", got, body)
 		}
-		p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-0","kind":"void","reason":"twice"}`)
+		p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-0","kind":"void","reason":"twice"}`)
 	}
 }
 
 func TestTheLedgersCSVIsExactUnlessItIsForASpreadsheet(t *testing.T) {
 	p := chargedBack(t)
-	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"void","reason":"=1+2"}`)
+	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"void","reason":"=1+2"}`)
 	for query, cells := range map[string][]string{
 		"":                  {",@cf/llama,", ",=1+2,", ",-1004000000,"},
 		"?spreadsheet=true": {",'@cf/llama,", ",'=1+2,", ",-1004000000,"},
 	} {
-		body := string(p.callWith(p.root, "GET", "/v1/accounts/acme/ledger"+query, "", map[string]string{"Accept": typeCSV}).body)
+		body := string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger"+query, "", map[string]string{"Accept": TypeCSV}).Body)
 		for _, want := range cells {
 			if !strings.Contains(body, want) {
 				t.Errorf("ledger%s: no %q in\n%s", query, want, body)
@@ -190,8 +190,8 @@ func TestWrongRatesAndGroupsNameTheirField(t *testing.T) {
 		`{"tax":{"percent":"-1"}}`:                                      "tax.percent",
 		`{"layout":{"group_by":"cost_center"}}`:                         "layout.group_by",
 	} {
-		if r := p.call(p.root, "PUT", "/v1/accounts/acme/invoice", body); r.status != 400 || r.field() != field {
-			t.Errorf("%s: %d %s, want 400 about %s", body, r.status, r.body, field)
+		if r := p.Call(p.Root, "PUT", "/v1/accounts/acme/invoice", body); r.Status != 400 || r.Field() != field {
+			t.Errorf("%s: %d %s, want 400 about %s", body, r.Status, r.Body, field)
 		}
 	}
 }

@@ -31,33 +31,33 @@ const (
 	// statement that is being sent takes no such place, and neither does one that was finalized
 	// before.
 	maxDrafts = 4
-	// draftTimeout is how long a statement may take to add up. Sending it has writeTimeout for each
+	// draftTimeout is how long a statement may take to add up. Sending it has WriteTimeout for each
 	// piece, like a ledger.
 	draftTimeout = 10 * time.Minute
 	// statementBuffer is how many bytes of a statement are sent at once.
 	statementBuffer = 64 << 10
 )
 
-func (a *api) statementRoutes() {
+func (a *API) statementRoutes() {
 	const path = "/v1/accounts/{account}/statements"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-statements", tag: "statements",
-		summary: "The account's finalized statements, latest first, without their rows", reach: ofAccount, needs: "statement:read"}, a.listStatements)
-	handleStatement(a, route{method: http.MethodPost, path: path, id: "finalize-statement", tag: "statements",
-		summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", reach: ofAccount, needs: "statement:finalize"}, a.drafts, a.finalizeStatement)
-	handleStatement(a, route{method: http.MethodGet, path: path + "/preview", id: "preview-statement", tag: "statements",
-		summary: "Preview a statement for a month or any range, without finalizing it", reach: ofAccount, needs: "statement:read", at: "query.entity"}, a.drafts, a.previewStatement)
-	handleStatement(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-statement", tag: "statements",
-		summary: "A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF", reach: ofAccount, needs: "statement:read", at: "query.entity"}, nil, a.getStatement)
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-statements", Tag: "statements",
+		Summary: "The account's finalized statements, latest first, without their rows", Reach: OfAccount, Needs: "statement:read"}, a.listStatements)
+	handleStatement(a, Route{Method: http.MethodPost, Path: path, ID: "finalize-statement", Tag: "statements",
+		Summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", Reach: OfAccount, Needs: "statement:finalize"}, a.drafts, a.finalizeStatement)
+	handleStatement(a, Route{Method: http.MethodGet, Path: path + "/preview", ID: "preview-statement", Tag: "statements",
+		Summary: "Preview a statement for a month or any range, without finalizing it", Reach: OfAccount, Needs: "statement:read", At: "query.entity"}, a.drafts, a.previewStatement)
+	handleStatement(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-statement", Tag: "statements",
+		Summary: "A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF", Reach: OfAccount, Needs: "statement:read", At: "query.entity"}, nil, a.getStatement)
 	a.buyerRoutes()
 }
 
 // statementFormats has the formats by their names in ?format=.
 var statementFormats = map[string]statementFormat{
-	"json":      {typeJSON, func(w io.Writer, s *client.Statement, _ *time.Location) error { return json.NewEncoder(w).Encode(s) }},
-	"csv":       {typeCSV + "; charset=utf-8", statement.CSV},
+	"json":      {TypeJSON, func(w io.Writer, s *client.Statement, _ *time.Location) error { return json.NewEncoder(w).Encode(s) }},
+	"csv":       {TypeCSV + "; charset=utf-8", statement.CSV},
 	"html":      {"text/html; charset=utf-8", statement.HTML},
 	"pdf":       {"application/pdf", statement.PDF},
-	formatFOCUS: {contentType: typeCSV + "; charset=utf-8"}, // it needs the days, too; see state
+	formatFOCUS: {contentType: TypeCSV + "; charset=utf-8"}, // it needs the days, too; see state
 }
 
 type statementFormat struct {
@@ -70,7 +70,7 @@ func formatOf(name, accept string) string {
 	if name != "" {
 		return name
 	}
-	types := map[string]string{typeJSON: "json", typeCSV: "csv", "text/html": "html", "application/pdf": "pdf", client.FOCUS: formatFOCUS, "application/*": "json", "*/*": "json"}
+	types := map[string]string{TypeJSON: "json", TypeCSV: "csv", "text/html": "html", "application/pdf": "pdf", client.FOCUS: formatFOCUS, "application/*": "json", "*/*": "json"}
 	for part := range strings.SplitSeq(accept, ",") {
 		kind, _, _ := strings.Cut(part, ";")
 		if format := types[strings.ToLower(strings.TrimSpace(kind))]; format != "" {
@@ -90,25 +90,25 @@ type stated struct {
 
 // handleStatement registers a route that answers with a statement. It may take longer than other
 // answers. If places is not nil, it takes one of them while the statement is made.
-func handleStatement[I any](a *api, rt route, places chan struct{}, f func(context.Context, *I) (*stated, error)) {
-	op := a.operation(&rt)
-	ok := &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{typeJSON: {Schema: schemaOf[client.Statement](a)}}}
-	if !rt.writes() {
-		for _, kind := range []string{typeCSV, "text/html", "application/pdf"} {
+func handleStatement[I any](a *API, rt Route, places chan struct{}, f func(context.Context, *I) (*stated, error)) {
+	op := a.Operation(&rt)
+	ok := &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{TypeJSON: {Schema: SchemaOf[client.Statement](a)}}}
+	if !rt.Writes() {
+		for _, kind := range []string{TypeCSV, "text/html", "application/pdf"} {
 			ok.Content[kind] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
 		}
 		for _, status := range []int{http.StatusConflict, http.StatusRequestEntityTooLarge} {
 			op.Responses[strconv.Itoa(status)] = &huma.Response{
 				Description: http.StatusText(status),
-				Content:     map[string]*huma.MediaType{problemContentType: {Schema: schemaOf[client.Problem](a)}},
+				Content:     map[string]*huma.MediaType{ProblemContentType: {Schema: SchemaOf[client.Problem](a)}},
 			}
 		}
 	}
 	op.Responses["200"] = ok
-	register(a, &rt, op, func(ctx context.Context, in *I) (*stream, error) {
-		return newStream(func(w http.ResponseWriter, r *http.Request) {
+	Register(a, &rt, op, func(ctx context.Context, in *I) (*Stream, error) {
+		return NewStream(func(w http.ResponseWriter, r *http.Request) {
 			if err := a.state(ctx, w, places, func(ctx context.Context) (*stated, error) { return f(ctx, in) }); err != nil {
-				a.refuse(w, r, err)
+				a.Refuse(w, r, err)
 			}
 		}), nil
 	})
@@ -116,12 +116,12 @@ func handleStatement[I any](a *api, rt route, places chan struct{}, f func(conte
 
 // state makes a statement and sends it. It returns an error only before the first byte. After that,
 // a broken answer is cut off, so that its reader does not take the part for the whole.
-func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan struct{}, f func(context.Context) (*stated, error)) error {
+func (a *API) state(ctx context.Context, w http.ResponseWriter, places chan struct{}, f func(context.Context) (*stated, error)) error {
 	select {
 	case a.statements <- struct{}{}:
 		defer func() { <-a.statements }()
 	default:
-		return newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating or sending %d statements", maxStatements)
+		return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already generating or sending %d statements", maxStatements)
 	}
 	rc := http.NewResponseController(w)
 	s, err := a.made(ctx, rc, places, f)
@@ -140,9 +140,9 @@ func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan stru
 	h.Set("Content-Type", format.contentType)
 	h.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+extension(s.format)+`"`)
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
-	h.Set(headerIndex, strconv.FormatUint(s.index, 10))
+	h.Set(HeaderIndex, strconv.FormatUint(s.index, 10))
 	wire := a.wireStatement(s.Statement)
-	paced := newPacedWriter(w)
+	paced := NewPacedWriter(w)
 	out := bufio.NewWriterSize(paced, statementBuffer)
 	if err = format.write(out, &wire, zone); err == nil {
 		err = out.Flush()
@@ -154,12 +154,12 @@ func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan stru
 		h.Del("Content-Disposition")
 		return err
 	}
-	a.log.Info("statement cut off", "request", h.Get(headerRequestID), "err", err)
+	a.Log().Info("statement cut off", "request", h.Get(HeaderRequestID), "err", err)
 	panic(http.ErrAbortHandler)
 }
 
 // made makes a statement. It holds one of the places meanwhile.
-func (a *api) made(ctx context.Context, rc *http.ResponseController, places chan struct{}, f func(context.Context) (*stated, error)) (*stated, error) {
+func (a *API) made(ctx context.Context, rc *http.ResponseController, places chan struct{}, f func(context.Context) (*stated, error)) (*stated, error) {
 	release, err := takePlace(places)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (a *api) made(ctx context.Context, rc *http.ResponseController, places chan
 	defer release()
 	deadline := time.Now().Add(draftTimeout)
 	rc.SetReadDeadline(deadline)                    // only recorders in tests do not support these two
-	rc.SetWriteDeadline(deadline.Add(writeTimeout)) // leaves time to answer that it took too long
+	rc.SetWriteDeadline(deadline.Add(WriteTimeout)) // leaves time to answer that it took too long
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	return f(ctx)
@@ -190,16 +190,16 @@ type listStatementsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listStatements(_ context.Context, in *listStatementsInput) (*answer[client.List[client.StatementHead]], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) listStatements(_ context.Context, in *listStatementsInput) (*Response[client.List[client.StatementHead]], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	heads, next, err := a.machine.ListStatements(in.Account, in.After, in.Limit)
+	heads, next, err := a.Machine().ListStatements(in.Account, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.StatementHead]]{Index: index, Body: listOf(heads, next, a.wireStatementHead)}, nil
+	return &Response[client.List[client.StatementHead]]{Index: index, Body: ListOf(heads, next, a.wireStatementHead)}, nil
 }
 
 type getStatementInput struct {
@@ -210,8 +210,8 @@ type getStatementInput struct {
 	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
 }
 
-func (a *api) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -257,18 +257,18 @@ func (l *levels) UnmarshalText(text []byte) (err error) {
 
 func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	q.Month, q.Entity = in.Month, in.Entity
-	if q.From, q.To, err = span(in.From, in.To); err != nil {
+	if q.From, q.To, err = TimeRange(in.From, in.To); err != nil {
 		return q, err
 	}
 	switch {
 	case in.Month != "" && (!in.From.IsZero() || !in.To.IsZero()):
-		return q, invalidField("month", "cannot be combined with from and to")
+		return q, InvalidField("month", "cannot be combined with from and to")
 	case in.From.IsZero() != in.To.IsZero():
 		missing := "to"
 		if in.From.IsZero() {
 			missing = "from"
 		}
-		return q, invalidField(missing, "is required with the other end of the range")
+		return q, InvalidField(missing, "is required with the other end of the range")
 	}
 	if in.EntityType == "" && !in.Depth.given && !in.MergeModels && in.GroupBy == "" {
 		return q, nil
@@ -282,12 +282,12 @@ func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	return q, err
 }
 
-func (a *api) previewStatement(ctx context.Context, in *previewStatementInput) (*stated, error) {
+func (a *API) previewStatement(ctx context.Context, in *previewStatementInput) (*stated, error) {
 	q, err := in.query()
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -300,7 +300,7 @@ func (a *api) previewStatement(ctx context.Context, in *previewStatementInput) (
 			return nil, err
 		}
 	}
-	s, err := report.DraftStatement(ctx, a.machine, in.Account, q)
+	s, err := report.DraftStatement(ctx, a.Machine(), in.Account, q)
 	if err != nil {
 		return nil, withoutPrefix(err, "layout.")
 	}
@@ -312,9 +312,9 @@ type finalizeStatementInput struct {
 	Body    client.FinalizeStatement
 }
 
-func (a *api) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
+func (a *API) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
 	x := &in.Body
-	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: now()}
+	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: Now()}
 	if x.Layout != nil {
 		layout, err := domainLayout("layout", x.Layout)
 		if err != nil {
@@ -322,22 +322,22 @@ func (a *api) finalizeStatement(ctx context.Context, in *finalizeStatementInput)
 		}
 		q.Layout = &layout
 	}
-	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	if x.Month != "" {
-		if s, err := a.machine.Statement(in.Account, x.Month); err == nil {
+		if s, err := a.Machine().Statement(in.Account, x.Month); err == nil {
 			return a.finalized(s, x.Number, q.Layout)
 		}
 	}
-	draft, err := report.DraftStatement(ctx, a.machine, in.Account, q)
+	draft, err := report.DraftStatement(ctx, a.Machine(), in.Account, q)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.propose(ctx, fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows, Number: x.Number}); err != nil {
+	if err := a.Propose(ctx, fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows, Number: x.Number}); err != nil {
 		return nil, err
 	}
-	s, err := a.machine.Statement(in.Account, draft.ID)
+	s, err := a.Machine().Statement(in.Account, draft.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -345,14 +345,14 @@ func (a *api) finalizeStatement(ctx context.Context, in *finalizeStatementInput)
 }
 
 // finalized answers with an existing statement, unless it differs from what the caller asked for.
-func (a *api) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
+func (a *API) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
 	switch {
 	case number != "" && number != s.Invoice.Number:
-		return nil, conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
+		return nil, Conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
 	case layout != nil && *layout != s.Layout:
-		return nil, conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
+		return nil, Conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
 	}
-	return &stated{Statement: s, format: "json", index: a.applied()}, nil
+	return &stated{Statement: s, format: "json", index: a.Applied()}, nil
 }
 
 // domainLayout converts a layout for the store.
@@ -362,7 +362,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 	case x.EntityType == "" && x.Depth == nil:
 		y.Depth = fsm.DefaultLayout().Depth
 	case x.EntityType != "" && x.Depth != nil:
-		return y, invalidField(join(field, "depth"), "cannot be combined with entity_type; give one of them")
+		return y, InvalidField(JoinPath(field, "depth"), "cannot be combined with entity_type; give one of them")
 	case x.Depth != nil:
 		y.Depth = *x.Depth
 	}
@@ -377,14 +377,14 @@ func wireLayout(y fsm.StatementLayout) client.StatementLayout {
 	return out
 }
 
-func (a *api) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
+func (a *API) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 	w := client.StatementHead{
-		ID: orNull(s.ID), Account: s.Account, Entity: orNull(s.Entity), EntityName: s.EntityName, Final: s.FinalizedAt != 0, From: moment(s.From), To: moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
-		Previous: orNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
+		ID: OrNull(s.ID), Account: s.Account, Entity: OrNull(s.Entity), EntityName: s.EntityName, Final: s.FinalizedAt != 0, From: Moment(s.From), To: Moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
+		Previous: OrNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
 		Lines:  client.StatementLines{Count: s.Lines.Count, Late: s.Lines.Late, Hash: hex.EncodeToString(s.Lines.Hash[:])},
-		Totals: make([]client.StatementTotal, len(s.Totals)), FinalizedAt: momentOrNull(s.FinalizedAt), Index: s.Index,
+		Totals: make([]client.StatementTotal, len(s.Totals)), FinalizedAt: MomentOrNull(s.FinalizedAt), Index: s.Index,
 		Invoice: client.Invoice{
-			Number: orNull(s.Invoice.Number), Date: momentOrNull(s.Invoice.Date), Due: momentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
+			Number: OrNull(s.Invoice.Number), Date: MomentOrNull(s.Invoice.Date), Due: MomentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
 			TaxNote: s.Invoice.TaxNote, Currency: s.Invoice.Currency, Capability: s.Invoice.Capability, Payable: wirePayable(s.Payable),
 			Style: string(s.Invoice.Style), Derived: s.Invoice.Derived, UnitPrices: s.Invoice.UnitPrices,
 		},
@@ -400,7 +400,7 @@ func (a *api) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 		}
 	}
 	// A capability's decimals never change, so they can be looked up if nothing was used of it.
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		if c := v.Capability(s.Invoice.Capability); c != nil {
 			w.Invoice.Decimals = int(c.Decimals)
 		}
@@ -411,8 +411,8 @@ func (a *api) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 	return w
 }
 
-func (a *api) wireStatement(s *fsm.Statement) client.Statement {
-	s = a.machine.Names(s.Account).Statement(s)
+func (a *API) wireStatement(s *fsm.Statement) client.Statement {
+	s = a.Machine().Names(s.Account).Statement(s)
 	w := client.Statement{
 		StatementHead: a.wireStatementHead(&s.StatementHead),
 		Usage:         make([]client.StatementUsage, len(s.Usage)),
@@ -420,13 +420,13 @@ func (a *api) wireStatement(s *fsm.Statement) client.Statement {
 	}
 	for i := range s.Usage {
 		r := &s.Usage[i]
-		w.Usage[i] = client.StatementUsage{Entity: orNull(r.Entity), Name: r.Name, Model: orNull(r.Model), Events: r.Events, Usage: amountsOf(r.Usage), Group: orNull(r.Group)}
+		w.Usage[i] = client.StatementUsage{Entity: OrNull(r.Entity), Name: r.Name, Model: OrNull(r.Model), Events: r.Events, Usage: AmountsOf(r.Usage), Group: OrNull(r.Group)}
 	}
 	for i := range s.Adjustments {
 		r := &s.Adjustments[i]
 		w.Adjustments[i] = client.StatementAdjustment{
-			Kind: r.Kind, Period: moment(r.Period), Entity: orNull(r.Entity), Name: r.Name, Model: orNull(r.Model), Reason: r.Reason,
-			Lines: r.Lines, Events: r.Events, Usage: amountsOf(r.Usage), Group: orNull(r.Group),
+			Kind: r.Kind, Period: Moment(r.Period), Entity: OrNull(r.Entity), Name: r.Name, Model: OrNull(r.Model), Reason: r.Reason,
+			Lines: r.Lines, Events: r.Events, Usage: AmountsOf(r.Usage), Group: OrNull(r.Group),
 		}
 	}
 	addCharges(&w, s)

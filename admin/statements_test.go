@@ -32,13 +32,13 @@ func totalOf(t *testing.T, statement map[string]any, capability string) map[stri
 }
 
 func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/accounts/acme/invoice", `{"seller":{"name":"Bursar GmbH","address":["Straße 1"]},"buyer":{"name":"Acme"},"due_days":14,"numbers":{"prefix":"INV-","digits":4},"tax_note":"Reverse charge."}`)
-	p.used("evt-1", "2026-01-31T23:00:00Z", "gpt", 1_500_000_000)
-	p.used("evt-2", "2026-02-01T00:00:00Z", "gpt", 7)
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/accounts/acme/invoice", `{"seller":{"name":"Bursar GmbH","address":["Straße 1"]},"buyer":{"name":"Acme"},"due_days":14,"numbers":{"prefix":"INV-","digits":4},"tax_note":"Reverse charge."}`)
+	p.Used("evt-1", "2026-01-31T23:00:00Z", "gpt", 1_500_000_000)
+	p.Used("evt-2", "2026-02-01T00:00:00Z", "gpt", 7)
 
-	first := p.must("POST", statementsPath, "").json
+	first := p.Must("POST", statementsPath, "").JSON
 	if first["id"] != "2026-01" || first["final"] != true || first["previous"] != nil || totalOf(t, first, "usd")["total"] != 1.5e9 {
 		t.Fatalf("first: %v", first)
 	}
@@ -53,19 +53,19 @@ func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
 		t.Errorf("rows (-want +got)\n%s", diff)
 	}
 
-	p.used("evt-3", "2026-01-02T00:00:00Z", "gpt", 11)
-	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"void","reason":"twice"}`)
-	p.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"team-a","type":"team","name":"Renamed"}]}`)
-	if again := p.must("POST", statementsPath, `{"month":"2026-01"}`); cmp.Diff(first, again.json) != "" {
-		t.Errorf("finalized again it differs: %s", cmp.Diff(first, again.json))
+	p.Used("evt-3", "2026-01-02T00:00:00Z", "gpt", 11)
+	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"void","reason":"twice"}`)
+	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"team-a","type":"team","name":"Renamed"}]}`)
+	if again := p.Must("POST", statementsPath, `{"month":"2026-01"}`); cmp.Diff(first, again.JSON) != "" {
+		t.Errorf("finalized again it differs: %s", cmp.Diff(first, again.JSON))
 	}
-	preview := p.must("GET", statementsPath+"/preview", "").json
-	second := p.must("POST", statementsPath, `{"month":"2026-02"}`).json
+	preview := p.Must("GET", statementsPath+"/preview", "").JSON
+	second := p.Must("POST", statementsPath, `{"month":"2026-02"}`).JSON
 	usd := totalOf(t, second, "usd")
 	if usd["opening"] != 1.5e9 || usd["usage"] != 7.0 || usd["adjustments"] != 11-1.5e9 || usd["closing"] != 18.0 || second["previous"] != "2026-01" {
 		t.Errorf("second: %v", usd)
 	}
-	if diff := cmp.Diff(without(preview, "final", "finalized_at", "index", "invoice"), without(cloneJSON(t, second), "final", "finalized_at", "index", "invoice")); diff != "" {
+	if diff := cmp.Diff(Without(preview, "final", "finalized_at", "index", "invoice"), Without(cloneJSON(t, second), "final", "finalized_at", "index", "invoice")); diff != "" {
 		t.Errorf("the preview was another (-preview +final)\n%s", diff)
 	}
 	kinds := []string{}
@@ -76,21 +76,21 @@ func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
 	if diff := cmp.Diff([]string{"late 2026-01-01T00:00:00Z  1", "void 2026-01-01T00:00:00Z twice -1"}, kinds); diff != "" {
 		t.Error(diff)
 	}
-	if got := p.must("GET", statementsPath, "").items("id"); !cmp.Equal(got, []string{"2026-02", "2026-01"}) {
+	if got := p.Must("GET", statementsPath, "").Items("id"); !cmp.Equal(got, []string{"2026-02", "2026-01"}) {
 		t.Errorf("list: %v", got)
 	}
-	page := p.must("GET", statementsPath+"?limit=1", "")
-	if got := p.must("GET", statementsPath+"?limit=1&after="+page.json["next"].(string), "").items("id"); !cmp.Equal(got, []string{"2026-01"}) {
+	page := p.Must("GET", statementsPath+"?limit=1", "")
+	if got := p.Must("GET", statementsPath+"?limit=1&after="+page.JSON["next"].(string), "").Items("id"); !cmp.Equal(got, []string{"2026-01"}) {
 		t.Errorf("second page: %v", got)
 	}
-	if got := p.must("GET", statementsPath+"/2026-01", "").json; cmp.Diff(first, got) != "" {
+	if got := p.Must("GET", statementsPath+"/2026-01", "").JSON; cmp.Diff(first, got) != "" {
 		t.Errorf("read it differs: %s", cmp.Diff(first, got))
 	}
-	if got := p.must("GET", "/v1/accounts/acme/invoice", "").json["numbers"].(map[string]any)["next"]; got != 3.0 {
+	if got := p.Must("GET", "/v1/accounts/acme/invoice", "").JSON["numbers"].(map[string]any)["next"]; got != 3.0 {
 		t.Errorf("next number: %v", got)
 	}
-	trail := p.must("GET", "/v1/audit?action=statement.finalize", "")
-	if got := trail.items("target"); !cmp.Equal(got, []string{"2026-02", "2026-01"}) {
+	trail := p.Must("GET", "/v1/audit?action=statement.finalize", "")
+	if got := trail.Items("target"); !cmp.Equal(got, []string{"2026-02", "2026-01"}) {
 		t.Errorf("audit: %v", got)
 	}
 }
@@ -106,11 +106,11 @@ func cloneJSON(t *testing.T, m map[string]any) map[string]any {
 }
 
 func TestStatementsComeInEveryFormat(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"<b>東京</b>"}}`)
-	p.used("evt-1", "2026-01-31T23:00:00Z", "<i>gpt</i>", 1_500_000_001)
-	p.must("POST", statementsPath, "")
+	p := NewPlane(t)
+	p.Company()
+	p.Must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"<b>東京</b>"}}`)
+	p.Used("evt-1", "2026-01-31T23:00:00Z", "<i>gpt</i>", 1_500_000_001)
+	p.Must("POST", statementsPath, "")
 	for _, c := range []struct{ query, accept, contentType, begins, has string }{
 		{"", "", "application/json", `{"id":"2026-01"`, `"usd":1500000001`},
 		{"", "*/*", "application/json", `{"id":"2026-01"`, ``},
@@ -120,40 +120,40 @@ func TestStatementsComeInEveryFormat(t *testing.T) {
 		{"?format=html", "", "text/html; charset=utf-8", "<!DOCTYPE html>", "&lt;i&gt;gpt&lt;/i&gt;"},
 		{"", "application/pdf", "application/pdf", "%PDF-1.", ""},
 	} {
-		r := p.callWith(p.root, "GET", statementsPath+"/2026-01"+c.query, "", map[string]string{"Accept": c.accept})
-		if r.status != 200 || r.header.Get("Content-Type") != c.contentType || !bytes.HasPrefix(r.body, []byte(c.begins)) || !bytes.Contains(r.body, []byte(c.has)) {
-			t.Errorf("%s %s: %d %s\n%.2000s", c.query, c.accept, r.status, r.header.Get("Content-Type"), r.body)
+		r := p.CallWith(p.Root, "GET", statementsPath+"/2026-01"+c.query, "", map[string]string{"Accept": c.accept})
+		if r.Status != 200 || r.Header.Get("Content-Type") != c.contentType || !bytes.HasPrefix(r.Body, []byte(c.begins)) || !bytes.Contains(r.Body, []byte(c.has)) {
+			t.Errorf("%s %s: %d %s\n%.2000s", c.query, c.accept, r.Status, r.Header.Get("Content-Type"), r.Body)
 		}
-		if !strings.Contains(r.header.Get("Content-Disposition"), `filename="statement-acme-2026-01.`) || !strings.HasPrefix(r.header.Get("Content-Security-Policy"), "default-src 'none'") || r.header.Get("Bursar-Index") == "" {
-			t.Errorf("%s %s: headers %v", c.query, c.accept, r.header)
+		if !strings.Contains(r.Header.Get("Content-Disposition"), `filename="statement-acme-2026-01.`) || !strings.HasPrefix(r.Header.Get("Content-Security-Policy"), "default-src 'none'") || r.Header.Get("Bursar-Index") == "" {
+			t.Errorf("%s %s: headers %v", c.query, c.accept, r.Header)
 		}
 	}
-	r := p.must("GET", statementsPath+"/preview?format=csv&from=2026-01-31T22:00:00Z&to=2026-01-31T23:30:00Z&depth=0", "")
-	records, err := csv.NewReader(bytes.NewReader(r.body)).ReadAll()
+	r := p.Must("GET", statementsPath+"/preview?format=csv&from=2026-01-31T22:00:00Z&to=2026-01-31T23:30:00Z&depth=0", "")
+	records, err := csv.NewReader(bytes.NewReader(r.Body)).ReadAll()
 	if err != nil || len(records) < 3 || records[1][1] != "" {
 		t.Errorf("preview of a range: %v %q", err, records)
 	}
 }
 
 func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.apply(fsm.PutAccount{ID: "globex", Name: "Globex"})
-	p.used("evt-1", "2026-02-01T00:00:00Z", "gpt", 1)
-	p.used("evt-2", time.Now().UTC().Format(time.RFC3339), "gpt", 1)
-	p.must("PUT", "/v1/accounts/acme/invoice", `{"numbers":{"prefix":"A"}}`)
+	p := NewPlane(t)
+	p.Company()
+	p.Apply(fsm.PutAccount{ID: "globex", Name: "Globex"})
+	p.Used("evt-1", "2026-02-01T00:00:00Z", "gpt", 1)
+	p.Used("evt-2", time.Now().UTC().Format(time.RFC3339), "gpt", 1)
+	p.Must("PUT", "/v1/accounts/acme/invoice", `{"numbers":{"prefix":"A"}}`)
 	month := time.Now().UTC().Format("2006-01")
 	check := func(method, path, body string, status int, field, says string) {
 		t.Helper()
-		r := p.call(p.root, method, path, body)
-		if r.status != status || field != "" && r.field() != field || !strings.Contains(string(r.body), says) {
-			t.Errorf("%s %s %s: %d %s, want %d, field %q, %q", method, path, body, r.status, r.body, status, field, says)
+		r := p.Call(p.Root, method, path, body)
+		if r.Status != status || field != "" && r.Field() != field || !strings.Contains(string(r.Body), says) {
+			t.Errorf("%s %s %s: %d %s, want %d, field %q, %q", method, path, body, r.Status, r.Body, status, field, says)
 		}
 	}
 	check("POST", statementsPath, `{"month":"2026-01"}`, 409, "", "no ledger lines before the end of 2026-01")
 	check("POST", "/v1/accounts/globex/statements", "", 409, "", "no ledger lines yet")
 	check("POST", statementsPath, `{"month":"`+month+`"}`, 409, "", "close lag is 24 h")
-	p.must("POST", statementsPath, `{"number":"X-1"}`)
+	p.Must("POST", statementsPath, `{"number":"X-1"}`)
 	check("POST", statementsPath, `{"month":"2026-04"}`, 409, "", "finalize 2026-03 first")
 	check("POST", statementsPath, `{"month":"2026-01"}`, 409, "", "before the account's first statement")
 	check("POST", statementsPath, `{"month":"2026-02","number":"X-2"}`, 409, "", "X-1")
@@ -197,14 +197,14 @@ func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
 	} {
 		check("PUT", invoice, body, 400, field, "")
 	}
-	if got := p.must("GET", invoice, "").json; got["numbers"].(map[string]any)["prefix"] != "A" || got["close_lag_hours"] != 24.0 {
+	if got := p.Must("GET", invoice, "").JSON; got["numbers"].(map[string]any)["prefix"] != "A" || got["close_lag_hours"] != 24.0 {
 		t.Errorf("settings after what was refused: %v", got)
 	}
 }
 
 // usedOften records an event of each of n models in January, so that January's statement has n rows.
-func (p *plane) usedOften(n int) {
-	p.t.Helper()
+func (p *Plane) usedOften(n int) {
+	p.T.Helper()
 	at := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC).UnixMilli()
 	part := fsm.Part{Node: 1, Boot: 1}
 	for i := range n {
@@ -214,25 +214,25 @@ func (p *plane) usedOften(n int) {
 			Model: strings.Repeat("m", 200) + id, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}},
 		})
 	}
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{part}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{part}})
 }
 
 // A statement whose caller has stopped reading ends with the deadline of one piece, and its places are free.
 func TestAStatementIsCutOffWhenItsCallerStopsReading(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	p.usedOften(500)
-	p.must("POST", statementsPath, `{"month":"2026-01"}`)
+	p.Must("POST", statementsPath, `{"month":"2026-01"}`)
 	get := func(path string) (cut any) {
 		w := &stalled{t: t, header: http.Header{}}
 		req := httptest.NewRequest("GET", statementsPath+path, nil)
-		req.Header.Set("Authorization", "Bearer "+p.root)
+		req.Header.Set("Authorization", "Bearer "+p.Root)
 		defer func() {
 			cut = recover()
 			if w.set != 2 {
 				t.Errorf("%s: %d deadlines, want one to make it and one of the first piece", path, w.set)
 			}
 		}()
-		p.server.Config.Handler.ServeHTTP(w, req)
+		p.Server.Config.Handler.ServeHTTP(w, req)
 		return nil
 	}
 	for _, path := range []string{"/2026-01", "/preview?month=2026-01"} {
@@ -248,21 +248,21 @@ func TestAStatementIsCutOffWhenItsCallerStopsReading(t *testing.T) {
 			}
 		}
 	}
-	p.must("GET", statementsPath+"/preview", "")
+	p.Must("GET", statementsPath+"/preview", "")
 }
 
 // Callers who have stopped reading hold no place of those in which statements are added up.
 func TestStalledStatementsKeepNobodyElseWaiting(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	p.usedOften(2_000)
 	stall := func() net.Conn {
-		conn, err := net.Dial("tcp", p.server.Listener.Addr().String())
+		conn, err := net.Dial("tcp", p.Server.Listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { conn.Close() })
 		conn.(*net.TCPConn).SetReadBuffer(4 << 10)
-		fmt.Fprintf(conn, "GET %s/preview?month=2026-01 HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nAccept: text/csv\r\n\r\n", statementsPath, p.root)
+		fmt.Fprintf(conn, "GET %s/preview?month=2026-01 HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nAccept: text/csv\r\n\r\n", statementsPath, p.Root)
 		line, err := bufio.NewReaderSize(conn, 16).ReadString('\n') // it has begun
 		if err != nil || !strings.Contains(line, "200") {
 			t.Fatalf("%q, %v", line, err)
@@ -273,12 +273,12 @@ func TestStalledStatementsKeepNobodyElseWaiting(t *testing.T) {
 	for range maxDrafts {
 		conns = append(conns, stall())
 	}
-	p.must("GET", statementsPath+"/preview", "")
-	p.must("POST", statementsPath, `{"month":"2026-01"}`)
+	p.Must("GET", statementsPath+"/preview", "")
+	p.Must("POST", statementsPath, `{"month":"2026-01"}`)
 	for range maxStatements - maxDrafts {
 		conns = append(conns, stall())
 	}
-	read := func() int { return p.call(p.root, "GET", statementsPath+"/2026-01", "").status }
+	read := func() int { return p.Call(p.Root, "GET", statementsPath+"/2026-01", "").Status }
 	if got := read(); got != http.StatusTooManyRequests {
 		t.Errorf("with %d of them in progress one more is answered %d, want 429", maxStatements, got)
 	}
@@ -294,20 +294,20 @@ func TestStalledStatementsKeepNobodyElseWaiting(t *testing.T) {
 
 // While a node adds up as many statements as it may, one more is refused, and one that is finalized is read.
 func TestOneDraftTooManyIsRefused(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	p.usedOften(1)
-	p.must("POST", statementsPath, `{"month":"2026-01"}`)
+	p.Must("POST", statementsPath, `{"month":"2026-01"}`)
 	proposed, release := make(chan struct{}), make(chan struct{})
 	letGo := sync.OnceFunc(func() { close(release) })
 	t.Cleanup(letGo) // before the server waits for its requests
-	p.cluster.setPropose(func() {
+	p.Cluster.SetPropose(func() {
 		select {
 		case proposed <- struct{}{}:
 			<-release
 		case <-release:
 		}
 	})
-	finalize := func() int { return p.call(p.root, "POST", statementsPath, `{"month":"2026-02"}`).status }
+	finalize := func() int { return p.Call(p.Root, "POST", statementsPath, `{"month":"2026-02"}`).Status }
 	statuses := make(chan int, maxDrafts)
 	for range maxDrafts {
 		go func() { statuses <- finalize() }()
@@ -316,15 +316,15 @@ func TestOneDraftTooManyIsRefused(t *testing.T) {
 	if got := finalize(); got != http.StatusTooManyRequests {
 		t.Errorf("one more finalization is answered %d, want 429", got)
 	}
-	if got := p.call(p.root, "GET", statementsPath+"/preview", "").status; got != http.StatusTooManyRequests {
+	if got := p.Call(p.Root, "GET", statementsPath+"/preview", "").Status; got != http.StatusTooManyRequests {
 		t.Errorf("one more preview is answered %d, want 429", got)
 	}
-	p.must("GET", statementsPath+"/2026-01", "")
+	p.Must("GET", statementsPath+"/2026-01", "")
 	letGo()
 	for range maxDrafts {
 		if got := <-statuses; got != http.StatusOK {
 			t.Errorf("a finalization that was in progress is answered %d", got)
 		}
 	}
-	p.must("GET", statementsPath+"/preview", "")
+	p.Must("GET", statementsPath+"/preview", "")
 }

@@ -10,39 +10,39 @@ import (
 
 // The content types of responses.
 const (
-	typeJSON   = "application/json"
-	typeNDJSON = "application/x-ndjson"
-	typeCSV    = "text/csv"
+	TypeJSON   = "application/json"
+	TypeNDJSON = "application/x-ndjson"
+	TypeCSV    = "text/csv"
 )
 
-// streamPages answers with a long list, page by page, for as long as the reader takes it. open returns the
+// StreamPages answers with a long list, page by page, for as long as the reader takes it. open returns the
 // function that writes one page to w and says whether there are more. If the stream breaks after its first byte, it is cut off,
 // so that its reader does not take the part for the whole.
-func (a *api) streamPages(contentType string, index uint64, open func(w io.Writer) func() (more bool, err error)) (*stream, error) {
+func (a *API) StreamPages(contentType string, index uint64, open func(w io.Writer) func() (more bool, err error)) (*Stream, error) {
 	select {
 	case a.streams <- struct{}{}:
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already sending %d long lists", maxStreams)
+		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already sending %d long lists", maxStreams)
 	}
-	return newStream(func(w http.ResponseWriter, r *http.Request) {
+	return NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.streams }()
 		w.Header().Set("Content-Type", contentType)
-		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
+		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
 		rc := http.NewResponseController(w)
 		body := &watchedWriter{w: w}
 		page := open(body)
 		for more := true; more; {
-			rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // only recorders in tests do not support it
+			rc.SetWriteDeadline(time.Now().Add(WriteTimeout)) // only recorders in tests do not support it
 			var err error
 			if more, err = page(); err == nil {
 				err = r.Context().Err()
 			}
 			if err != nil && !body.begun && r.Context().Err() == nil {
-				a.refuse(w, r, err)
+				a.Refuse(w, r, err)
 				return
 			}
 			if err != nil {
-				a.log.Warn("stream cut off", "request", w.Header().Get(headerRequestID), "path", r.URL.Path, "err", err)
+				a.log.Warn("stream cut off", "request", w.Header().Get(HeaderRequestID), "path", r.URL.Path, "err", err)
 				panic(http.ErrAbortHandler)
 			}
 		}
@@ -61,8 +61,8 @@ func (x *watchedWriter) Write(b []byte) (int, error) {
 	return x.w.Write(b)
 }
 
-// streamPage is how many lines a stream holds in memory at once.
-const streamPage = 500
+// StreamPage is how many lines a stream holds in memory at once.
+const StreamPage = 500
 
 // maxPiece is the number of bytes that make one piece of a long answer.
 const maxPiece = 1 << 20
@@ -75,8 +75,8 @@ type pacedWriter struct {
 	begun bool // something was written
 }
 
-// newPacedWriter returns a paced writer of a response's body.
-func newPacedWriter(w http.ResponseWriter) *pacedWriter {
+// NewPacedWriter returns a paced writer of a response's body.
+func NewPacedWriter(w http.ResponseWriter) *pacedWriter {
 	return &pacedWriter{w: w, rc: http.NewResponseController(w)}
 }
 
@@ -87,7 +87,7 @@ func (p *pacedWriter) Begun() bool { return p.begun }
 func (p *pacedWriter) Write(b []byte) (n int, err error) {
 	p.begun = true
 	for piece := range slices.Chunk(b, maxPiece) {
-		p.rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // only recorders in tests do not support it
+		p.rc.SetWriteDeadline(time.Now().Add(WriteTimeout)) // only recorders in tests do not support it
 		sent, err := p.w.Write(piece)
 		if n += sent; err != nil {
 			return n, err

@@ -16,18 +16,18 @@ import (
 )
 
 func TestSubjectsInLedgerAndUsage(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	at := time.Now().UnixMilli()
 	for i, subjects := range []string{"end_user:u-1\nsession:s\n", "end_user:=u,2\n", "end_user:u-1\n", "", "end_user:u-3\n"} {
 		id := fmt.Sprint("e", i)
-		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 			Account: "acme", ID: id, Hash: TokenDigest(id), Chain: []string{"team-a", "acme"}, Subjects: fsm.Subjects(subjects),
 			Usage: []fsm.Quantity{{Capability: "tokens", Amount: 100 - int64(i)}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	var lines client.List[client.LedgerLine]
-	decode(t, p.must("GET", "/v1/accounts/acme/ledger?order=asc", ""), &lines)
+	Decode(t, p.Must("GET", "/v1/accounts/acme/ledger?order=asc", ""), &lines)
 	before := ""
 	for _, l := range lines.Items {
 		if hash, err := l.ChainHash(before); err != nil || hash != *l.Hash {
@@ -45,12 +45,12 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 	}
 
 	var found client.List[client.LedgerLine]
-	decode(t, p.must("GET", "/v1/accounts/acme/ledger?subject=end_user:u-1", ""), &found)
+	Decode(t, p.Must("GET", "/v1/accounts/acme/ledger?subject=end_user:u-1", ""), &found)
 	if len(found.Items) != 2 || !cmp.Equal(found.Items[1].Subjects, client.Subjects{"end_user": "u-1", "session": "s"}) {
 		t.Errorf("lines of u-1: %+v", found.Items)
 	}
 	var sums client.List[client.UsageSum]
-	decode(t, p.must("GET", "/v1/accounts/acme/usage?group_by=subject:end_user", ""), &sums)
+	Decode(t, p.Must("GET", "/v1/accounts/acme/usage?group_by=subject:end_user", ""), &sums)
 	got := map[string]int64{}
 	for _, s := range sums.Items {
 		got[*s.Group["subject:end_user"]] = s.Usage["tokens"]
@@ -60,7 +60,7 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 	}
 	for _, bucket := range []string{"minute", "day"} {
 		var top client.Top
-		decode(t, p.must("GET", "/v1/accounts/acme/usage/top?group_by=subject:end_user&capability=tokens&limit=2&bucket="+bucket, ""), &top)
+		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?group_by=subject:end_user&capability=tokens&limit=2&bucket="+bucket, ""), &top)
 		if top.Groups != 3 || *top.Items[0].ID != "u-1" || top.Items[0].Events != 2 || top.Rest.Usage["tokens"] != 97+96 || !cmp.Equal(top.Series[0].Amounts, []int64{198, 99}) {
 			t.Errorf("top by %s: %+v", bucket, top)
 		}
@@ -69,8 +69,8 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 		"ledger?subject=u-1": "subject", "ledger?subject=member:ada": "subject", "usage?group_by=subject:End": "group_by", "usage?group_by=colour": "group_by",
 		"usage/top?group_by=subject:": "group_by", "usage/top?group_by=capability": "group_by", "usage/top?group_by=subject:a&entity_type=team": "subject",
 	} {
-		if r := p.call(p.root, "GET", "/v1/accounts/acme/"+query, ""); r.status != 400 || r.field() != field {
-			t.Errorf("%s: %d %s", query, r.status, r.body)
+		if r := p.Call(p.Root, "GET", "/v1/accounts/acme/"+query, ""); r.Status != 400 || r.Field() != field {
+			t.Errorf("%s: %d %s", query, r.Status, r.Body)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func TestSubjectsAreRankedExactlyInBoundedMemory(t *testing.T) {
 		return rows, "", nil
 	}
 	for _, held := range []int{values, values / 2, values / 5, values / 20} {
-		r := &ranking{source: source, capability: "usd", by: fsm.BySubject("end_user"), spans: make([]usageSpan, 1), groups: map[string]*client.TopItem{}}
+		r := &ranking{source: source, capability: "usd", by: fsm.BySubject("end_user"), spans: make([]UsageSpan, 1), groups: map[string]*client.TopItem{}}
 		n, err := r.sumLeadingSubjects(context.Background(), 2, held)
 		if held*maxSubjectsParts < values {
 			if err == nil {

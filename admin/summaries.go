@@ -13,12 +13,12 @@ import (
 // accountsPerLock bounds how long applying waits for a list of accounts.
 const accountsPerLock = 512
 
-func (a *api) summaryRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/account-summaries", id: "list-account-summaries", tag: "accounts",
-		summary: "List the caller's accounts with spend, balance and utilization, searched and sorted", reach: ofAny, needs: anyMember}, a.listAccountSummaries)
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/entity-summaries", id: "list-entity-summaries", tag: "entities",
-		summary: "List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted",
-		reach:   ofAccount, needs: "assignment:read", at: "query.subtree"}, a.listEntitySummaries)
+func (a *API) summaryRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/account-summaries", ID: "list-account-summaries", Tag: "accounts",
+		Summary: "List the caller's accounts with spend, balance and utilization, searched and sorted", Reach: OfAny, Needs: AnyMember}, a.listAccountSummaries)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/entity-summaries", ID: "list-entity-summaries", Tag: "entities",
+		Summary: "List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted",
+		Reach:   OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.listEntitySummaries)
 }
 
 type accountSummariesInput struct {
@@ -42,21 +42,21 @@ type entitySummariesInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*answer[client.List[client.Summary]], error) {
+func (a *API) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*Response[client.List[client.Summary]], error) {
 	page, err := a.newSummaryPage(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	for ids := range slices.Chunk(a.accountsSeen(ctx, in.Search), accountsPerLock) {
+	for ids := range slices.Chunk(a.AccountsSeen(ctx, in.Search), accountsPerLock) {
 		var readable []fsm.Standing
-		a.machine.View(func(v *fsm.View) {
+		a.Machine().View(func(v *fsm.View) {
 			for _, id := range ids {
 				s, ok := v.Standing(id, id, in.Capability, page.now)
 				if !ok {
 					continue
 				}
 				s.Entity.Name = v.Account(id).Name
-				if sees(ctx, v, id, "assignment:read") == nil {
+				if Sees(ctx, v, id, "assignment:read") == nil {
 					readable = append(readable, s)
 				} else { // not even its place in the order may tell an amount
 					page.offer(summaryRow{Standing: fsm.Standing{Account: id, Entity: s.Entity}, hidden: true})
@@ -70,19 +70,19 @@ func (a *api) listAccountSummaries(ctx context.Context, in *accountSummariesInpu
 	return a.answerSummaries(ctx, page)
 }
 
-func (a *api) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*answer[client.List[client.Summary]], error) {
+func (a *API) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*Response[client.List[client.Summary]], error) {
 	root := in.Subtree
 	if root == "" {
 		root = in.Account
 	}
-	if _, err := a.view(func(v *fsm.View) error {
+	if _, err := a.View(func(v *fsm.View) error {
 		switch {
 		case v.Account(in.Account) == nil:
-			return noAccount(in.Account)
+			return NoAccount(in.Account)
 		case v.Entity(in.Account, root) == nil:
-			return noEntity(in.Account, root)
+			return NoEntity(in.Account, root)
 		case in.EntityType != "" && v.EntityType(in.EntityType) == nil:
-			return invalidField("entity_type", "is %q, which is not an entity type; see GET /v1/entity-types", shown(in.EntityType))
+			return InvalidField("entity_type", "is %q, which is not an entity type; see GET /v1/entity-types", Shown(in.EntityType))
 		}
 		return nil
 	}); err != nil {
@@ -92,10 +92,10 @@ func (a *api) listEntitySummaries(ctx context.Context, in *entitySummariesInput)
 	if err != nil {
 		return nil, err
 	}
-	named := nameMatcher(in.Search)
+	named := NameMatcher(in.Search)
 	for after, more := "", true; more; more = after != "" {
 		var found []fsm.Standing
-		a.machine.View(func(v *fsm.View) {
+		a.Machine().View(func(v *fsm.View) {
 			var ids []string
 			ids, after = v.EntityIDs(in.Account, after, func(e *fsm.Entity) bool {
 				if in.EntityType == "" {
@@ -116,9 +116,9 @@ func (a *api) listEntitySummaries(ctx context.Context, in *entitySummariesInput)
 }
 
 // offerStandings offers rows to a page. It reads their spend only if the order depends on that.
-func (a *api) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
+func (a *API) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
 	if page.SortBy == sortBySpend && len(standings) > 0 {
-		if err := a.machine.AddSpend(standings, page.Capability, page.now); err != nil {
+		if err := a.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
 			return err
 		}
 	}
@@ -129,7 +129,7 @@ func (a *api) offerStandings(ctx context.Context, page *summaryPage, standings [
 }
 
 // answerSummaries completes the rows of a page.
-func (a *api) answerSummaries(ctx context.Context, page *summaryPage) (*answer[client.List[client.Summary]], error) {
+func (a *API) answerSummaries(ctx context.Context, page *summaryPage) (*Response[client.List[client.Summary]], error) {
 	rows, next := page.take()
 	standings := make([]fsm.Standing, len(rows))
 	var budgets []budgetRow
@@ -139,21 +139,21 @@ func (a *api) answerSummaries(ctx context.Context, page *summaryPage) (*answer[c
 		}
 	}
 	if page.SortBy != sortBySpend {
-		if err := a.machine.AddSpend(standings, page.Capability, page.now); err != nil {
+		if err := a.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
 			return nil, err
 		}
 	}
 	var balances []client.Balance
 	if err := retryReserved(ctx, func() (err error) {
-		var known members
-		a.machine.View(func(v *fsm.View) { known = membersOf(v) })
+		var known Nodes
+		a.Machine().View(func(v *fsm.View) { known = NodesOf(v) })
 		balances, err = a.balances(ctx, budgets, known)
 		return err
 	}); err != nil {
 		return nil, err
 	}
 	items := make([]client.Summary, len(rows))
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for i, r := range rows {
 			x := &items[i]
 			*x = client.Summary{ID: r.Entity.ID, Name: r.Entity.Name, Type: r.Entity.Type, Capability: page.Capability, Policies: []string{}}
@@ -168,10 +168,10 @@ func (a *api) answerSummaries(ctx context.Context, page *summaryPage) (*answer[c
 				x.Balance, x.Utilization = new(r.at.Limit-r.at.Used), new(float64(used)/float64(limit))
 				x.Budget, balances = &balances[0], balances[1:]
 			}
-			if may := sees(ctx, v, r.Account, "policy:read"); may == nil || may(r.Entity.ID) {
+			if may := Sees(ctx, v, r.Account, "policy:read"); may == nil || may(r.Entity.ID) {
 				x.Policies = access.Of(v).BoundPolicies(r.Account, r.Entity.ID)
 			}
 		}
 	})
-	return &answer[client.List[client.Summary]]{Index: page.index, Body: client.List[client.Summary]{Items: items, Next: orNull(next)}}, nil
+	return &Response[client.List[client.Summary]]{Index: page.index, Body: client.List[client.Summary]{Items: items, Next: OrNull(next)}}, nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// anyMember is what a route needs that is for every caller with any right in the account.
-const anyMember people.Permission = "any"
+// AnyMember is what a route needs that is for every caller with any right in the account.
+const AnyMember people.Permission = "any"
 
 // Where the entities stand that a route concerns. There a caller needs the route's permission. Entities
 // are named by their ids, and by those of their keys and assignments.
@@ -24,20 +24,20 @@ const anyMember people.Permission = "any"
 //	"body.items.entity"     a field of each item of a list in the body
 //	"query.entity,key"      any of these filters. Without one, the caller gets his part: see route.parts
 const (
-	// anywhere: the permission is needed at any entity. The handler leaves out what the caller may not
+	// Anywhere: the permission is needed at any entity. The handler leaves out what the caller may not
 	// read, or the command judges the caller.
-	anywhere = "anywhere"
-	// inHandler: the handler calls api.allow for every entity. No command is proposed before that.
-	inHandler = "handler"
+	Anywhere = "anywhere"
+	// InHandler: the handler calls API.Allow for every entity. No command is proposed before that.
+	InHandler = "handler"
 )
 
 // judge refuses a caller whose roles do not allow a route for the entities that the request concerns.
-func (a *api) judge(who *identity, rt *route, r *http.Request, body []byte) error {
-	if who.token != nil || rt.reach != ofAccount || rt.needs == anyMember || rt.at == anywhere || rt.at == inHandler {
+func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) error {
+	if who.token != nil || rt.Reach != OfAccount || rt.Needs == AnyMember || rt.At == Anywhere || rt.At == InHandler {
 		return nil
 	}
-	rights := who.in(r.PathValue("account"))
-	in, names, _ := strings.Cut(rt.at, ".")
+	rights := who.In(r.PathValue("account"))
+	in, names, _ := strings.Cut(rt.At, ".")
 	entities := []string{rights.Account}
 	switch in {
 	case "path":
@@ -51,7 +51,7 @@ func (a *api) judge(who *identity, rt *route, r *http.Request, body []byte) erro
 	}
 	for _, id := range entities {
 		if !a.may(rights, rt, id) {
-			return mayNot(rt.needs, id)
+			return MayNot(rt.Needs, id)
 		}
 	}
 	who.MarkJudged()
@@ -59,11 +59,11 @@ func (a *api) judge(who *identity, rt *route, r *http.Request, body []byte) erro
 }
 
 // may reports whether rights allow a route for an entity.
-func (a *api) may(rights *people.Rights, rt *route, id string) (ok bool) {
-	entity := a.entityOf(rights.Account, id)
+func (a *API) may(rights *people.Rights, rt *Route, id string) (ok bool) {
+	entity := a.EntityOf(rights.Account, id)
 	a.machine.View(func(v *fsm.View) {
-		j := people.Of(v).Judge(v, rights, rt.needs, entity)
-		ok = j.Allowed() || rt.own != "" && owns(v, rights, rt, id) || rt.orAll(func(p people.Permission) bool {
+		j := people.Of(v).Judge(v, rights, rt.Needs, entity)
+		ok = j.Allowed() || rt.Own != "" && owns(v, rights, rt, id) || rt.orAll(func(p people.Permission) bool {
 			other := people.Of(v).Judge(v, rights, p, entity)
 			return other.Allowed()
 		})
@@ -73,20 +73,20 @@ func (a *api) may(rights *people.Rights, rt *route, id string) (ok bool) {
 
 // owns reports whether the caller may use a route for an API key because it is his own. One that the
 // route makes will be.
-func owns(v *fsm.View, rights *people.Rights, rt *route, id string) bool {
-	if key := access.Of(v).Key(rights.Account, id); key != nil && key.Member != rights.ID || key == nil && rt.method != http.MethodPost {
+func owns(v *fsm.View, rights *people.Rights, rt *Route, id string) bool {
+	if key := access.Of(v).Key(rights.Account, id); key != nil && key.Member != rights.ID || key == nil && rt.Method != http.MethodPost {
 		return false
 	}
-	j := people.Of(v).Judge(v, rights, rt.own, id)
+	j := people.Of(v).Judge(v, rights, rt.Own, id)
 	return j.Allowed()
 }
 
-// entityOf returns the entity that an id stands for: that of the assignment with the id, or itself. For
+// EntityOf returns the entity that an id stands for: that of the assignment with the id, or itself. For
 // what does not exist it is the account's root, so that nobody learns from a refusal what exists.
 //
 // Assignments come first, because the server makes their ids. People choose those of entities, and
 // could name one of theirs like a budget that is not theirs.
-func (a *api) entityOf(account, id string) string {
+func (a *API) EntityOf(account, id string) string {
 	if x, err := a.machine.Assignment(account, id); err == nil {
 		return x.Entity
 	}
@@ -98,14 +98,14 @@ func (a *api) entityOf(account, id string) string {
 	return account
 }
 
-func mayNot(needs people.Permission, entity string) error {
-	return forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would, and where", needs, shown(entity))
+func MayNot(needs people.Permission, entity string) error {
+	return Forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would, and where", needs, Shown(entity))
 }
 
 // judgeFilter judges a read that a filter limits to a part of the account. A caller who names no part and
 // may not read the whole gets the only part that he may read. The query is written anew, so that the
 // handler reads what was judged, whatever its own parser makes of an odd one.
-func (a *api) judgeFilter(rights *people.Rights, rt *route, r *http.Request, names []string) error {
+func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, names []string) error {
 	query, denied := r.URL.Query(), ""
 	defer func() { r.URL.RawQuery = query.Encode() }()
 	for _, name := range names {
@@ -117,18 +117,18 @@ func (a *api) judgeFilter(rights *people.Rights, rt *route, r *http.Request, nam
 		}
 	}
 	if denied != "" {
-		return mayNot(rt.needs, denied)
+		return MayNot(rt.Needs, denied)
 	}
-	if rt.parts || a.may(rights, rt, rights.Account) {
+	if rt.Parts || a.may(rights, rt, rights.Account) {
 		return nil
 	}
 	var places []string
-	a.machine.View(func(v *fsm.View) { places = people.Of(v).Places(v, rights, rt.needs) })
+	a.machine.View(func(v *fsm.View) { places = people.Of(v).Places(v, rights, rt.Needs) })
 	if len(places) == 0 {
-		return forbidden("this needs %s, and none of your roles grants it; your own usage is on the console's Home, and in bursar key balance", rt.needs)
+		return Forbidden("this needs %s, and none of your roles grants it; your own usage is on the console's Home, and in bursar key balance", rt.Needs)
 	}
 	if len(places) > 1 {
-		return forbidden("you may read this for parts of the account only; name one with ?%s=: %s", names[0], strings.Join(places, ", "))
+		return Forbidden("you may read this for parts of the account only; name one with ?%s=: %s", names[0], strings.Join(places, ", "))
 	}
 	query.Set(names[0], places[0])
 	return nil
@@ -154,66 +154,66 @@ func fieldsIn(body []byte, path []string) (out []string) {
 	return fieldsIn(object[path[0]], path[1:])
 }
 
-// allow refuses the caller unless he has a permission for every one of the entities. Handlers call it for
+// Allow refuses the caller unless he has a permission for every one of the entities. Handlers call it for
 // what a route's declaration cannot name.
-func (a *api) allow(ctx context.Context, account string, needs people.Permission, entities ...string) error {
-	who := whoAsks(ctx)
+func (a *API) Allow(ctx context.Context, account string, needs people.Permission, entities ...string) error {
+	who := Caller(ctx)
 	who.MarkJudged()
 	if who.token != nil { // the guard has judged its role
 		return nil
 	}
-	rights := who.in(account)
+	rights := who.In(account)
 	if rights == nil {
-		return noAccount(account)
+		return NoAccount(account)
 	}
 	for _, id := range entities {
-		if !a.may(rights, &route{needs: needs}, id) {
-			return mayNot(needs, id)
+		if !a.may(rights, &Route{Needs: needs}, id) {
+			return MayNot(needs, id)
 		}
 	}
 	return nil
 }
 
-// allowBelow is allow for what is still to hang below entities.
-func (a *api) allowBelow(ctx context.Context, account string, needs people.Permission, parents ...string) (err error) {
-	if err := a.allow(ctx, account, needs); err != nil || whoAsks(ctx).token != nil {
+// AllowBelow is allow for what is still to hang below entities.
+func (a *API) AllowBelow(ctx context.Context, account string, needs people.Permission, parents ...string) (err error) {
+	if err := a.Allow(ctx, account, needs); err != nil || Caller(ctx).token != nil {
 		return err
 	}
 	a.machine.View(func(v *fsm.View) {
-		who := whoAsks(ctx)
+		who := Caller(ctx)
 		for _, id := range parents {
 			place := id
 			if v.Entity(account, id) == nil {
 				place = account
 			}
-			if j := people.Of(v).JudgeBelow(v, who.in(account), needs, place); !j.Allowed() {
-				err = mayNot(needs, id)
+			if j := people.Of(v).JudgeBelow(v, who.In(account), needs, place); !j.Allowed() {
+				err = MayNot(needs, id)
 			}
 		}
 	})
 	return err
 }
 
-// allowOwner refuses the caller unless he may do all that an owner of the account may.
-func (a *api) allowOwner(ctx context.Context, account string) (err error) {
-	if who := whoAsks(ctx); who.token == nil { // the guard has judged a token's role
+// AllowOwner refuses the caller unless he may do all that an owner of the account may.
+func (a *API) AllowOwner(ctx context.Context, account string) (err error) {
+	if who := Caller(ctx); who.token == nil { // the guard has judged a token's role
 		a.machine.View(func(v *fsm.View) {
-			if !people.Of(v).Rules(v, who.in(account)) {
-				err = forbidden("this can remove roles from every member, so it needs an owner's permissions")
+			if !people.Of(v).Rules(v, who.In(account)) {
+				err = Forbidden("this can remove roles from every member, so it needs an owner's permissions")
 			}
 		})
 	}
 	return err
 }
 
-// sees returns whether the caller may read something of an entity. It is nil if he may read all of the
+// Sees returns whether the caller may read something of an entity. It is nil if he may read all of the
 // account. Call it inside a view.
-func sees(ctx context.Context, v *fsm.View, account string, needs people.Permission) func(entity string) bool {
-	who := whoAsks(ctx)
+func Sees(ctx context.Context, v *fsm.View, account string, needs people.Permission) func(entity string) bool {
+	who := Caller(ctx)
 	if who.token != nil {
 		return nil
 	}
-	rights, state := who.in(account), people.Of(v)
+	rights, state := who.In(account), people.Of(v)
 	if rights == nil {
 		return func(string) bool { return false }
 	}
@@ -229,9 +229,9 @@ func sees(ctx context.Context, v *fsm.View, account string, needs people.Permiss
 // maxPartReads bounds the reads of the store for one page of a list of which the caller sees a part.
 const maxPartReads = 16
 
-// listPart reads a page of a list and leaves out what the caller may not read. see reports whether he may read
+// ListPart reads a page of a list and leaves out what the caller may not read. see reports whether he may read
 // an item, if may tells it for an entity. A page may be short, or empty, and have a next.
-func listPart[T any](ctx context.Context, a *api, account string, needs people.Permission, after string, limit int, see func(v *fsm.View, x *T, may func(entity string) bool) bool,
+func ListPart[T any](ctx context.Context, a *API, account string, needs people.Permission, after string, limit int, see func(v *fsm.View, x *T, may func(entity string) bool) bool,
 	read func(after string, limit int) ([]T, string, error)) (items []T, next string, err error) {
 	next = after
 	for range maxPartReads {
@@ -240,7 +240,7 @@ func listPart[T any](ctx context.Context, a *api, account string, needs people.P
 			return nil, "", err
 		}
 		a.machine.View(func(v *fsm.View) {
-			if may := sees(ctx, v, account, needs); may != nil {
+			if may := Sees(ctx, v, account, needs); may != nil {
 				page = slices.DeleteFunc(page, func(x T) bool { return !see(v, &x, may) })
 			}
 		})
@@ -251,13 +251,13 @@ func listPart[T any](ctx context.Context, a *api, account string, needs people.P
 	return items, next, nil
 }
 
-// accountsSeen returns the ids of the accounts that the caller reaches and a search finds, ascending.
-func (a *api) accountsSeen(ctx context.Context, search string) []string {
-	who, named := whoAsks(ctx), nameMatcher(search)
-	if who.token != nil && who.bound() == "" {
+// AccountsSeen returns the ids of the accounts that the caller reaches and a search finds, ascending.
+func (a *API) AccountsSeen(ctx context.Context, search string) []string {
+	who, named := Caller(ctx), NameMatcher(search)
+	if who.token != nil && who.Bound() == "" {
 		return a.machine.AccountIDs(func(x *fsm.Account) bool { return named(x.ID, x.Name) })
 	}
-	ids := who.accounts()
+	ids := who.Accounts()
 	a.machine.View(func(v *fsm.View) {
 		ids = slices.DeleteFunc(ids, func(id string) bool { return v.Account(id) == nil || !named(id, v.Account(id).Name) })
 	})

@@ -12,13 +12,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *api) tokenRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/tokens", id: "list-tokens", tag: "tokens",
-		summary: "List access tokens, without their secrets; a token of one account sees that account's", reach: ofAny, needs: "token:read"}, a.listTokens)
-	handle(a, route{method: http.MethodPost, path: "/v1/tokens", id: "create-token", tag: "tokens",
-		summary: "Create an access token with at most the caller's permissions; its secret is returned only once", reach: ofAny, needs: "token:write"}, a.createToken)
-	handle(a, route{method: http.MethodDelete, path: "/v1/tokens/{id}", id: "delete-token", tag: "tokens",
-		summary: "Revoke a token on every node", reach: ofAny, needs: "token:write"}, a.deleteToken)
+func (a *API) tokenRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Tag: "tokens",
+		Summary: "List access tokens, without their secrets; a token of one account sees that account's", Reach: OfAny, Needs: "token:read"}, a.listTokens)
+	Handle(a, Route{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Tag: "tokens",
+		Summary: "Create an access token with at most the caller's permissions; its secret is returned only once", Reach: OfAny, Needs: "token:write"}, a.createToken)
+	Handle(a, Route{Method: http.MethodDelete, Path: "/v1/tokens/{id}", ID: "delete-token", Tag: "tokens",
+		Summary: "Revoke a token on every node", Reach: OfAny, Needs: "token:write"}, a.deleteToken)
 }
 
 type listTokensInput struct {
@@ -27,29 +27,29 @@ type listTokensInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *api) listTokens(ctx context.Context, in *listTokensInput) (*answer[client.List[client.Token]], error) {
-	account, err := a.within(ctx, in.Account, "token:read")
+func (a *API) listTokens(ctx context.Context, in *listTokensInput) (*Response[client.List[client.Token]], error) {
+	account, err := a.AccountFilter(ctx, in.Account, "token:read")
 	if err != nil {
 		return nil, err
 	}
-	index := a.applied()
-	items, next, err := a.machine.ListTokens(account, in.After, in.Limit)
+	index := a.Applied()
+	items, next, err := a.Machine().ListTokens(account, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Token]]{Index: index, Body: listOf(items, next, wireToken)}, nil
+	return &Response[client.List[client.Token]]{Index: index, Body: ListOf(items, next, wireToken)}, nil
 }
 
 type createTokenInput struct{ Body client.Token }
 
-func (a *api) createToken(ctx context.Context, in *createTokenInput) (*answer[client.Token], error) {
+func (a *API) createToken(ctx context.Context, in *createTokenInput) (*Response[client.Token], error) {
 	x := &in.Body
-	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: orEmpty(x.Account)}
+	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: OrEmpty(x.Account)}
 	switch {
 	case x.Account != nil && *x.Account == "":
-		return nil, invalidField("account", "must be an account's id, or null for all accounts")
+		return nil, InvalidField("account", "must be an account's id, or null for all accounts")
 	case x.ExpiresAt != nil && !x.ExpiresAt.After(time.Now()):
-		return nil, invalidField("expires_at", "is in the past")
+		return nil, InvalidField("expires_at", "is in the past")
 	}
 	if err := a.mayHandOut(ctx, &token); err != nil {
 		return nil, err
@@ -58,9 +58,9 @@ func (a *api) createToken(ctx context.Context, in *createTokenInput) (*answer[cl
 		token.ExpiresAt = x.ExpiresAt.UnixMilli()
 	}
 	if token.Account != "" {
-		_, err := a.view(func(v *fsm.View) error {
+		_, err := a.View(func(v *fsm.View) error {
 			if v.Account(token.Account) == nil {
-				return invalidField("account", "there is no account %q", token.Account)
+				return InvalidField("account", "there is no account %q", token.Account)
 			}
 			return nil
 		})
@@ -70,20 +70,20 @@ func (a *api) createToken(ctx context.Context, in *createTokenInput) (*answer[cl
 	}
 	secret, digest := NewToken()
 	token.Digest = digest
-	if who := whoAsks(ctx); who.token != nil {
-		token.Member = who.token.Member
-	} else if who.person != nil {
-		token.Member = who.in(token.Account).ID
+	if who := Caller(ctx); who.Token() != nil {
+		token.Member = who.Token().Member
+	} else if who.Person() != nil {
+		token.Member = who.In(token.Account).ID
 	}
-	if err := a.propose(actingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
+	if err := a.Propose(ActingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
 		return nil, err
 	}
-	var out answer[client.Token]
+	var out Response[client.Token]
 	var err error
-	out.Index, err = a.view(func(v *fsm.View) error {
+	out.Index, err = a.View(func(v *fsm.View) error {
 		stored := v.TokenByDigest(digest)
 		if stored == nil {
-			return goneAgain("token", token.ID)
+			return GoneAgain("token", token.ID)
 		}
 		out.Body = wireToken(stored)
 		return nil
@@ -93,29 +93,29 @@ func (a *api) createToken(ctx context.Context, in *createTokenInput) (*answer[cl
 }
 
 // mayHandOut refuses to make or revoke a token that may do more than the caller.
-func (a *api) mayHandOut(ctx context.Context, t *fsm.Token) error {
-	who := whoAsks(ctx)
-	if who.token != nil && power(t.Role) > power(who.token.Role) {
-		return forbidden("role %s may not grant or revoke role %s", who.token.Role, t.Role)
+func (a *API) mayHandOut(ctx context.Context, t *fsm.Token) error {
+	who := Caller(ctx)
+	if who.Token() != nil && TokenPower(t.Role) > TokenPower(who.Token().Role) {
+		return Forbidden("role %s may not grant or revoke role %s", who.Token().Role, t.Role)
 	}
-	rights := who.in(t.Account)
+	rights := who.In(t.Account)
 	switch {
 	case t.Account != "" && rights == nil:
-		return notFound("there is no account %q", t.Account) // the same answer whether it exists or not
-	case who.token != nil && t.Account == "" && who.bound() != "":
-		return forbidden("a token of account %q handles tokens of that account only", who.bound())
-	case who.token != nil:
+		return NotFound("there is no account %q", t.Account) // the same answer whether it exists or not
+	case who.Token() != nil && t.Account == "" && who.Bound() != "":
+		return Forbidden("a token of account %q handles tokens of that account only", who.Bound())
+	case who.Token() != nil:
 		return nil
 	case t.Account == "":
-		return invalidField("account", "is required: you can create access tokens only for your own accounts")
+		return InvalidField("account", "is required: you can create access tokens only for your own accounts")
 	}
-	if err := a.allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
+	if err := a.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
 		return err
 	}
 	ok := false
-	a.machine.View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
+	a.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
-		return forbidden("a token with role %s may do more in the account than you may give", t.Role)
+		return Forbidden("a token with role %s may do more in the account than you may give", t.Role)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ type tokenInput struct {
 	ID string `path:"id"`
 }
 
-func (a *api) deleteToken(ctx context.Context, in *tokenInput) (*done, error) {
+func (a *API) deleteToken(ctx context.Context, in *tokenInput) (*Done, error) {
 	token, err := a.tokenSeen(ctx, in.ID)
 	if err != nil {
 		return nil, err
@@ -132,30 +132,30 @@ func (a *api) deleteToken(ctx context.Context, in *tokenInput) (*done, error) {
 	if err := a.mayHandOut(ctx, token); err != nil {
 		return nil, err
 	}
-	if err := a.propose(actingIn(ctx, token.Account), fsm.DeleteToken{ID: token.ID}); err != nil {
+	if err := a.Propose(ActingIn(ctx, token.Account), fsm.DeleteToken{ID: token.ID}); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 // tokenSeen returns a token by id among those of the accounts that the caller reaches.
-func (a *api) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
-	who := whoAsks(ctx)
-	if who.token != nil {
-		return a.findToken(who.bound(), id)
+func (a *API) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
+	who := Caller(ctx)
+	if who.Token() != nil {
+		return a.findToken(who.Bound(), id)
 	}
-	for _, account := range who.accounts() {
+	for _, account := range who.Accounts() {
 		if t, err := a.findToken(account, id); err == nil {
 			return t, nil
 		}
 	}
-	return nil, notFound("no token %q", id)
+	return nil, NotFound("no token %q", id)
 }
 
 // findToken returns a token by id among those of an account (empty: all).
-func (a *api) findToken(account, id string) (*fsm.Token, error) {
+func (a *API) findToken(account, id string) (*fsm.Token, error) {
 	for after := ""; ; {
-		items, next, err := a.machine.ListTokens(account, after, pageMax)
+		items, next, err := a.Machine().ListTokens(account, after, PageMax)
 		if err != nil {
 			return nil, err
 		}
@@ -165,7 +165,7 @@ func (a *api) findToken(account, id string) (*fsm.Token, error) {
 			}
 		}
 		if next == "" {
-			return nil, notFound("no token %q", id)
+			return nil, NotFound("no token %q", id)
 		}
 		after = next
 	}
@@ -173,7 +173,7 @@ func (a *api) findToken(account, id string) (*fsm.Token, error) {
 
 func wireToken(x *fsm.Token) client.Token {
 	return client.Token{
-		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: orNull(x.Account),
-		ExpiresAt: momentOrNull(x.ExpiresAt), CreatedAt: momentOrNull(x.CreatedAt),
+		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: OrNull(x.Account),
+		ExpiresAt: MomentOrNull(x.ExpiresAt), CreatedAt: MomentOrNull(x.CreatedAt),
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) treeRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/tree", id: "get-tree", tag: "budgets",
-		summary: "List entities' budgets with their balances, filtered and sorted; archived entities are omitted",
-		reach:   ofAccount, needs: "assignment:read", at: "query.subtree"}, a.getTree)
+func (a *API) treeRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/tree", ID: "get-tree", Tag: "budgets",
+		Summary: "List entities' budgets with their balances, filtered and sorted; archived entities are omitted",
+		Reach:   OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.getTree)
 }
 
 type getTreeInput struct {
@@ -37,26 +37,26 @@ type getTreeInput struct {
 // parse converts the parameters to a query.
 func (in *getTreeInput) parse() (*treeQuery, error) {
 	q := &treeQuery{
-		types: setOf(in.EntityTypes), capabilities: setOf(in.Capabilities), search: strings.ToLower(in.Search),
+		types: SetOf(in.EntityTypes), capabilities: SetOf(in.Capabilities), search: strings.ToLower(in.Search),
 		scope: in.Scope, sortBy: in.SortBy, descending: in.Order == "desc",
 	}
 	if in.MinUtilization != "" {
 		r, ok := parseRatio(in.MinUtilization)
 		if !ok {
-			return nil, invalidField("min_utilization", "must be a decimal ratio, such as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
+			return nil, InvalidField("min_utilization", "must be a decimal ratio, such as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
 		}
 		q.minUtilization, q.filtered = r, r.num > 0
 	}
 	return q, q.continueAfter(in.After)
 }
 
-func (a *api) getTree(ctx context.Context, in *getTreeInput) (*answer[client.List[client.TreeRow]], error) {
+func (a *API) getTree(ctx context.Context, in *getTreeInput) (*Response[client.List[client.TreeRow]], error) {
 	q, err := in.parse()
 	if err != nil {
 		return nil, err
 	}
-	q.screen = whoAsks(ctx).screen
-	var out *answer[client.List[client.TreeRow]]
+	q.screen = Caller(ctx).Screen()
+	var out *Response[client.List[client.TreeRow]]
 	err = retryReserved(ctx, func() (err error) {
 		out, err = a.readTree(ctx, in, q)
 		return err
@@ -64,19 +64,19 @@ func (a *api) getTree(ctx context.Context, in *getTreeInput) (*answer[client.Lis
 	return out, err
 }
 
-func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*answer[client.List[client.TreeRow]], error) {
+func (a *API) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*Response[client.List[client.TreeRow]], error) {
 	var page treePage
-	var known members
+	var known Nodes
 	var index uint64
-	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
+	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: Now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
 	begin := func(v *fsm.View) error {
-		if err := mustHaveAccount(v, in.Account); err != nil {
+		if err := MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if in.Subtree != "" && v.Entity(in.Account, in.Subtree) == nil {
-			return noEntity(in.Account, in.Subtree)
+			return NoEntity(in.Account, in.Subtree)
 		}
-		index, known = v.Index(), membersOf(v)
+		index, known = v.Index(), NodesOf(v)
 		page = treePage{query: q, now: rowQuery.Now, size: in.Limit + 1} // one more row tells whether there is a next page
 		if in.LiveKeys {
 			page.leaveOut = a.ofEndedHolder
@@ -90,14 +90,14 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 		if inOrder && q.after != nil {
 			from = q.after.Entity
 		}
-		err = a.machine.RowsByID(rowQuery, from, inOrder && q.descending, begin, func(rows []fsm.TreeRow) bool {
+		err = a.Machine().RowsByID(rowQuery, from, inOrder && q.descending, begin, func(rows []fsm.TreeRow) bool {
 			for i := range rows {
 				page.offer(&rows[i])
 			}
 			return !inOrder || len(page.rows) < page.size
 		})
 	} else {
-		err = a.machine.Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })
+		err = a.Machine().Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })
 	}
 	if err == nil && in.Subjects {
 		err = a.offerSubjects(ctx, in, &page)
@@ -110,11 +110,11 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.TreeRow]]{Index: index, Body: client.List[client.TreeRow]{Items: items, Next: orNull(next)}}, nil
+	return &Response[client.List[client.TreeRow]]{Index: index, Body: client.List[client.TreeRow]{Items: items, Next: OrNull(next)}}, nil
 }
 
 // treeRows converts rows for the wire, with their balances.
-func (a *api) treeRows(ctx context.Context, rows []fsm.TreeRow, known members) ([]client.TreeRow, error) {
+func (a *API) treeRows(ctx context.Context, rows []fsm.TreeRow, known Nodes) ([]client.TreeRow, error) {
 	budgets := make([]budgetRow, len(rows))
 	for i := range rows {
 		budgets[i] = budgetRow{rows[i].Assignment, rows[i].Budget, rows[i].Start, rows[i].End}
@@ -127,8 +127,8 @@ func (a *api) treeRows(ctx context.Context, rows []fsm.TreeRow, known members) (
 	for i := range rows {
 		e := &rows[i].Entity
 		items[i] = client.TreeRow{
-			ID: e.ID, Type: e.Type, Parent: orNull(e.Parent), Name: e.Name, Depth: rows[i].Depth,
-			CreatedAt: momentOrNull(e.CreatedAt), Balance: balances[i],
+			ID: e.ID, Type: e.Type, Parent: OrNull(e.Parent), Name: e.Name, Depth: rows[i].Depth,
+			CreatedAt: MomentOrNull(e.CreatedAt), Balance: balances[i],
 		}
 		if !rows[i].Budget.Unlimited {
 			num, den := utilization(gaugeOf(&rows[i]))

@@ -14,9 +14,9 @@ import (
 const maxRankedValues = 20_000
 
 // offerSubjects offers a page the budgets that members and other subjects have at the entities of a query.
-func (a *api) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
+func (a *API) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
 	pools := map[fsm.Spender]int{} // with the depth of their entity
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for _, d := range v.Defaults(in.Account) {
 			like := fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}
 			if d.Subject == "" || !v.Within(in.Account, d.Under, in.Subtree) || v.Value(in.Account, like).Values > maxRankedValues {
@@ -28,15 +28,15 @@ func (a *api) offerSubjects(ctx context.Context, in *getTreeInput, page *treePag
 			}
 		}
 	})
-	at := now()
+	at := Now()
 	for like, depth := range pools {
 		for after, more := "", true; more; more = after != "" {
-			values, next, err := a.machine.ListValues(in.Account, like, after, pageMax)
+			values, next, err := a.Machine().ListValues(in.Account, like, after, PageMax)
 			if err != nil || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
 			var rows []fsm.TreeRow
-			a.machine.View(func(v *fsm.View) {
+			a.Machine().View(func(v *fsm.View) {
 				e := v.Entity(in.Account, like.Entity)
 				for _, sp := range values {
 					for _, x := range v.BudgetsOf(in.Account, sp) {
@@ -56,16 +56,16 @@ func (a *api) offerSubjects(ctx context.Context, in *getTreeInput, page *treePag
 }
 
 // ofEndedHolder reports whether a row is of a key that is revoked or expired, or of a member who was removed.
-func (a *api) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
+func (a *API) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
 	if r.Entity.Type == fsm.TypeKey {
-		a.machine.View(func(v *fsm.View) {
+		a.Machine().View(func(v *fsm.View) {
 			if k := access.Of(v).Key(r.Assignment.Account, r.Entity.ID); k != nil {
-				ended = k.Status(now()) == access.Revoked || k.Status(now()) == access.Expired || k.Stopped() && k.OwnerStatus == access.OwnerRemoved
+				ended = k.Status(Now()) == access.Revoked || k.Status(Now()) == access.Expired || k.Stopped() && k.OwnerStatus == access.OwnerRemoved
 			}
 		})
 	}
-	if !ended && strings.HasPrefix(r.Assignment.Subject, memberPrefix) {
-		a.machine.View(func(v *fsm.View) {
+	if !ended && strings.HasPrefix(r.Assignment.Subject, MemberPrefix) {
+		a.Machine().View(func(v *fsm.View) {
 			m := request.MemberOfSubject(v, r.Assignment.Account, r.Assignment.Subject)
 			ended = m != nil && m.Removed
 		})

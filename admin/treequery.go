@@ -12,7 +12,7 @@ import (
 // treeQuery is a request of the tree, parsed.
 type treeQuery struct {
 	types, capabilities map[string]bool // empty: all
-	screen              *screen         // hides rows before they are paged, because a cursor has the amounts of its row
+	screen              *Screen         // hides rows before they are paged, because a cursor has the amounts of its row
 	search              string          // lower case; empty: all
 	minUtilization      ratio
 	filtered            bool // minUtilization is above zero, so rows without a limit are left out
@@ -43,7 +43,7 @@ func (q *treeQuery) matchesHolder(r *fsm.TreeRow) bool {
 func (q *treeQuery) matches(r *fsm.TreeRow) bool {
 	switch {
 	case !q.matchesHolder(r),
-		q.screen.hides(r.Assignment.Capability),
+		q.screen.Hides(r.Assignment.Capability),
 		len(q.capabilities) > 0 && !q.capabilities[r.Assignment.Capability],
 		q.scope == "scoped" && len(r.Assignment.Scope) == 0,
 		q.scope == "unscoped" && len(r.Assignment.Scope) > 0:
@@ -151,7 +151,7 @@ func (q *treeQuery) continueAfter(cursor string) error {
 	if cursor == "" {
 		return nil
 	}
-	wrong := invalidField("after", "is not a cursor of this list")
+	wrong := InvalidField("after", "is not a cursor of this list")
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err != nil {
 		return wrong
@@ -161,7 +161,7 @@ func (q *treeQuery) continueAfter(cursor string) error {
 		return wrong
 	}
 	if c.SortBy != q.sortBy || c.Descending != q.descending {
-		return invalidField("after", "is a cursor of another sort_by or order")
+		return InvalidField("after", "is a cursor of another sort_by or order")
 	}
 	q.after = &c.At
 	return nil

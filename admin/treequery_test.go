@@ -162,7 +162,7 @@ func TestTreeRefusesForeignCursors(t *testing.T) {
 	for _, after := range []string{in.After, "x", "e30", "bm90IGpzb24"} {
 		in.After = after
 		_, err := in.parse()
-		if p := problemOf(err); p.Status != 400 || p.Errors[0].Field != "after" {
+		if p := ProblemOf(err); p.Status != 400 || p.Errors[0].Field != "after" {
 			t.Errorf("cursor %q: %+v, want 400 naming after", after, p)
 		}
 	}

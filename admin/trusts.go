@@ -12,41 +12,41 @@ import (
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
 
-func (a *api) trustRoutes() {
+func (a *API) trustRoutes() {
 	const path = "/v1/accounts/{account}/trusts"
-	handle(a, route{method: http.MethodGet, path: path, id: "list-trusts", tag: "keys",
-		summary: "List the issuers whose tokens an account accepts in place of API keys", reach: ofAccount, needs: "token:read"}, a.listTrusts)
-	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-trust", tag: "keys",
-		summary: "Get a trust", reach: ofAccount, needs: "token:read"},
-		func(_ context.Context, in *keyInput) (*answer[client.Trust], error) {
+	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-trusts", Tag: "keys",
+		Summary: "List the issuers whose tokens an account accepts in place of API keys", Reach: OfAccount, Needs: "token:read"}, a.listTrusts)
+	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-trust", Tag: "keys",
+		Summary: "Get a trust", Reach: OfAccount, Needs: "token:read"},
+		func(_ context.Context, in *ObjectInput) (*Response[client.Trust], error) {
 			return a.readTrust(in.Account, in.ID)
 		})
-	handle(a, route{method: http.MethodPut, path: path + "/{id}", id: "put-trust", tag: "keys",
-		summary: "Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim", reach: ofAccount, needs: "token:write"}, a.putTrust)
-	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-trust", tag: "keys",
-		summary: "Delete a trust; every node refuses its tokens when the call returns", reach: ofAccount, needs: "token:write"}, a.deleteTrust)
+	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-trust", Tag: "keys",
+		Summary: "Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim", Reach: OfAccount, Needs: "token:write"}, a.putTrust)
+	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-trust", Tag: "keys",
+		Summary: "Delete a trust; every node refuses its tokens when the call returns", Reach: OfAccount, Needs: "token:write"}, a.deleteTrust)
 }
 
-func (a *api) listTrusts(_ context.Context, in *accountInput) (out *answer[client.List[client.Trust]], err error) {
-	out = &answer[client.List[client.Trust]]{Body: client.List[client.Trust]{Items: []client.Trust{}}}
-	out.Index, err = a.view(func(v *fsm.View) error {
+func (a *API) listTrusts(_ context.Context, in *AccountInput) (out *Response[client.List[client.Trust]], err error) {
+	out = &Response[client.List[client.Trust]]{Body: client.List[client.Trust]{Items: []client.Trust{}}}
+	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, x := range trust.Of(v).Trusts(in.Account) {
 			out.Body.Items = append(out.Body.Items, wireTrust(v, x))
 		}
-		return mustHaveAccount(v, in.Account)
+		return MustHaveAccount(v, in.Account)
 	})
 	return out, err
 }
 
-func (a *api) readTrust(account, id string) (out *answer[client.Trust], err error) {
-	out = new(answer[client.Trust])
-	out.Index, err = a.view(func(v *fsm.View) error {
-		if err := mustHaveAccount(v, account); err != nil {
+func (a *API) readTrust(account, id string) (out *Response[client.Trust], err error) {
+	out = new(Response[client.Trust])
+	out.Index, err = a.View(func(v *fsm.View) error {
+		if err := MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		x := trust.Of(v).Trust(account, id)
 		if x == nil {
-			return notFound("no trust %q in account %q", id, account)
+			return NotFound("no trust %q in account %q", id, account)
 		}
 		out.Body = wireTrust(v, x)
 		return nil
@@ -60,7 +60,7 @@ type putTrustInput struct {
 	Body    client.Trust
 }
 
-func (a *api) putTrust(ctx context.Context, in *putTrustInput) (*answer[client.Trust], error) {
+func (a *API) putTrust(ctx context.Context, in *putTrustInput) (*Response[client.Trust], error) {
 	b := &in.Body
 	x := &trust.Trust{
 		Account: in.Account, ID: in.ID, Issuer: b.Issuer, Audience: b.Audience, Claims: trust.Pairs(b.Claims),
@@ -78,65 +78,65 @@ func (a *api) putTrust(ctx context.Context, in *putTrustInput) (*answer[client.T
 		return nil, err
 	}
 	// The command checks this, too, but only once the cluster has been upgraded.
-	if a.machine.View(func(v *fsm.View) { x.CheckOwner(&f, trust.Of(v).Trust(x.Account, x.ID)) }); f.Err() != nil {
+	if a.Machine().View(func(v *fsm.View) { x.CheckOwner(&f, trust.Of(v).Trust(x.Account, x.ID)) }); f.Err() != nil {
 		return nil, f.Err()
 	}
-	if err := a.propose(ctx, trust.Body(trust.Command{Put: x})); err != nil {
+	if err := a.Propose(ctx, trust.Body(trust.Command{Put: x})); err != nil {
 		return nil, err
 	}
 	if published != nil {
-		_ = a.tokens.Publish(ctx, published) // otherwise the first token fetches them
+		_ = a.Tokens().Publish(ctx, published) // otherwise the first token fetches them
 	}
 	return a.readTrust(in.Account, in.ID)
 }
 
 // allowTrust refuses a caller who could not otherwise spend as a trust's tokens will.
-func (a *api) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
+func (a *API) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 	if x.MemberClaim == "" {
-		return a.allow(ctx, x.Account, "key:write", x.Key)
+		return a.Allow(ctx, x.Account, "key:write", x.Key)
 	}
-	if a.allowOwner(ctx, x.Account) != nil {
-		return forbidden("with member_claim, the issuer can spend as any member, so this needs an owner's permissions")
+	if a.AllowOwner(ctx, x.Account) != nil {
+		return Forbidden("with member_claim, the issuer can spend as any member, so this needs an owner's permissions")
 	}
 	return nil
 }
 
 // keysOfTrust gives a trust the keys that were sent, or returns those that its issuer publishes. An issuer
 // that is down is no error, so that a configuration can be applied meanwhile.
-func (a *api) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client.KeySet) (*trust.PublishedKeys, error) {
+func (a *API) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client.KeySet) (*trust.PublishedKeys, error) {
 	if sent != nil {
 		text, _ := json.Marshal(sent) // it was read from JSON
 		keys, err := jwt.ParseKeys(text)
 		if err != nil {
-			return nil, invalidField("jwks", "%v", err)
+			return nil, InvalidField("jwks", "%v", err)
 		}
 		x.JWKS = keys.JSON()
 		return nil, nil
 	}
 	if err := jwt.CheckURL(x.Issuer); err != nil {
-		return nil, invalidField("issuer", "%v, so its keys cannot be fetched; correct it, or give them in jwks", err)
+		return nil, InvalidField("issuer", "%v, so its keys cannot be fetched; correct it, or give them in jwks", err)
 	}
-	if a.tokens == nil {
+	if a.Tokens() == nil {
 		return nil, nil
 	}
-	published, err := a.tokens.Fetch(ctx, x.Account, x.Issuer)
+	published, err := a.Tokens().Fetch(ctx, x.Account, x.Issuer)
 	if trusted.IsProhibited(err) {
-		return nil, invalidField("issuer", "is not a public https address; give its keys in jwks, or have the operator add it to --outbound-allow")
+		return nil, InvalidField("issuer", "is not a public https address; give its keys in jwks, or have the operator add it to --outbound-allow")
 	}
 	return published, nil
 }
 
-func (a *api) deleteTrust(ctx context.Context, in *keyInput) (*done, error) {
-	if err := a.propose(ctx, trust.Body(trust.Command{Delete: &trust.Name{Account: in.Account, ID: in.ID}})); err != nil {
+func (a *API) deleteTrust(ctx context.Context, in *ObjectInput) (*Done, error) {
+	if err := a.Propose(ctx, trust.Body(trust.Command{Delete: &trust.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &done{Index: a.applied()}, nil
+	return &Done{Index: a.Applied()}, nil
 }
 
 func wireTrust(v *fsm.View, x *trust.Trust) client.Trust {
 	out := client.Trust{
 		ID: x.ID, Issuer: x.Issuer, Audience: x.Audience, Claims: trust.Map(x.Claims), Key: x.Key, MemberClaim: x.MemberClaim, Entity: x.Entity,
-		Subjects: trust.Map(x.Subjects), CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+		Subjects: trust.Map(x.Subjects), CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
 	}
 	if why := x.Unsafe(); why != "" {
 		out.Unsafe = "claims " + why

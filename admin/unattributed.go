@@ -9,9 +9,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *api) unattributedRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/unattributed", id: "sum-unattributed", tag: "ledger",
-		summary: "Count and sum unattributed events, by the unknown entities that they named", reach: ofAccount, needs: "ledger:read"}, a.sumUnattributed)
+func (a *API) unattributedRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/unattributed", ID: "sum-unattributed", Tag: "ledger",
+		Summary: "Count and sum unattributed events, by the unknown entities that they named", Reach: OfAccount, Needs: "ledger:read"}, a.sumUnattributed)
 }
 
 type sumUnattributedInput struct {
@@ -21,31 +21,31 @@ type sumUnattributedInput struct {
 	After   string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
 }
 
-func (a *api) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*answer[client.Unattributed], error) {
-	from, to, err := span(in.From, in.To)
+func (a *API) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*Response[client.Unattributed], error) {
+	from, to, err := TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
-	after, err := seqAfter(in.After)
+	after, err := SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.machine.Unattributed(in.Account, from, to, after)
+	page, err := a.Machine().Unattributed(in.Account, from, to, after)
 	if err != nil {
 		return nil, err
 	}
-	total, list := wireUnattributed(&page.Total), listOf(page.Entities, seqCursor(page.Next), wireUnattributed)
-	return &answer[client.Unattributed]{Index: index, Body: client.Unattributed{
+	total, list := wireUnattributed(&page.Total), ListOf(page.Entities, SeqCursor(page.Next), wireUnattributed)
+	return &Response[client.Unattributed]{Index: index, Body: client.Unattributed{
 		Items: list.Items, Next: list.Next, Events: total.Events, Usage: total.Usage,
 	}}, nil
 }
 
 func wireUnattributed(s *fsm.UnattributedSum) client.UnattributedSum {
-	out := client.UnattributedSum{Entity: orNull(s.Entity), Events: s.Events, Usage: map[string]int64{}}
+	out := client.UnattributedSum{Entity: OrNull(s.Entity), Events: s.Events, Usage: map[string]int64{}}
 	for _, q := range s.Usage {
 		out.Usage[q.Capability] = q.Amount
 	}

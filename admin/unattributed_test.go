@@ -14,8 +14,8 @@ import (
 )
 
 // unattributed settles n events that name entities which are not provisioned, and one line for each of the account's.
-func (p *plane) unattributed(prefix string, n int, at time.Time, entities ...string) {
-	p.t.Helper()
+func (p *Plane) unattributed(prefix string, n int, at time.Time, entities ...string) {
+	p.T.Helper()
 	var events []fsm.Event
 	for i := range n {
 		e := fsm.Event{
@@ -25,19 +25,19 @@ func (p *plane) unattributed(prefix string, n int, at time.Time, entities ...str
 		e.Hash = TokenDigest(e.ID)
 		events = append(events, e)
 	}
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
 }
 
 func TestUnattributedEventsAreAddedUp(t *testing.T) {
-	p := newPlane(t)
-	p.company()
-	p.settle("evt-1", p.assignment("team-a", "tokens"), 1000)
+	p := NewPlane(t)
+	p.Company()
+	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 1000)
 	now := time.Now()
 	p.unattributed("both", 2, now, "ghost", "stray", "ghost") // in the sum of each, and in the total once
 	p.unattributed("ghost", 4, now, "ghost")
 	p.unattributed("none", 3, now)
 	p.unattributed("old", 5, now.Add(-48*time.Hour), "ghost")
-	a, err := client.NewAdmin([]string{p.server.URL}, p.root)
+	a, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,27 +64,27 @@ func TestUnattributedEventsAreAddedUp(t *testing.T) {
 	if got, err = a.Unattributed(t.Context(), "acme", client.UnattributedFilter{}); err != nil || got.Events != 13 {
 		t.Errorf("of all times: %+v, %v", got, err)
 	}
-	p.apply(fsm.PutAccount{ID: "globex", Name: "Globex"})
-	auditor := p.token(fsm.RoleAuditor, "globex")
+	p.Apply(fsm.PutAccount{ID: "globex", Name: "Globex"})
+	auditor := p.Token(fsm.RoleAuditor, "globex")
 	for _, c := range []struct {
 		token, path string
 		want        int
 	}{
-		{p.root, "/v1/accounts/nobody/unattributed", http.StatusNotFound},
-		{p.root, "/v1/accounts/acme/unattributed?after=x", http.StatusBadRequest},
-		{p.root, "/v1/accounts/acme/unattributed?from=2026-01-02T00:00:00Z&to=2026-01-01T00:00:00Z", http.StatusBadRequest},
+		{p.Root, "/v1/accounts/nobody/unattributed", http.StatusNotFound},
+		{p.Root, "/v1/accounts/acme/unattributed?after=x", http.StatusBadRequest},
+		{p.Root, "/v1/accounts/acme/unattributed?from=2026-01-02T00:00:00Z&to=2026-01-01T00:00:00Z", http.StatusBadRequest},
 		{auditor, "/v1/accounts/acme/unattributed", http.StatusNotFound},
 	} {
-		if r := p.call(c.token, http.MethodGet, c.path, ""); r.status != c.want {
-			t.Errorf("%s: %d %s, want %d", c.path, r.status, r.body, c.want)
+		if r := p.Call(c.token, http.MethodGet, c.path, ""); r.Status != c.want {
+			t.Errorf("%s: %d %s, want %d", c.path, r.Status, r.Body, c.want)
 		}
 	}
 }
 
 // Pages add up to what the ledger's lines do.
 func TestPagesOfUnattributedEventsAddUp(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	now := time.Now()
 	const n = 2300 // more entities than a page has
 	for i := 0; i < n; i += 100 {
@@ -100,7 +100,7 @@ func TestPagesOfUnattributedEventsAddUp(t *testing.T) {
 			path += "?after=" + next
 		}
 		var page client.Unattributed
-		if err := json.Unmarshal([]byte(p.must("GET", path, "").body), &page); err != nil {
+		if err := json.Unmarshal([]byte(p.Must("GET", path, "").Body), &page); err != nil {
 			t.Fatal(err)
 		}
 		if next = ""; page.Next != nil {
@@ -110,7 +110,7 @@ func TestPagesOfUnattributedEventsAddUp(t *testing.T) {
 	if pages < 2 {
 		t.Errorf("%d pages", pages)
 	}
-	a, err := client.NewAdmin([]string{p.server.URL}, p.root)
+	a, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,11 +15,11 @@ const (
 	maxUncertainPages = 10                 // of accounts, in the summary of the cluster
 )
 
-func (a *api) uncertainRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/uncertain", id: "sum-uncertain", tag: "ledger",
-		summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", reach: ofAccount, needs: "ledger:read"}, a.sumUncertain)
-	handle(a, route{method: http.MethodGet, path: "/v1/uncertain", id: "sum-all-uncertain", tag: "ledger",
-		summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", reach: ofAll}, a.sumAllUncertain)
+func (a *API) uncertainRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/uncertain", ID: "sum-uncertain", Tag: "ledger",
+		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: OfAccount, Needs: "ledger:read"}, a.sumUncertain)
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/uncertain", ID: "sum-all-uncertain", Tag: "ledger",
+		Summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", Reach: OfAll}, a.sumAllUncertain)
 }
 
 type sumUncertainInput struct {
@@ -31,27 +31,27 @@ type sumAllUncertainInput struct {
 	From time.Time `query:"from" doc:"only events at or after this time; default: 7 days ago"`
 }
 
-func (a *api) sumUncertain(_ context.Context, in *sumUncertainInput) (*answer[client.Uncertain], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+func (a *API) sumUncertain(_ context.Context, in *sumUncertainInput) (*Response[client.Uncertain], error) {
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	var d fsm.Doubts
 	from := uncertainSince(in.From)
-	if err := a.machine.AddDoubts(&d, in.Account, from); err != nil {
+	if err := a.Machine().AddDoubts(&d, in.Account, from); err != nil {
 		return nil, err
 	}
-	return &answer[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
+	return &Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
 }
 
-func (a *api) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*answer[client.Uncertain], error) {
+func (a *API) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*Response[client.Uncertain], error) {
 	var d fsm.Doubts
-	index, from, after := a.applied(), uncertainSince(in.From), ""
+	index, from, after := a.Applied(), uncertainSince(in.From), ""
 	for page := 0; page < maxUncertainPages && !d.Truncated && (page == 0 || after != ""); page++ {
-		accounts, next, err := a.machine.ListAccounts(after, fsm.MaxPage)
+		accounts, next, err := a.Machine().ListAccounts(after, fsm.MaxPage)
 		for i := 0; i < len(accounts) && err == nil; i++ {
 			if err = ctx.Err(); err == nil {
-				err = a.machine.AddDoubts(&d, accounts[i].ID, from)
+				err = a.Machine().AddDoubts(&d, accounts[i].ID, from)
 			}
 		}
 		if after = next; err != nil {
@@ -59,7 +59,7 @@ func (a *api) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*a
 		}
 	}
 	d.Truncated = d.Truncated || after != ""
-	return &answer[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
+	return &Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
 }
 
 func uncertainSince(from time.Time) int64 {
@@ -70,12 +70,12 @@ func uncertainSince(from time.Time) int64 {
 }
 
 func wireDoubts(d *fsm.Doubts, from int64) client.Uncertain {
-	out := client.Uncertain{From: moment(from), Events: d.Events, USD: d.USD, Truncated: d.Truncated}
+	out := client.Uncertain{From: Moment(from), Events: d.Events, USD: d.USD, Truncated: d.Truncated}
 	rows := func(sums []*fsm.DoubtSum) []client.UncertainSum {
 		out.Truncated = out.Truncated || len(sums) > maxUncertainRows
 		all := []client.UncertainSum{}
 		for _, s := range sums[:min(len(sums), maxUncertainRows)] {
-			all = append(all, client.UncertainSum{Model: s.Model, Reason: s.Reason, Events: s.Events, USD: s.USD, LastAt: moment(s.LastAt), Account: s.Account})
+			all = append(all, client.UncertainSum{Model: s.Model, Reason: s.Reason, Events: s.Events, USD: s.USD, LastAt: Moment(s.LastAt), Account: s.Account})
 		}
 		return all
 	}

@@ -36,7 +36,7 @@ func modelOfferOf(v *fsm.View, account string, h *home) *modelOffer {
 	}
 	from, compiled := slices.Clone(h.places), map[string]*policy.Policy{}
 	for _, k := range h.keys {
-		if access.Of(v).Standing(k, now()) == access.Active {
+		if access.Of(v).Standing(k, Now()) == access.Active {
 			from = append(from, k.ID)
 		}
 	}

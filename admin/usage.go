@@ -15,15 +15,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *api) usageRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/usage", id: "sum-usage", tag: "ledger",
-		summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.sumUsage)
+func (a *API) usageRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
+		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.sumUsage)
 	a.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "model", "capability")
 }
 
 // describeGroups documents that the group_by of a route is one of some names, or a subject. The store checks it.
-func (a *api) describeGroups(path string, names ...any) {
-	for _, p := range a.openapi.Paths[path].Get.Parameters {
+func (a *API) describeGroups(path string, names ...any) {
+	for _, p := range a.OpenAPI().Paths[path].Get.Parameters {
 		if s := cmp.Or(p.Schema.Items, p.Schema); p.Name == "group_by" {
 			s.OneOf = []*huma.Schema{{Type: huma.TypeString, Enum: names}, {Type: huma.TypeString, Pattern: "^subject:[a-z0-9_]{1,32}$"}}
 			if p.Schema.Items != nil { // rankings have no sums by metadata
@@ -49,8 +49,8 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
-func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.List[client.UsageSum]], error) {
-	from, to, err := span(in.From, in.To)
+func (a *API) sumUsage(ctx context.Context, in *sumUsageInput) (*Response[client.List[client.UsageSum]], error) {
+	from, to, err := TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 	} else if in.To.IsZero() {
 		to = math.MaxInt64
 	}
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -75,11 +75,11 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 		return nil, err
 	}
 	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, q.GroupBy) }
-	return &answer[client.List[client.UsageSum]]{Index: index, Body: listOf(rows, next, wire)}, nil
+	return &Response[client.List[client.UsageSum]]{Index: index, Body: ListOf(rows, next, wire)}, nil
 }
 
-// usageSource is a report.Source.
-type usageSource report.Source
+// UsageSource is a report.Source.
+type UsageSource report.Source
 
 // minuteSpan fills in the ends that a request has left out. The span then ends with the present
 // minute and lasts an hour.
@@ -90,7 +90,7 @@ func minuteSpan(from, to int64) (int64, int64) {
 
 // wireUsage converts a sum for the wire. A group of events without a model has null there.
 func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
-	out := client.UsageSum{Group: map[string]*string{}, Bucket: moment(r.Bucket), Usage: map[string]int64{}, Events: r.Events}
+	out := client.UsageSum{Group: map[string]*string{}, Bucket: Moment(r.Bucket), Usage: map[string]int64{}, Events: r.Events}
 	values := map[fsm.Dimension]string{
 		fsm.ByEntity: r.Entity, fsm.ByEntityType: r.EntityType, fsm.ByKey: r.Key, fsm.ByMember: r.Member,
 		fsm.ByModel: r.Model, fsm.ByCapability: r.Capability,
@@ -101,7 +101,7 @@ func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
 		} else if _, ok := d.Metadata(); ok {
 			values[d] = r.Metadata
 		}
-		out.Group[string(d)] = orNull(values[d])
+		out.Group[string(d)] = OrNull(values[d])
 	}
 	for _, u := range r.Usage {
 		out.Usage[u.Capability] = u.Amount

@@ -13,8 +13,8 @@ import (
 // While all calls are team-a's, its sums by member are the account's, which are stored. A call of
 // another team then changes nothing.
 func TestSumsByMemberWithinAnEntityEqualTheStoredOnes(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	start := pastMidnight()
 	for i, after := range []time.Duration{-40 * 24 * time.Hour, -time.Second, 0, time.Minute, time.Hour, 23 * time.Hour, 25 * time.Hour, 30 * time.Hour} {
 		p.usedAt(start.Add(after), []string{"a", "b", "c"}[i%3], 1<<i)
@@ -32,20 +32,20 @@ func TestSumsByMemberWithinAnEntityEqualTheStoredOnes(t *testing.T) {
 	}
 	want := map[string]string{}
 	for _, q := range queries {
-		want[q] = string(p.must("GET", "/v1/accounts/acme/"+q, "").body)
+		want[q] = string(p.Must("GET", "/v1/accounts/acme/"+q, "").Body)
 	}
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: "other", Hash: TokenDigest("other"), Entities: []string{"team-b"}, Chain: []string{"team-b", "acme"}, Model: "a", Member: "a",
 		Usage: []fsm.Quantity{{Capability: "tokens", Amount: 1000}}, At: start.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
 	for _, q := range queries {
-		r := p.must("GET", "/v1/accounts/acme/"+q+"&entity=team-a", "")
-		if diff := cmp.Diff(want[q], string(r.body)); diff != "" || len(r.items("events")) == 0 {
-			t.Errorf("%s: %s (-stored +from lines)\n%s", q, r.body, diff)
+		r := p.Must("GET", "/v1/accounts/acme/"+q+"&entity=team-a", "")
+		if diff := cmp.Diff(want[q], string(r.Body)); diff != "" || len(r.Items("events")) == 0 {
+			t.Errorf("%s: %s (-stored +from lines)\n%s", q, r.Body, diff)
 		}
 	}
 	var top client.Top
-	decode(t, p.must("GET", "/v1/accounts/acme/usage/top?capability=tokens&group_by=member&entity=team-b", ""), &top)
+	Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&group_by=member&entity=team-b", ""), &top)
 	if len(top.Items) != 1 || top.Items[0].Usage["tokens"] != 1000 {
 		t.Errorf("team-b: %+v", top.Items)
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 // usedAt records a call of team-a. The model's name is also that of the member.
-func (p *plane) usedAt(at time.Time, model string, tokens int64) {
+func (p *Plane) usedAt(at time.Time, model string, tokens int64) {
 	id := fmt.Sprint(model, at.UnixMilli())
-	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model, Member: model,
 		Usage: []fsm.Quantity{{Capability: "tokens", Amount: tokens}}, At: at.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
@@ -28,8 +28,8 @@ func fromTo(from time.Time, length time.Duration) string {
 }
 
 func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	hour := pastMidnight()
 	for i, second := range []time.Duration{-1, 0, 20, 59, 60, 61, 1800, 3599, 3600} {
 		p.usedAt(hour.Add(second*time.Second), []string{"a", "b"}[i%2], 1<<i)
@@ -38,9 +38,9 @@ func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
 		all := map[string]int64{}
 		for after := ""; ; {
 			var page client.List[client.UsageSum]
-			decode(t, p.must("GET", "/v1/accounts/acme/usage?limit=2&"+query+fromTo(hour, time.Hour)+after, ""), &page)
+			Decode(t, p.Must("GET", "/v1/accounts/acme/usage?limit=2&"+query+fromTo(hour, time.Hour)+after, ""), &page)
 			for _, s := range page.Items {
-				group := orEmpty(s.Group["entity"]) + orEmpty(s.Group["entity_type"]) + orEmpty(s.Group["member"]) + "/" + orEmpty(s.Group["model"])
+				group := OrEmpty(s.Group["entity"]) + OrEmpty(s.Group["entity_type"]) + OrEmpty(s.Group["member"]) + "/" + OrEmpty(s.Group["model"])
 				all[group] += s.Usage["tokens"]
 				all[group+" events"] += s.Events
 			}
@@ -58,7 +58,7 @@ func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
 	}
 	for _, by := range []string{"model", "member"} {
 		var top client.Top
-		decode(t, p.must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket=minute&limit=1&group_by="+by+fromTo(hour, 2*time.Minute), ""), &top)
+		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket=minute&limit=1&group_by="+by+fromTo(hour, 2*time.Minute), ""), &top)
 		want := []client.TopBucket{{Bucket: hour, Amounts: []int64{10}, Rest: 4, Total: 14}, {Bucket: hour.Add(time.Minute), Amounts: []int64{32}, Rest: 16, Total: 48}}
 		if diff := cmp.Diff(want, top.Series); diff != "" || top.Total.Usage["tokens"] != 62 {
 			t.Errorf("by %s: total %v, want 62 (-want +got)\n%s", by, top.Total, diff)
@@ -67,26 +67,26 @@ func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
 }
 
 func TestMinutesAreForADayAtMost(t *testing.T) {
-	p := newPlane(t)
+	p := NewPlane(t)
 	for _, path := range []string{"usage", "usage/top"} {
 		for query, want := range map[string]int{"": 200, fromTo(pastMidnight(), 25*time.Hour): 200, fromTo(pastMidnight(), 26*time.Hour): 400, "&from=2020-01-01T00:00:00Z": 400} {
-			if r := p.call(p.root, "GET", "/v1/accounts/acme/"+path+"?bucket=minute"+query, ""); r.status != want {
-				t.Errorf("%s%s: %d, want %d: %s", path, query, r.status, want, r.body)
+			if r := p.Call(p.Root, "GET", "/v1/accounts/acme/"+path+"?bucket=minute"+query, ""); r.Status != want {
+				t.Errorf("%s%s: %d, want %d: %s", path, query, r.Status, want, r.Body)
 			}
 		}
 	}
 }
 
 func TestASeriesAddsUpToItsTotalWhereTheSpanCutsABucket(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	day := pastMidnight()
 	for i, hour := range []time.Duration{1, 5, 6, 25, 30} {
 		p.usedAt(day.Add(hour*time.Hour), "a", 1<<i)
 	}
 	for _, bucket := range []string{"minute", "hour", "day", "month"} {
 		var top client.Top
-		decode(t, p.must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket="+bucket+fromTo(day.Add(4*time.Hour), 24*time.Hour), ""), &top)
+		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket="+bucket+fromTo(day.Add(4*time.Hour), 24*time.Hour), ""), &top)
 		sum := int64(0)
 		for _, b := range top.Series {
 			sum += b.Total

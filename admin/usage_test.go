@@ -8,10 +8,10 @@ import (
 )
 
 func TestUsageIsTheContractsShape(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for i, amount := range []int64{500, 700} {
-		p.settle(fmt.Sprint("evt-", i), p.assignment("team-a", "tokens"), amount)
+		p.Settle(fmt.Sprint("evt-", i), p.Assignment("team-a", "tokens"), amount)
 	}
 	for query, want := range map[string]any{
 		"?bucket=month": map[string]any{"group": map[string]any{}, "usage": map[string]any{"tokens": 1200.0}, "events": 2.0},
@@ -22,7 +22,7 @@ func TestUsageIsTheContractsShape(t *testing.T) {
 		"?bucket=month&group_by=entity&entity=team-a": map[string]any{
 			"group": map[string]any{"entity": "team-a"}, "usage": map[string]any{"tokens": 1200.0}, "events": 2.0},
 	} {
-		items := p.must("GET", "/v1/accounts/acme/usage"+query, "").json["items"].([]any)
+		items := p.Must("GET", "/v1/accounts/acme/usage"+query, "").JSON["items"].([]any)
 		if len(items) != 1 {
 			t.Errorf("%s: %d items: %v", query, len(items), items)
 			continue
@@ -39,12 +39,12 @@ func TestUsageIsTheContractsShape(t *testing.T) {
 }
 
 func TestTheAccountsTimeZoneComesBack(t *testing.T) {
-	p := newPlane(t)
-	p.must("PUT", "/v1/accounts/berlin", `{"name":"B","timezone":"Europe/Berlin"}`)
-	if got := p.must("PUT", "/v1/accounts/berlin", `{"name":"B GmbH"}`).json["timezone"]; got != "Europe/Berlin" {
+	p := NewPlane(t)
+	p.Must("PUT", "/v1/accounts/berlin", `{"name":"B","timezone":"Europe/Berlin"}`)
+	if got := p.Must("PUT", "/v1/accounts/berlin", `{"name":"B GmbH"}`).JSON["timezone"]; got != "Europe/Berlin" {
 		t.Errorf("after a rename the time zone is %v", got)
 	}
-	if got := p.must("PUT", "/v1/accounts/plain", `{"name":"P"}`).json["timezone"]; got != "UTC" {
+	if got := p.Must("PUT", "/v1/accounts/plain", `{"name":"P"}`).JSON["timezone"]; got != "UTC" {
 		t.Errorf("without one the time zone is %v", got)
 	}
 }

@@ -16,13 +16,13 @@ import (
 // maxTopGroups bounds the groups that one ranking adds up in memory.
 const maxTopGroups = 1 << 20
 
-func (a *api) usageTopRoutes() {
-	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/usage/top", id: "top-usage", tag: "ledger",
-		summary: "Rank the top spenders in a time range, with the rest summed, and their time series", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.topUsage)
+func (a *API) usageTopRoutes() {
+	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
+		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.TopUsage)
 	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model", byTool)
 }
 
-type topUsageInput struct {
+type TopUsageInput struct {
 	Account    string    `path:"account"`
 	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, model, tool or subject:NAME. With tool, only MCP tools count, also in the total"`
 	Capability string    `query:"capability" default:"usd" doc:"by which groups are ranked, and of which the series is"`
@@ -37,28 +37,28 @@ type topUsageInput struct {
 	Limit      int       `query:"limit" minimum:"1" maximum:"50" default:"10"`
 }
 
-func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.Top], error) {
-	from, to, err := span(in.From, in.To)
+func (a *API) TopUsage(ctx context.Context, in *TopUsageInput) (*Response[client.Top], error) {
+	from, to, err := TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
 	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
-		return nil, invalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model, tool or subject:NAME", in.GroupBy)
+		return nil, InvalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model, tool or subject:NAME", in.GroupBy)
 	}
 	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
 	if in.GroupBy == byTool {
 		r.by = fsm.ByModel
 	}
-	out := &answer[client.Top]{}
-	if r.zone, out.Index, err = a.accountZone(in.Account); err != nil {
+	out := &Response[client.Top]{}
+	if r.zone, out.Index, err = a.AccountZone(in.Account); err != nil {
 		return nil, err
 	}
 	q := r.grouped()
 	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
 		q.Bucket = fsm.BucketMinute
 		q.From, q.To = minuteSpan(from, to)
-		r.spans = []usageSpan{{fsm.BucketMinute, q.From, q.To}}
+		r.spans = []UsageSpan{{fsm.BucketMinute, q.From, q.To}}
 	} else {
 		if to == 0 {
 			_, to = fsm.Cadence{Every: fsm.EveryMonth, Timezone: r.zone}.Period(time.Now().Add(24 * time.Hour).UnixMilli())
@@ -66,7 +66,7 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 		q.Bucket, q.From, q.To = fsm.BucketHour, from, to
 		r.spans = usageSpans(from, to, r.zone)
 	}
-	r.source = usageSource(a.reports.Source(ctx, in.Account, q, r.whole()))
+	r.source = UsageSource(a.reports.Source(ctx, in.Account, q, r.whole()))
 	if in.GroupBy == byTool {
 		r.source = r.source.onlyTools()
 	}
@@ -78,10 +78,10 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 			return nil, err
 		}
 	}
-	a.machine.View(func(v *fsm.View) {
+	a.Machine().View(func(v *fsm.View) {
 		for i := range r.top.Items {
-			if e := v.Entity(in.Account, orEmpty(r.top.Items[i].ID)); e != nil && (r.by == fsm.ByEntity || r.by == fsm.ByKey) {
-				r.top.Items[i].Name, r.top.Items[i].Owner = e.Name, keyOwnerName(ctx, v, in.Account, e.ID)
+			if e := v.Entity(in.Account, OrEmpty(r.top.Items[i].ID)); e != nil && (r.by == fsm.ByEntity || r.by == fsm.ByKey) {
+				r.top.Items[i].Name, r.top.Items[i].Owner = e.Name, KeyOwnerName(ctx, v, in.Account, e.ID)
 			}
 		}
 	})
@@ -89,27 +89,27 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 	return out, nil
 }
 
-// accountZone returns the time zone of an account, and the log index at which it was read.
-func (a *api) accountZone(account string) (zone string, index uint64, err error) {
-	index, err = a.view(func(v *fsm.View) error {
+// AccountZone returns the time zone of an account, and the log index at which it was read.
+func (a *API) AccountZone(account string) (zone string, index uint64, err error) {
+	index, err = a.View(func(v *fsm.View) error {
 		if x := v.Account(account); x != nil {
 			zone = x.Zone()
 		}
-		return mustHaveAccount(v, account)
+		return MustHaveAccount(v, account)
 	})
 	return zone, index, err
 }
 
-// usageSpan is a span of time in whole buckets of one length: those that begin in [from, to).
-type usageSpan struct {
-	bucket   fsm.Bucket
-	from, to int64
+// UsageSpan is a span of time in whole buckets of one length: those that begin in [from, to).
+type UsageSpan struct {
+	Bucket   fsm.Bucket
+	From, To int64
 }
 
 // usageSpans covers [from, to) with the longest buckets that fit. So a month is one row for each
 // group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
 // hours.
-func usageSpans(from, to int64, zone string) (spans []usageSpan) {
+func usageSpans(from, to int64, zone string) (spans []UsageSpan) {
 	day, month := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}, fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}
 	next := func(c fsm.Cadence, at int64) int64 {
 		start, end := c.Period(at)
@@ -121,7 +121,7 @@ func usageSpans(from, to int64, zone string) (spans []usageSpan) {
 	last := func(c fsm.Cadence, at int64) int64 { start, _ := c.Period(at); return start }
 	add := func(b fsm.Bucket, from, to int64) {
 		if from < to {
-			spans = append(spans, usageSpan{b, from, to})
+			spans = append(spans, UsageSpan{b, from, to})
 		}
 	}
 	firstDay, lastDay := next(day, from), last(day, to)
@@ -144,20 +144,20 @@ func usageSpans(from, to int64, zone string) (spans []usageSpan) {
 
 // ranking finds the groups that have used most.
 type ranking struct {
-	source     usageSource
+	source     UsageSource
 	zone       string
 	capability string
 	by         fsm.Dimension
 	query      fsm.UsageQuery // its filters
-	spans      []usageSpan
+	spans      []UsageSpan
 	groups     map[string]*client.TopItem
 	top        client.Top
 }
 
-// each calls f for every row of a query over the spans.
-func (source usageSource) each(ctx context.Context, spans []usageSpan, q fsm.UsageQuery, f func(*fsm.UsageRow) error) error {
+// Each calls f for every row of a query over the spans.
+func (source UsageSource) Each(ctx context.Context, spans []UsageSpan, q fsm.UsageQuery, f func(*fsm.UsageRow) error) error {
 	for _, s := range spans {
-		q.Bucket, q.From, q.To, q.After = s.bucket, s.from, s.to, ""
+		q.Bucket, q.From, q.To, q.After = s.Bucket, s.From, s.To, ""
 		for {
 			rows, next, err := source(q)
 			if err != nil {
@@ -184,14 +184,14 @@ func (r *ranking) sumGroups(ctx context.Context, limit int) (groups int, err err
 	if _, ok := r.by.Subject(); ok {
 		return r.sumLeadingSubjects(ctx, limit, maxSubjectsHeld)
 	}
-	err = r.source.each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
+	err = r.source.Each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
 		id := cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Model)
 		g := r.groups[id]
 		if g == nil {
 			if len(r.groups) == maxTopGroups {
-				return conflict("there are more than %d groups: ask for one entity, or for an entity type with fewer", maxTopGroups)
+				return Conflict("there are more than %d groups: ask for one entity, or for an entity type with fewer", maxTopGroups)
 			}
-			g = &client.TopItem{ID: orNull(id), Usage: map[string]int64{}}
+			g = &client.TopItem{ID: OrNull(id), Usage: map[string]int64{}}
 			r.groups[id] = g
 		}
 		return addUsage(g, row)
@@ -206,7 +206,7 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 		return err
 	}
 	r.top.Total.Usage = map[string]int64{}
-	if err := r.source.each(ctx, r.spans, r.whole(), func(row *fsm.UsageRow) error { return addUsage(&r.top.Total, row) }); err != nil {
+	if err := r.source.Each(ctx, r.spans, r.whole(), func(row *fsm.UsageRow) error { return addUsage(&r.top.Total, row) }); err != nil {
 		return err
 	}
 	items := make([]client.TopItem, 0, len(r.groups))
@@ -214,7 +214,7 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 		items = append(items, *g)
 	}
 	slices.SortFunc(items, func(a, b client.TopItem) int {
-		return cmp.Or(cmp.Compare(b.Usage[r.capability], a.Usage[r.capability]), cmp.Compare(b.Events, a.Events), cmp.Compare(orEmpty(a.ID), orEmpty(b.ID)))
+		return cmp.Or(cmp.Compare(b.Usage[r.capability], a.Usage[r.capability]), cmp.Compare(b.Events, a.Events), cmp.Compare(OrEmpty(a.ID), OrEmpty(b.ID)))
 	})
 	r.top.Groups, r.top.Items = groups, items[:min(limit, len(items)):min(limit, len(items))]
 	r.top.Rest = client.TopItem{Usage: map[string]int64{}, Events: r.top.Total.Events}
@@ -237,20 +237,20 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
 	spans := slices.Clone(r.spans)
 	for i := range spans {
-		if bucket == fsm.BucketHour || spans[i].bucket == fsm.BucketMonth { // no row may be longer than a bucket
-			spans[i].bucket = bucket
+		if bucket == fsm.BucketHour || spans[i].Bucket == fsm.BucketMonth { // no row may be longer than a bucket
+			spans[i].Bucket = bucket
 		}
 	}
 	every := map[fsm.Bucket]fsm.Every{fsm.BucketDay: fsm.EveryDay, fsm.BucketMonth: fsm.EveryMonth}
 	at := map[int64]*client.TopBucket{}
 	read := func(q fsm.UsageQuery, into func(*client.TopBucket) *int64) error {
-		return r.source.each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		return r.source.Each(ctx, spans, q, func(row *fsm.UsageRow) error {
 			if length, ok := every[bucket]; ok {
 				row.Bucket, _ = fsm.Cadence{Every: length, Timezone: r.zone}.Period(row.Bucket)
 			}
 			b := at[row.Bucket]
 			if b == nil {
-				b = &client.TopBucket{Bucket: moment(row.Bucket), Amounts: make([]int64, len(r.top.Items))}
+				b = &client.TopBucket{Bucket: Moment(row.Bucket), Amounts: make([]int64, len(r.top.Items))}
 				at[row.Bucket] = b
 			}
 			for _, u := range row.Usage {
@@ -325,16 +325,16 @@ func addUsage(g *client.TopItem, row *fsm.UsageRow) error {
 	g.Events += row.Events
 	for _, u := range row.Usage {
 		sum := g.Usage[u.Capability]
-		if !addExactly(&sum, u.Amount) {
-			return errSumTooLarge(u.Capability)
+		if !AddExactly(&sum, u.Amount) {
+			return ErrSumTooLarge(u.Capability)
 		}
 		g.Usage[u.Capability] = sum
 	}
 	return nil
 }
 
-// addExactly adds to a sum, unless the result would not fit.
-func addExactly(sum *int64, amount int64) bool {
+// AddExactly adds to a sum, unless the result would not fit.
+func AddExactly(sum *int64, amount int64) bool {
 	if amount > 0 && *sum > math.MaxInt64-amount || amount < 0 && *sum < math.MinInt64-amount {
 		return false
 	}
@@ -342,8 +342,8 @@ func addExactly(sum *int64, amount int64) bool {
 	return true
 }
 
-func errSumTooLarge(capability string) error {
-	return conflict("the sum of %s is beyond the largest integer; ask for a shorter span", capability)
+func ErrSumTooLarge(capability string) error {
+	return Conflict("the sum of %s is beyond the largest integer; ask for a shorter span", capability)
 }
 
 // less subtracts a part from what is left, which does not go below zero.

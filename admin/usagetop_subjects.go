@@ -43,13 +43,13 @@ func (r *ranking) sumLeadingSubjects(ctx context.Context, limit, held int) (valu
 			break
 		}
 		if parts == maxSubjectsParts {
-			return 0, conflict("%s has more than about %d values in this time: ask for a shorter time or one model", r.by, held*maxSubjectsParts)
+			return 0, Conflict("%s has more than about %d values in this time: ask for a shorter time or one model", r.by, held*maxSubjectsParts)
 		}
 	}
 	for i := 0; err == nil && i < len(leaders); i++ {
 		g := &client.TopItem{ID: &leaders[i].value, Usage: map[string]int64{}}
 		r.groups[*g.ID] = g
-		err = r.source.each(ctx, r.spans, r.only(*g.ID), func(row *fsm.UsageRow) error { return addUsage(g, row) })
+		err = r.source.Each(ctx, r.spans, r.only(*g.ID), func(row *fsm.UsageRow) error { return addUsage(g, row) })
 	}
 	return values, err
 }
@@ -59,7 +59,7 @@ func (r *ranking) leadingSubjects(ctx context.Context, limit, held int, parts ui
 	seed, scores := maphash.MakeSeed(), map[string]subjectScore{}
 	for part := range parts {
 		clear(scores)
-		err := r.source.each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
+		err := r.source.Each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
 			if maphash.String(seed, row.Subject)%parts != part {
 				return nil
 			}
@@ -70,8 +70,8 @@ func (r *ranking) leadingSubjects(ctx context.Context, limit, held int, parts ui
 			score.events += row.Events
 			for _, u := range row.Usage {
 				if u.Capability == r.capability {
-					if !addExactly(&score.amount, u.Amount) {
-						return errSumTooLarge(u.Capability)
+					if !AddExactly(&score.amount, u.Amount) {
+						return ErrSumTooLarge(u.Capability)
 					}
 				}
 			}

@@ -20,36 +20,36 @@ func TestSpansCoverATimeWithTheLongestBuckets(t *testing.T) {
 	}
 	for _, c := range []struct {
 		from, to, zone string
-		want           []usageSpan
+		want           []UsageSpan
 	}{
-		{"2026-12-03T09", "2026-12-03T17", "UTC", []usageSpan{{"hour", at("2026-12-03T09"), at("2026-12-03T17")}}},
-		{"2026-12-03T00", "2026-12-05T00", "UTC", []usageSpan{{"day", at("2026-12-03T00"), at("2026-12-05T00")}}},
-		{"2026-12-01T00", "2027-01-01T00", "UTC", []usageSpan{{"month", at("2026-12-01T00"), at("2027-01-01T00")}}},
-		{"2026-10-30T22", "2027-01-02T03", "UTC", []usageSpan{
+		{"2026-12-03T09", "2026-12-03T17", "UTC", []UsageSpan{{"hour", at("2026-12-03T09"), at("2026-12-03T17")}}},
+		{"2026-12-03T00", "2026-12-05T00", "UTC", []UsageSpan{{"day", at("2026-12-03T00"), at("2026-12-05T00")}}},
+		{"2026-12-01T00", "2027-01-01T00", "UTC", []UsageSpan{{"month", at("2026-12-01T00"), at("2027-01-01T00")}}},
+		{"2026-10-30T22", "2027-01-02T03", "UTC", []UsageSpan{
 			{"hour", at("2026-10-30T22"), at("2026-10-31T00")}, {"day", at("2026-10-31T00"), at("2026-11-01T00")},
 			{"month", at("2026-11-01T00"), at("2027-01-01T00")}, {"day", at("2027-01-01T00"), at("2027-01-02T00")},
 			{"hour", at("2027-01-02T00"), at("2027-01-02T03")}}},
-		{"2026-11-30T23", "2026-12-31T23", "Europe/Berlin", []usageSpan{{"month", at("2026-11-30T23"), at("2026-12-31T23")}}},
+		{"2026-11-30T23", "2026-12-31T23", "Europe/Berlin", []UsageSpan{{"month", at("2026-11-30T23"), at("2026-12-31T23")}}},
 	} {
-		if diff := cmp.Diff(c.want, usageSpans(at(c.from), at(c.to), c.zone), cmp.AllowUnexported(usageSpan{})); diff != "" {
+		if diff := cmp.Diff(c.want, usageSpans(at(c.from), at(c.to), c.zone), cmp.AllowUnexported(UsageSpan{})); diff != "" {
 			t.Errorf("%s to %s in %s (-want +got)\n%s", c.from, c.to, c.zone, diff)
 		}
 	}
 }
 
 func TestARankingOfToolsLeavesModelsOut(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for model, amount := range map[string]int64{"gpt-4o": 900, "mcp/exa/search": 50, "mcp/exa/fetch": 7} {
 		at, id := time.Now().UnixMilli(), model[len(model)-3:]
-		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 			Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model,
 			Usage: []fsm.Quantity{{Capability: "usd", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	for _, filter := range []string{"", "&entity=team-a"} {
 		var top client.Top
-		decode(t, p.must("GET", "/v1/accounts/acme/usage/top?group_by=tool&limit=1&bucket=month"+filter, ""), &top)
+		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?group_by=tool&limit=1&bucket=month"+filter, ""), &top)
 		if top.Groups != 2 || *top.Items[0].ID != "mcp/exa/search" || top.Total.Usage["usd"] != 57 || top.Total.Events != 2 ||
 			len(top.Series) != 1 || top.Series[0].Amounts[0] != 50 || top.Series[0].Rest != 7 {
 			t.Errorf("%q: %+v", filter, top)
@@ -58,18 +58,18 @@ func TestARankingOfToolsLeavesModelsOut(t *testing.T) {
 }
 
 func TestTopAndRestAddUpToTheTotal(t *testing.T) {
-	p := newPlane(t)
-	p.company()
+	p := NewPlane(t)
+	p.Company()
 	for i, amount := range []int64{500, 300, 200, 70} {
 		at := time.Now().UnixMilli()
 		id := string(rune('a' + i))
-		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 			Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: "model-" + id,
 			Usage: []fsm.Quantity{{Capability: "tokens", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	var top client.Top
-	decode(t, p.must("GET", "/v1/accounts/acme/usage/top?group_by=model&capability=tokens&limit=2&bucket=month", ""), &top)
+	Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?group_by=model&capability=tokens&limit=2&bucket=month", ""), &top)
 	if top.Groups != 4 || len(top.Items) != 2 || *top.Items[0].ID != "model-a" || top.Items[1].Usage["tokens"] != 300 {
 		t.Fatalf("%+v", top)
 	}
@@ -79,7 +79,7 @@ func TestTopAndRestAddUpToTheTotal(t *testing.T) {
 	if len(top.Series) != 1 || top.Series[0].Total != 1070 || top.Series[0].Rest != 270 || !cmp.Equal(top.Series[0].Amounts, []int64{500, 300}) {
 		t.Errorf("series %+v", top.Series)
 	}
-	decode(t, p.must("GET", "/v1/accounts/acme/usage/top?group_by=entity&entity_type=team&entity=acme&capability=tokens", ""), &top)
+	Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?group_by=entity&entity_type=team&entity=acme&capability=tokens", ""), &top)
 	if len(top.Items) != 1 || *top.Items[0].ID != "team-a" || top.Items[0].Name != "Ärzte" || top.Items[0].Usage["tokens"] != 1070 {
 		t.Errorf("teams: %+v", top)
 	}

@@ -11,7 +11,7 @@ import (
 const byTool = "tool"
 
 // onlyTools narrows the sums of a ranking by model to tools. Its total is then that of all tools.
-func (source usageSource) onlyTools() usageSource {
+func (source UsageSource) onlyTools() UsageSource {
 	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
 		q.GroupBy = []fsm.Dimension{fsm.ByModel}
 		rows, next, err := source(q)

@@ -81,10 +81,10 @@ func (v *Vault) Open(secret []byte, account, field string) (string, error) {
 	return k.Open(secret, account, field)
 }
 
-// seal encrypts a secret for the log. The first secret of a cluster makes its keyset.
-func (a *api) seal(ctx context.Context, secret, account, field string) ([]byte, error) {
+// Seal encrypts a secret for the log. The first secret of a cluster makes its keyset.
+func (a *API) Seal(ctx context.Context, secret, account, field string) ([]byte, error) {
 	if !a.vault.HasMasterKey() {
-		return nil, startedWithout("master-key-file",
+		return nil, StartedWithout("master-key-file",
 			"this node has no master key to encrypt the secret with: start it with --master-key-file, or use a node that has one")
 	}
 	k, _, err := a.vault.open()
@@ -98,7 +98,7 @@ func (a *api) seal(ctx context.Context, secret, account, field string) ([]byte, 
 }
 
 // newKeyset makes the cluster's keyset, or gives the present one another key to encrypt with.
-func (a *api) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) (k *vault.Keyset, err error) {
+func (a *API) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) (k *vault.Keyset, err error) {
 	if now != nil {
 		k, err = now.Rotated()
 	} else {
@@ -116,10 +116,10 @@ func (a *api) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 	if err != nil {
 		return nil, err
 	}
-	err = a.propose(ctx, sealed.Put(sealed.Keyset{Version: version + 1, Wrapped: wrapped, Cluster: k.Cluster()}))
+	err = a.Propose(ctx, sealed.Put(sealed.Keyset{Version: version + 1, Wrapped: wrapped, Cluster: k.Cluster()}))
 	var rejected *fsm.Error
 	if errors.As(err, &rejected) && rejected.Code == fsm.CodeConflict { // another node was first
-		if err = a.barrier(ctx); err == nil { // this node's replica may not have the other's keyset yet
+		if err = a.Barrier(ctx); err == nil { // this node's replica may not have the other's keyset yet
 			k, _, err = a.vault.open()
 		}
 	}
@@ -127,9 +127,9 @@ func (a *api) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 }
 
 // RotateKeyset gives the cluster another key to encrypt secrets with. Stored secrets stay readable.
-func (a *api) RotateKeyset(ctx context.Context) error {
+func (a *API) RotateKeyset(ctx context.Context) error {
 	if !a.vault.HasMasterKey() {
-		return startedWithout("master-key-file", "this node has no master key: use a node that has one")
+		return StartedWithout("master-key-file", "this node has no master key: use a node that has one")
 	}
 	k, version, err := a.vault.open()
 	if err == nil {

@@ -13,7 +13,7 @@ import (
 
 // behind is a cluster in which another node has just made the keyset, and this node's replica learns of it by a barrier only.
 type behind struct {
-	*fakeCluster
+	*FakeCluster
 	keyset fsm.Body
 }
 
@@ -22,7 +22,7 @@ func (b behind) Propose(context.Context, fsm.Actor, fsm.Body) (uint64, error) {
 }
 
 func (b behind) Barrier(context.Context) (uint64, error) {
-	return b.apply(fsm.Actor{Type: "node", ID: "n2"}, b.keyset)
+	return b.Apply(fsm.Actor{Type: "node", ID: "n2"}, b.keyset)
 }
 
 func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
@@ -34,7 +34,7 @@ func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newPlane(t)
+	p := NewPlane(t)
 	keyset, err := vault.New("test")
 	if err != nil {
 		t.Fatal(err)
@@ -43,10 +43,10 @@ func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := newAPI(Config{
-		Cluster: behind{p.cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, Machine: p.machine, Vault: NewVault(p.machine, master),
+	a := NewAPI(Config{
+		Cluster: behind{p.Cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, Machine: p.Machine, Vault: NewVault(p.Machine, master),
 	})
-	secret, err := a.seal(asActor(t.Context(), fsm.Actor{}), "sk-1", "acme", "field")
+	secret, err := a.Seal(AsActor(t.Context(), fsm.Actor{}), "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,20 +65,20 @@ func TestARestoredClusterReadsItsSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newPlane(t)
-	a := newAPI(Config{Cluster: p.cluster, Machine: p.machine, Vault: NewVault(p.machine, master)})
-	ctx := asActor(t.Context(), fsm.Actor{})
-	secret, err := a.seal(ctx, "sk-1", "acme", "field")
+	p := NewPlane(t)
+	a := NewAPI(Config{Cluster: p.Cluster, Machine: p.Machine, Vault: NewVault(p.Machine, master)})
+	ctx := AsActor(t.Context(), fsm.Actor{})
+	secret, err := a.Seal(ctx, "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.apply(fsm.Restore{ClusterID: "another", Node: "n9"})
-	v := NewVault(p.machine, master)
+	p.Apply(fsm.Restore{ClusterID: "another", Node: "n9"})
+	v := NewVault(p.Machine, master)
 	if text, err := v.Open(secret, "acme", "field"); err != nil || text != "sk-1" {
 		t.Errorf("read %q, %v", text, err)
 	}
-	a = newAPI(Config{Cluster: p.cluster, Machine: p.machine, Vault: v})
-	if secret, err = a.seal(ctx, "sk-2", "acme", "field"); err != nil {
+	a = NewAPI(Config{Cluster: p.Cluster, Machine: p.Machine, Vault: v})
+	if secret, err = a.Seal(ctx, "sk-2", "acme", "field"); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := v.Open(secret, "acme", "field"); err != nil || text != "sk-2" {

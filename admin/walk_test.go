@@ -19,52 +19,52 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes half a minute with the race detector")
 	}
-	w := newWalk(t)
-	operations := w.operations(t)
-	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"sales","type":"org"}]}`)
-	admin := w.newMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"})
-	former := w.newMember("acme", people.Grant{Role: people.Owner, Entity: "acme"})
-	withoutRole := w.tokenOf("acme", former)
-	w.newMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner keeps that role
-	w.must("PUT", "/v1/accounts/acme/members/"+former+"/roles", `{"roles":[]}`)
+	w := NewWalk(t)
+	operations := w.Operations(t)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"sales","type":"org"}]}`)
+	admin := w.NewMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"})
+	former := w.NewMember("acme", people.Grant{Role: people.Owner, Entity: "acme"})
+	withoutRole := w.TokenOf("acme", former)
+	w.NewMember("acme", people.Grant{Role: people.Owner, Entity: "acme"}) // because the last owner keeps that role
+	w.Must("PUT", "/v1/accounts/acme/members/"+former+"/roles", `{"roles":[]}`)
 	everything, _ := json.Marshal(people.Permissions)
 	callers := map[string]string{
-		"another account's owner":       w.tokenOf("globex", w.newMember("globex", people.Grant{Role: people.Owner, Entity: "globex"})),
-		"another account's token":       w.token(fsm.RoleAdmin, "globex"),
-		"another project's admin":       w.tokenOf("acme", admin),
-		"another org's admin":           w.holding(people.OrgAdmin, "sales"),
-		"an ordinary member":            w.holding(people.Ordinary, "search"),
-		"a view that may do everything": w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":`+string(everything)+`}`).json["token"].(string),
+		"another account's owner":       w.TokenOf("globex", w.NewMember("globex", people.Grant{Role: people.Owner, Entity: "globex"})),
+		"another account's token":       w.Token(fsm.RoleAdmin, "globex"),
+		"another project's admin":       w.TokenOf("acme", admin),
+		"another org's admin":           w.Holding(people.OrgAdmin, "sales"),
+		"an ordinary member":            w.Holding(people.Ordinary, "search"),
+		"a view that may do everything": w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":`+string(everything)+`}`).JSON["token"].(string),
 		"a member without a role":       withoutRole,
-		"somebody who makes budgets":    w.tokenOf("acme", admin, "assignment:write", "assignment:read"),
-		"an embedded view":              w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["ledger:read","assignment:read","entity:read"]}`).json["token"].(string),
+		"somebody who makes budgets":    w.TokenOf("acme", admin, "assignment:write", "assignment:read"),
+		"an embedded view":              w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["ledger:read","assignment:read","entity:read"]}`).JSON["token"].(string),
 		"nobody":                        "",
 		"a stranger":                    "bt_stranger",
 	}
 	wellFormed := 0
 	for _, op := range operations {
 		for _, who := range slices.Sorted(maps.Keys(callers)) {
-			for _, query := range op.queries {
+			for _, query := range op.Queries {
 				before := w.changes()
-				r := w.call(callers[who], op.method, op.path+"?"+query, op.body)
-				what := fmt.Sprintf("%s?%s as %s: %d %.300s", op.name, query, who, r.status, r.body)
-				if strings.Contains(string(r.body), "quagga") || r.status < 300 && strings.Contains(string(r.body), "zebra") {
+				r := w.Call(callers[who], op.Method, op.Path+"?"+query, op.Body)
+				what := fmt.Sprintf("%s?%s as %s: %d %.300s", op.Name, query, who, r.Status, r.Body)
+				if strings.Contains(string(r.Body), "quagga") || r.Status < 300 && strings.Contains(string(r.Body), "zebra") {
 					t.Errorf("tells what it must not: %s", what)
 				}
 				if after := w.changes(); !slices.Equal(before, after) {
-					t.Errorf("changes something: %s\n%s\n%s", what, op.body, after[0])
+					t.Errorf("changes something: %s\n%s\n%s", what, op.Body, after[0])
 				}
-				if r.status >= 500 && r.status != http.StatusServiceUnavailable {
+				if r.Status >= 500 && r.Status != http.StatusServiceUnavailable {
 					t.Errorf("fails: %s", what)
 				}
 			}
 		}
 	}
 	for _, op := range operations { // the same requests say something to somebody who may make them
-		if r := w.call(w.root, op.method, op.path+"?"+op.queries[0], op.body); r.status != http.StatusBadRequest {
+		if r := w.Call(w.Root, op.Method, op.Path+"?"+op.Queries[0], op.Body); r.Status != http.StatusBadRequest {
 			wellFormed++
 		} else {
-			t.Logf("not well formed: %s %s: %s", op.name, op.body, r.body)
+			t.Logf("not well formed: %s %s: %s", op.Name, op.Body, r.Body)
 		}
 	}
 	if wellFormed*10 < len(operations)*8 {
@@ -74,13 +74,13 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 
 // changes returns the latest entry of the audit trail about something that was done, which every change is,
 // and what the cluster was asked to do besides.
-func (w *walk) changes() []string {
-	w.t.Helper()
-	items, _, err := w.machine.ListAudit(fsm.AuditFilter{Outcome: fsm.OutcomeOK}, 0, 1)
+func (w *Walk) changes() []string {
+	w.T.Helper()
+	items, _, err := w.Machine.ListAudit(fsm.AuditFilter{Outcome: fsm.OutcomeOK}, 0, 1)
 	if err != nil || len(items) != 1 {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
-	w.cluster.mu.Lock()
-	defer w.cluster.mu.Unlock()
-	return []string{fmt.Sprint(items[0].Seq, " ", items[0].Action, " ", items[0].Target), fmt.Sprint(w.cluster.removed, w.cluster.leader)}
+	w.Cluster.Mu.Lock()
+	defer w.Cluster.Mu.Unlock()
+	return []string{fmt.Sprint(items[0].Seq, " ", items[0].Action, " ", items[0].Target), fmt.Sprint(w.Cluster.Removed, w.Cluster.Leader)}
 }

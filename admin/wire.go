@@ -10,55 +10,55 @@ import (
 
 // This file converts between the types of the state machine and those of the wire.
 
-// moment converts a time for the wire: UTC, to the millisecond.
-func moment(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
+// Moment converts a time for the wire: UTC, to the millisecond.
+func Moment(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
-// momentOrNull is moment with zero as null.
-func momentOrNull(ms int64) *time.Time {
+// MomentOrNull is moment with zero as null.
+func MomentOrNull(ms int64) *time.Time {
 	if ms == 0 {
 		return nil
 	}
-	t := moment(ms)
+	t := Moment(ms)
 	return &t
 }
 
-// orNull returns nil for an empty string.
-func orNull(s string) *string {
+// OrNull returns nil for an empty string.
+func OrNull(s string) *string {
 	if s == "" {
 		return nil
 	}
 	return &s
 }
 
-// orEmpty is the reverse of orNull.
-func orEmpty(s *string) string {
+// OrEmpty is the reverse of OrNull.
+func OrEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}
 	return *s
 }
 
-// orNone returns an empty list for nil, because a list on the wire is never null.
-func orNone[T any](s []T) []T {
+// OrNone returns an empty list for nil, because a list on the wire is never null.
+func OrNone[T any](s []T) []T {
 	if s == nil {
 		return []T{}
 	}
 	return s
 }
 
-func wireCadence(x fsm.Cadence) client.Cadence {
+func WireCadence(x fsm.Cadence) client.Cadence {
 	c := client.Cadence{Every: string(x.Every), Count: int(x.Count), Timezone: x.Timezone}
 	if c.Timezone == "" {
 		c.Timezone = "UTC"
 	}
 	if x.Anchored {
-		t := moment(x.Anchor)
+		t := Moment(x.Anchor)
 		c.Anchor = &t
 	}
 	return c
 }
 
-func domainCadence(x client.Cadence) fsm.Cadence {
+func DomainCadence(x client.Cadence) fsm.Cadence {
 	c := fsm.Cadence{Every: fsm.Every(x.Every), Count: int32(x.Count), Timezone: x.Timezone}.Normal() // the schema bounds the count
 	if x.Anchor != nil {
 		c.Anchor, c.Anchored = x.Anchor.UnixMilli(), true
@@ -66,11 +66,11 @@ func domainCadence(x client.Cadence) fsm.Cadence {
 	return c
 }
 
-// expiryOf converts a key's expiry for the state machine, in which 0 is never. Some programs send
+// ExpiryOf converts a key's expiry for the state machine, in which 0 is never. Some programs send
 // the beginning of 1970 for a date that they lack. It is in the past, and must not become never.
-func expiryOf(t time.Time) int64 { return cmp.Or(t.UnixMilli(), 1) }
+func ExpiryOf(t time.Time) int64 { return cmp.Or(t.UnixMilli(), 1) }
 
-func amountsOf(usage []fsm.Quantity) map[string]int64 {
+func AmountsOf(usage []fsm.Quantity) map[string]int64 {
 	out := make(map[string]int64, len(usage))
 	for _, q := range usage {
 		out[q.Capability] = q.Amount
@@ -78,7 +78,7 @@ func amountsOf(usage []fsm.Quantity) map[string]int64 {
 	return out
 }
 
-func setOf(items []string) map[string]bool {
+func SetOf(items []string) map[string]bool {
 	set := make(map[string]bool, len(items))
 	for _, s := range items {
 		if s != "" {

@@ -10,8 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// wireOwner names a member, or returns nil if there is none with the id.
-func wireOwner(v *fsm.View, account, member string) *client.Owner {
+// WireOwner names a member, or returns nil if there is none with the id.
+func WireOwner(v *fsm.View, account, member string) *client.Owner {
 	m := people.Of(v).Member(account, member)
 	if m == nil {
 		return nil
@@ -20,38 +20,38 @@ func wireOwner(v *fsm.View, account, member string) *client.Owner {
 	return &client.Owner{ID: m.ID, Name: p.Name, Email: p.Email}
 }
 
-func nameOf(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
+func OwnerName(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
 
-// memberOrKeyName returns what people call a member or a key, or "".
-func memberOrKeyName(v *fsm.View, account, id string) string {
-	if owner := wireOwner(v, account, id); owner != nil {
-		return nameOf(owner)
+// MemberOrKeyName returns what people call a member or a key, or "".
+func MemberOrKeyName(v *fsm.View, account, id string) string {
+	if owner := WireOwner(v, account, id); owner != nil {
+		return OwnerName(owner)
 	}
 	k := access.Of(v).Key(account, id)
 	if k == nil {
 		return ""
 	}
-	if owner := wireOwner(v, account, k.Member); owner != nil {
-		return nameOf(owner) + " (" + k.Name + ")"
+	if owner := WireOwner(v, account, k.Member); owner != nil {
+		return OwnerName(owner) + " (" + k.Name + ")"
 	}
 	return k.Name
 }
 
-// keyOwnerName returns the name of the member whose key an entity is, or "". Every member's logins spend through keys
+// KeyOwnerName returns the name of the member whose key an entity is, or "". Every member's logins spend through keys
 // of the same name, so that alone tells nobody apart. An embedded view is for outsiders, and learns none.
-func keyOwnerName(ctx context.Context, v *fsm.View, account, id string) string {
+func KeyOwnerName(ctx context.Context, v *fsm.View, account, id string) string {
 	k := access.Of(v).Key(account, id)
-	if k == nil || whoAsks(ctx).actor.Type == fsm.ActorEmbed {
+	if k == nil || Caller(ctx).actor.Type == fsm.ActorEmbed {
 		return ""
 	}
-	if owner := wireOwner(v, account, k.Member); owner != nil {
-		return nameOf(owner)
+	if owner := WireOwner(v, account, k.Member); owner != nil {
+		return OwnerName(owner)
 	}
 	return ""
 }
 
-// entityName returns an entity's name, or its id if it has none. The root has the account's.
-func entityName(v *fsm.View, account, id string) string {
+// EntityName returns an entity's name, or its id if it has none. The root has the account's.
+func EntityName(v *fsm.View, account, id string) string {
 	if x := v.Account(account); x != nil && id == account {
 		return cmp.Or(x.Name, id)
 	}
@@ -61,6 +61,6 @@ func entityName(v *fsm.View, account, id string) string {
 	return id
 }
 
-func wirePlace(e *fsm.Entity) client.KeyPlace {
+func WirePlace(e *fsm.Entity) client.KeyPlace {
 	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}
 }

@@ -14,7 +14,7 @@ func TestRefusalsOfTheStateMachineAreShownInTheUsualWords(t *testing.T) {
 		`assignments[0].backfill: does not go with scope`:          `assignments[0].backfill: cannot be combined with scope`,
 		`is empty; name at least one, such as assignment:read`:     `is empty; name at least one, such as assignment:read`,
 	} {
-		p := problemOf(&fsm.Error{Code: fsm.CodeConflict, Message: stored})
+		p := ProblemOf(&fsm.Error{Code: fsm.CodeConflict, Message: stored})
 		if p.Detail != want {
 			t.Errorf("%s is shown as %s, want %s", stored, p.Detail, want)
 		}
