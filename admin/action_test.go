@@ -3,11 +3,12 @@ package admin
 import (
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAWriteHasOneActionWhetherItIsDoneOrRefused(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	auditor := p.Token(fsm.RoleAuditor, "acme")
 	member := "/members/" + p.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).JSON["id"].(string)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -279,7 +281,7 @@ var signingIn = []string{
 
 func TestDocumentNamesEveryCallOfTheContractAndNoOther(t *testing.T) {
 	var got []string
-	for path, item := range FetchDocument(t)["paths"].(map[string]any) {
+	for path, item := range admintest.FetchDocument(t)["paths"].(map[string]any) {
 		for method := range item.(map[string]any) {
 			got = append(got, strings.ToUpper(method)+" "+path)
 		}
@@ -300,7 +302,7 @@ func TestDocumentNamesEveryCallOfTheContractAndNoOther(t *testing.T) {
 // The rules that OpenAPI 3.1 tooling trips over first: version, info, unique
 // operation ids, declared path parameters, responses, and references that resolve.
 func TestDocumentIsValidOpenAPI31(t *testing.T) {
-	doc := FetchDocument(t)
+	doc := admintest.FetchDocument(t)
 	if v, _ := doc["openapi"].(string); !strings.HasPrefix(v, "3.1.") {
 		t.Errorf("openapi = %q, want 3.1.x", v)
 	}
@@ -375,7 +377,7 @@ func resolveReferences(t *testing.T, doc map[string]any, node any, at string) {
 }
 
 func TestDocumentStatesTheBoundsThatAreEnforced(t *testing.T) {
-	schemas := FetchDocument(t)["components"].(map[string]any)["schemas"].(map[string]any)
+	schemas := admintest.FetchDocument(t)["components"].(map[string]any)["schemas"].(map[string]any)
 	list := schemas["Entities"].(map[string]any)["properties"].(map[string]any)["entities"].(map[string]any)
 	if list["minItems"] != 1.0 || list["maxItems"] != float64(fsm.MaxBulk) {
 		t.Errorf("entities: minItems %v, maxItems %v, want 1 and %d", list["minItems"], list["maxItems"], fsm.MaxBulk)
@@ -402,10 +404,10 @@ func TestNoTypeOfTheDocumentEncodesANullThatItForbids(t *testing.T) {
 		zero := reflect.Zero(registry.TypeFromRef("#/components/schemas/" + name))
 		var text bytes.Buffer
 		var v any
-		if err := WriteBody(&text, zero.Interface(), nil); err != nil || json.Unmarshal(text.Bytes(), &v) != nil {
+		if err := api.WriteBody(&text, zero.Interface(), nil); err != nil || json.Unmarshal(text.Bytes(), &v) != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if found := StrayNulls(name, v); found != nil {
+		if found := admintest.StrayNulls(name, v); found != nil {
 			t.Errorf("null at %v", found)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -19,7 +20,7 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes half a minute with the race detector")
 	}
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	operations := w.Operations(t)
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"sales","type":"org"}]}`)
 	admin := w.NewMember("acme", people.Grant{Role: people.ProjectAdmin, Entity: "search"})
@@ -45,13 +46,13 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	for _, op := range operations {
 		for _, who := range slices.Sorted(maps.Keys(callers)) {
 			for _, query := range op.Queries {
-				before := w.changes()
+				before := changes(w)
 				r := w.Call(callers[who], op.Method, op.Path+"?"+query, op.Body)
 				what := fmt.Sprintf("%s?%s as %s: %d %.300s", op.Name, query, who, r.Status, r.Body)
 				if strings.Contains(string(r.Body), "quagga") || r.Status < 300 && strings.Contains(string(r.Body), "zebra") {
 					t.Errorf("tells what it must not: %s", what)
 				}
-				if after := w.changes(); !slices.Equal(before, after) {
+				if after := changes(w); !slices.Equal(before, after) {
 					t.Errorf("changes something: %s\n%s\n%s", what, op.Body, after[0])
 				}
 				if r.Status >= 500 && r.Status != http.StatusServiceUnavailable {
@@ -74,7 +75,7 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 
 // changes returns the latest entry of the audit trail about something that was done, which every change is,
 // and what the cluster was asked to do besides.
-func (w *Walk) changes() []string {
+func changes(w *admintest.Walk) []string {
 	w.T.Helper()
 	items, _, err := w.Machine.ListAudit(fsm.AuditFilter{Outcome: fsm.OutcomeOK}, 0, 1)
 	if err != nil || len(items) != 1 {

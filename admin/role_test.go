@@ -6,6 +6,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -281,9 +283,9 @@ var roleMatrix = []roleCase{
 }
 
 // target replaces the {x} of a path by something made for this call.
-func (p *Plane) target(path string) string {
+func target(p *admintest.Plane, path string) string {
 	token := func(role fsm.Role, account string) string {
-		_, digest := NewToken()
+		_, digest := api.NewToken()
 		id := "tok_" + ulid.Make().String()
 		p.Apply(fsm.PutToken{Token: fsm.Token{ID: id, Name: "target", Role: role, Account: account, Digest: digest}})
 		return id
@@ -352,7 +354,7 @@ func (p *Plane) target(path string) string {
 }
 
 func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Apply(fsm.PutAccount{ID: "globex"})
 	p.Apply(fsm.DeadNode{Node: 2}) // so that it can be forfeited
@@ -370,7 +372,7 @@ func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
 		covered[c.method+" "+c.path] = true
 		want := []int{c.service, c.auditor, c.admin, c.root, c.acmeService, c.acmeAuditor, c.acmeAdmin, c.globexAdmin}
 		for i, secret := range secrets {
-			r := p.Call(secret, c.method, p.target(c.path), c.body)
+			r := p.Call(secret, c.method, target(p, c.path), c.body)
 			if r.Status != want[i] || codes[r.Status] != "" && r.JSON["code"] != codes[r.Status] {
 				t.Errorf("%s %s %s as %s: %d %s, want %d", c.method, c.path, c.body, names[i], r.Status, r.Body, want[i])
 			}
@@ -407,7 +409,7 @@ func TestMatrixCoversTheContract(t *testing.T) {
 }
 
 func TestABackupTokenCanDoNothingElse(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	token := p.Must("POST", "/v1/tokens", `{"name":"nightly","role":"backup"}`).JSON["token"].(string)
 	opens := map[string]int{"POST /v1/cluster/backup": 200, "POST /v1/cluster/backup/report": 204,
 		"POST /v1/cluster/backup/state": 200, "GET /v1/cluster/backup/segment?ledger=acme&through=1": 404}
@@ -417,7 +419,7 @@ func TestABackupTokenCanDoNothingElse(t *testing.T) {
 		if !open {
 			want = 403
 		}
-		WantStatus(t, c.method+" "+c.path, p.Call(token, c.method, fill.Replace(c.path), c.body), want)
+		admintest.WantStatus(t, c.method+" "+c.path, p.Call(token, c.method, fill.Replace(c.path), c.body), want)
 	}
 	if r := p.Call(p.Root, "POST", "/v1/tokens", `{"name":"x","role":"backup","account":"acme"}`); r.Field() != "account" {
 		t.Errorf("a backup token of one account: %d %s", r.Status, r.Body)

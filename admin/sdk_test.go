@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -15,7 +16,7 @@ import (
 // Everything the SDK can ask of the control plane is understood, and it
 // understands the answers.
 func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	ctx := context.Background()
 	sdk, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
@@ -70,32 +71,32 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 		t.Errorf("assignment = %+v", got)
 	}
 	for _, a := range []*client.Admin{sdk, sdk.Stale()} {
-		if n := len(Collect(t, a.Balances(ctx, "globex", client.AssignmentFilter{Entity: "ann", Capability: "images"}))); n != 1 {
+		if n := len(admintest.Collect(t, a.Balances(ctx, "globex", client.AssignmentFilter{Entity: "ann", Capability: "images"}))); n != 1 {
 			t.Errorf("%d balances, want 1", n)
 		}
-		rows := Collect(t, a.Tree(ctx, "globex", client.TreeFilter{
+		rows := admintest.Collect(t, a.Tree(ctx, "globex", client.TreeFilter{
 			EntityTypes: []string{"user"}, Capabilities: []string{"images"}, Search: "AN", Subtree: "team-b", Depth: new(1),
 			MinUtilization: "0", Scope: "unscoped", SortBy: "utilization", Order: "desc",
 		}))
 		if len(rows) != 1 || rows[0].ID != "ann" || rows[0].Utilization == nil || *rows[0].Available != limit {
 			t.Errorf("tree = %+v", rows)
 		}
-		if n := len(Collect(t, a.Entities(ctx, "globex"))); n != 4 {
+		if n := len(admintest.Collect(t, a.Entities(ctx, "globex"))); n != 4 {
 			t.Errorf("%d entities, want 4 with the root", n)
 		}
-		if n := len(Collect(t, a.Accounts(ctx))); n != 2 {
+		if n := len(admintest.Collect(t, a.Accounts(ctx))); n != 2 {
 			t.Errorf("%d accounts, want 2", n)
 		}
 		if _, err := a.Cluster(ctx); err != nil {
 			t.Error(err)
 		}
-		if n := len(Collect(t, a.EntityTypes(ctx))); n < 2 {
+		if n := len(admintest.Collect(t, a.EntityTypes(ctx))); n < 2 {
 			t.Errorf("%d entity types", n)
 		}
-		if n := len(Collect(t, a.Capabilities(ctx))); n < 7 {
+		if n := len(admintest.Collect(t, a.Capabilities(ctx))); n < 7 {
 			t.Errorf("%d capabilities", n)
 		}
-		if n := len(Collect(t, a.Audit(ctx, client.AuditFilter{Account: "globex", Action: "entity."}))); n < 4 {
+		if n := len(admintest.Collect(t, a.Audit(ctx, client.AuditFilter{Account: "globex", Action: "entity."}))); n < 4 {
 			t.Errorf("%d audit entries", n)
 		}
 	}
@@ -107,7 +108,7 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 	name := "globex"
 	token, err := sdk.CreateToken(ctx, client.Token{Name: "gateway", Role: "service", Account: &name})
 	ok("CreateToken", err)
-	if !slices.ContainsFunc(Collect(t, sdk.Tokens(ctx)), func(x client.Token) bool { return x.ID == token.ID && x.Token == "" }) {
+	if !slices.ContainsFunc(admintest.Collect(t, sdk.Tokens(ctx)), func(x client.Token) bool { return x.ID == token.ID && x.Token == "" }) {
 		t.Error("the new token is not listed without its secret")
 	}
 	ok("DeleteToken", sdk.DeleteToken(ctx, token.ID))
@@ -119,7 +120,7 @@ func TestSDKAndServerSpeakTheSameLanguage(t *testing.T) {
 
 	p.Company()
 	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 7)
-	lines := Collect(t, sdk.Ledger(ctx, "acme", client.LedgerFilter{Entity: "team-a", EventID: "evt-1"}))
+	lines := admintest.Collect(t, sdk.Ledger(ctx, "acme", client.LedgerFilter{Entity: "team-a", EventID: "evt-1"}))
 	if len(lines) != 1 || lines[0].Usage["tokens"] != 7 {
 		t.Errorf("ledger = %+v", lines)
 	}

@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
@@ -15,18 +16,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) accountRoutes() {
+func (a *Handlers) accountRoutes() {
 	const path = "/v1/accounts/{account}"
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Tag: "accounts",
-		Summary: "List accounts", Reach: OfAny, Needs: AnyMember}, a.listAccounts)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-account", Tag: "accounts",
-		Summary: "Create an account, or change its name or time zone", Reach: OfAccount, Needs: "account:write"}, a.putAccount)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-account", Tag: "accounts",
-		Summary: "Get an account", Reach: OfAccount, Needs: AnyMember}, a.getAccount)
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/freeze", ID: "freeze-account", Tag: "accounts",
-		Summary: "Freeze an account: refuse all its checks; events are still recorded", Reach: OfAccount, Needs: "account:write"}, a.freeze(true))
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/unfreeze", ID: "unfreeze-account", Tag: "accounts",
-		Summary: "Unfreeze an account", Reach: OfAccount, Needs: "account:write"}, a.freeze(false))
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Tag: "accounts",
+		Summary: "List accounts", Reach: api.OfAny, Needs: api.AnyMember}, a.listAccounts)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-account", Tag: "accounts",
+		Summary: "Create an account, or change its name or time zone", Reach: api.OfAccount, Needs: "account:write"}, a.putAccount)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-account", Tag: "accounts",
+		Summary: "Get an account", Reach: api.OfAccount, Needs: api.AnyMember}, a.getAccount)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/freeze", ID: "freeze-account", Tag: "accounts",
+		Summary: "Freeze an account: refuse all its checks; events are still recorded", Reach: api.OfAccount, Needs: "account:write"}, a.freeze(true))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/unfreeze", ID: "unfreeze-account", Tag: "accounts",
+		Summary: "Unfreeze an account", Reach: api.OfAccount, Needs: "account:write"}, a.freeze(false))
 }
 
 type listAccountsInput struct {
@@ -35,11 +36,11 @@ type listAccountsInput struct {
 	After  string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listAccounts(ctx context.Context, in *listAccountsInput) (*Response[client.List[client.Account]], error) {
+func (a *Handlers) listAccounts(ctx context.Context, in *listAccountsInput) (*api.Response[client.List[client.Account]], error) {
 	if in.After != "" && !fsm.ValidID(in.After) {
-		return nil, InvalidField("after", "is not a cursor of this list")
+		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
-	out := &Response[client.List[client.Account]]{Index: a.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
+	out := &api.Response[client.List[client.Account]]{Index: a.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
 	ids := a.AccountsSeen(ctx, in.Search)
 	from, _ := slices.BinarySearch(ids, in.After+"\x00")
 	if ids = ids[from:]; len(ids) > in.Limit {
@@ -59,9 +60,9 @@ type putAccountInput struct {
 	Body    client.Account
 }
 
-func (a *API) putAccount(ctx context.Context, in *putAccountInput) (*Response[client.Account], error) {
+func (a *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Response[client.Account], error) {
 	if in.Body.ID != "" && in.Body.ID != in.Account {
-		return nil, InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
+		return nil, api.InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
 	var err error
@@ -71,7 +72,7 @@ func (a *API) putAccount(ctx context.Context, in *putAccountInput) (*Response[cl
 	if put.Name == "" {
 		old, err := a.readAccount(in.Account)
 		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil && in.Body.DetectSubjects == nil && in.Body.Pseudonymize == nil {
-			return nil, InvalidField("name", "is required: the account's display name")
+			return nil, api.InvalidField("name", "is required: the account's display name")
 		}
 		put.Name = old.Body.Name
 	}
@@ -96,12 +97,12 @@ func (a *API) putAccount(ctx context.Context, in *putAccountInput) (*Response[cl
 	return a.readAccount(in.Account)
 }
 
-func (a *API) getAccount(_ context.Context, in *AccountInput) (*Response[client.Account], error) {
+func (a *Handlers) getAccount(_ context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
 	return a.readAccount(in.Account)
 }
 
-func (a *API) freeze(frozen bool) func(context.Context, *AccountInput) (*Response[client.Account], error) {
-	return func(ctx context.Context, in *AccountInput) (*Response[client.Account], error) {
+func (a *Handlers) freeze(frozen bool) func(context.Context, *api.AccountInput) (*api.Response[client.Account], error) {
+	return func(ctx context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
 		if err := a.Propose(ctx, fsm.FreezeAccount{ID: in.Account, Frozen: frozen}); err != nil {
 			return nil, err
 		}
@@ -109,12 +110,12 @@ func (a *API) freeze(frozen bool) func(context.Context, *AccountInput) (*Respons
 	}
 }
 
-func (a *API) readAccount(id string) (*Response[client.Account], error) {
-	var out Response[client.Account]
+func (a *Handlers) readAccount(id string) (*api.Response[client.Account], error) {
+	var out api.Response[client.Account]
 	index, err := a.View(func(v *fsm.View) error {
 		x := v.Account(id)
 		if x == nil {
-			return NoAccount(id)
+			return api.NoAccount(id)
 		}
 		out.Body = wireAccount(v, x)
 		return nil
@@ -132,7 +133,7 @@ func describeAccount(registry huma.Registry) {
 func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 	out := client.Account{
 		ID: x.ID, Name: x.Name, Timezone: x.Zone(), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
-		CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
+		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
 	if require := people.Of(v).Requires(x.ID); require != people.RequireNothing {
 		out.SignIn = &client.SignInRule{Require: string(require)}
@@ -150,11 +151,11 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 }
 
 // requireSignIn sets how people have to sign in to enter an account. Nobody locks himself out.
-func (a *API) requireSignIn(ctx context.Context, account string, require people.Require) error {
+func (a *Handlers) requireSignIn(ctx context.Context, account string, require people.Require) error {
 	set := people.RequireSignIn{Account: account, Require: require}
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	if who.Person() != nil && who.Session() == nil {
-		return Forbidden("sign in to change this: a personal token does not show that you would still get in")
+		return api.Forbidden("sign in to change this: a personal token does not show that you would still get in")
 	}
 	if who.Session() != nil {
 		set.Factors = who.Session().Factors

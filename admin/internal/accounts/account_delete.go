@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -13,18 +14,18 @@ import (
 // maxAgeToPurgeNow keeps a stolen token from destroying an account at once. A younger one is a trial or a benchmark's.
 const maxAgeToPurgeNow = 24 * time.Hour
 
-func (a *API) deletionRoutes() {
+func (a *Handlers) deletionRoutes() {
 	const account = "/v1/accounts/{account}"
-	Handle(a, Route{Method: http.MethodDelete, Path: account, ID: "delete-account", Tag: "accounts",
-		Summary: "Delete a frozen account; it is purged at purge_at, unless it is undeleted before", Reach: OfAll}, a.deleteAccount)
-	Handle(a, Route{Method: http.MethodPost, Path: account + "/undelete", ID: "undelete-account", Tag: "accounts",
-		Summary: "Cancel a deletion whose purge has not begun; the account stays frozen", Reach: OfAll}, a.undeleteAccount)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/deletions", ID: "list-deletions", Tag: "accounts",
-		Summary: "List the accounts that are deleted or purged", Reach: OfAll}, a.listDeletions)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/deletions/{id}", ID: "get-deletion", Tag: "accounts",
-		Summary: "Get how far the purge of a deleted account has come", Reach: OfAll}, a.getDeletion)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster/scrub", ID: "get-scrub", Tag: "cluster",
-		Summary: "Which nodes have removed the bytes of erased and purged data from their disks", Reach: OfAll}, a.getScrub)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: account, ID: "delete-account", Tag: "accounts",
+		Summary: "Delete a frozen account; it is purged at purge_at, unless it is undeleted before", Reach: api.OfAll}, a.deleteAccount)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: account + "/undelete", ID: "undelete-account", Tag: "accounts",
+		Summary: "Cancel a deletion whose purge has not begun; the account stays frozen", Reach: api.OfAll}, a.undeleteAccount)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/deletions", ID: "list-deletions", Tag: "accounts",
+		Summary: "List the accounts that are deleted or purged", Reach: api.OfAll}, a.listDeletions)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/deletions/{id}", ID: "get-deletion", Tag: "accounts",
+		Summary: "Get how far the purge of a deleted account has come", Reach: api.OfAll}, a.getDeletion)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/scrub", ID: "get-scrub", Tag: "cluster",
+		Summary: "Which nodes have removed the bytes of erased and purged data from their disks", Reach: api.OfAll}, a.getScrub)
 }
 
 type deleteAccountInput struct {
@@ -32,7 +33,7 @@ type deleteAccountInput struct {
 	PurgeNow bool   `query:"purge_now" doc:"skip the grace period; only for an account that is less than a day old"`
 }
 
-func (a *API) deleteAccount(ctx context.Context, in *deleteAccountInput) (*Response[client.Account], error) {
+func (a *Handlers) deleteAccount(ctx context.Context, in *deleteAccountInput) (*api.Response[client.Account], error) {
 	out, err := a.readAccount(in.Account) // before the deletion, because with a short grace period it may be gone afterwards
 	if err != nil {
 		return nil, err
@@ -41,7 +42,7 @@ func (a *API) deleteAccount(ctx context.Context, in *deleteAccountInput) (*Respo
 	if in.PurgeNow {
 		grace = fsm.MinPurgeAfter
 		if time.Since(*out.Body.CreatedAt) > maxAgeToPurgeNow {
-			return nil, InvalidField("purge_now", "is only for an account that is less than a day old; leave it out, or start the nodes with a shorter --purge-after")
+			return nil, api.InvalidField("purge_now", "is only for an account that is less than a day old; leave it out, or start the nodes with a shorter --purge-after")
 		}
 	}
 	if err := a.Propose(ctx, fsm.DeleteAccount{ID: in.Account, PurgeAfterMS: grace.Milliseconds()}); err != nil {
@@ -53,7 +54,7 @@ func (a *API) deleteAccount(ctx context.Context, in *deleteAccountInput) (*Respo
 	return out, nil
 }
 
-func (a *API) undeleteAccount(ctx context.Context, in *AccountInput) (*Response[client.Account], error) {
+func (a *Handlers) undeleteAccount(ctx context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
 	if err := a.Propose(ctx, fsm.UndeleteAccount{ID: in.Account}); err != nil {
 		return nil, err
 	}
@@ -65,13 +66,13 @@ type listDeletionsInput struct {
 	After string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listDeletions(_ context.Context, in *listDeletionsInput) (*Response[client.List[client.Deletion]], error) {
+func (a *Handlers) listDeletions(_ context.Context, in *listDeletionsInput) (*api.Response[client.List[client.Deletion]], error) {
 	index := a.Applied()
 	items, next, err := a.Machine().ListDeletions(in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Deletion]]{Index: index, Body: ListOf(items, next, func(d *fsm.Deletion) (out client.Deletion) {
+	return &api.Response[client.List[client.Deletion]]{Index: index, Body: api.ListOf(items, next, func(d *fsm.Deletion) (out client.Deletion) {
 		a.Machine().View(func(v *fsm.View) { out = wireDeletion(v, d) })
 		return out
 	})}, nil
@@ -81,12 +82,12 @@ type deletionInput struct {
 	ID string `path:"id" doc:"of the account"`
 }
 
-func (a *API) getDeletion(_ context.Context, in *deletionInput) (out *Response[client.Deletion], err error) {
-	out = new(Response[client.Deletion])
+func (a *Handlers) getDeletion(_ context.Context, in *deletionInput) (out *api.Response[client.Deletion], err error) {
+	out = new(api.Response[client.Deletion])
 	out.Index, err = a.View(func(v *fsm.View) error {
 		d := v.Deletion(in.ID)
 		if d == nil {
-			return NotFound("account %q was not deleted", in.ID)
+			return api.NotFound("account %q was not deleted", in.ID)
 		}
 		out.Body = wireDeletion(v, d)
 		return nil
@@ -96,7 +97,7 @@ func (a *API) getDeletion(_ context.Context, in *deletionInput) (out *Response[c
 
 func wireDeletion(v *fsm.View, d *fsm.Deletion) client.Deletion {
 	out := client.Deletion{
-		Account: d.Account, Status: string(d.Stage), DeletedAt: Moment(d.DeletedAt), PurgeAt: Moment(d.PurgeAt), PurgedAt: MomentOrNull(d.PurgedAt),
+		Account: d.Account, Status: string(d.Stage), DeletedAt: api.Moment(d.DeletedAt), PurgeAt: api.Moment(d.PurgeAt), PurgedAt: api.MomentOrNull(d.PurgedAt),
 		PendingNodes: []string{},
 	}
 	if d.Stage != fsm.DeletionPurged {
@@ -116,13 +117,13 @@ func wireDeletion(v *fsm.View, d *fsm.Deletion) client.Deletion {
 // purgeAt returns when a deleted account is purged, or nil.
 func purgeAt(v *fsm.View, account string) *time.Time {
 	if d := v.Deletion(account); d != nil {
-		return MomentOrNull(d.PurgeAt)
+		return api.MomentOrNull(d.PurgeAt)
 	}
 	return nil
 }
 
-func (a *API) getScrub(context.Context, *Nothing) (out *Response[client.Scrub], err error) {
-	out = new(Response[client.Scrub])
+func (a *Handlers) getScrub(context.Context, *api.Nothing) (out *api.Response[client.Scrub], err error) {
+	out = new(api.Response[client.Scrub])
 	out.Index, err = a.View(func(v *fsm.View) error {
 		out.Body = wireScrub(v)
 		return nil
@@ -132,10 +133,10 @@ func (a *API) getScrub(context.Context, *Nothing) (out *Response[client.Scrub], 
 
 func wireScrub(v *fsm.View) client.Scrub {
 	scrubs := v.Scrubs()
-	out := client.Scrub{RequestedIndex: scrubs.Requested, RequestedAt: MomentOrNull(scrubs.RequestedAt), Nodes: []client.NodeScrub{}}
+	out := client.Scrub{RequestedIndex: scrubs.Requested, RequestedAt: api.MomentOrNull(scrubs.RequestedAt), Nodes: []client.NodeScrub{}}
 	for _, n := range v.Nodes() {
 		if latest := scrubs.Of(n.Num); n.RemovedAt == 0 {
-			out.Nodes = append(out.Nodes, client.NodeScrub{ID: n.Name, Pending: scrubs.Pending(n.Num), ThroughIndex: latest.Through, FinishedAt: MomentOrNull(latest.At)})
+			out.Nodes = append(out.Nodes, client.NodeScrub{ID: n.Name, Pending: scrubs.Pending(n.Num), ThroughIndex: latest.Through, FinishedAt: api.MomentOrNull(latest.At)})
 		}
 	}
 	return out

@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"net/http"
@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAccountLifecycle(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	r := p.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
 	if r.JSON["id"] != "globex" || r.JSON["created_at"] == nil || r.JSON["frozen"] != false {
 		t.Errorf("PUT: %s", r.Body)
@@ -35,13 +36,13 @@ func TestAccountLifecycle(t *testing.T) {
 }
 
 func TestEntitiesAreAnsweredAsStored(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
-	SameJSON(t, p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"dave","type":"user","parent":"team-a","metadata":{"k":"v"}},{"id":"team-c","type":"team"}]}`),
+	admintest.SameJSON(t, p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"dave","type":"user","parent":"team-a","metadata":{"k":"v"}},{"id":"team-c","type":"team"}]}`),
 		`{"entities":[
 			{"type":"user","parent":"team-a","name":"","metadata":{"k":"v"},"archived":false},
 			{"type":"team","parent":"acme","name":"","metadata":{},"archived":false}]}`)
-	SameJSON(t, p.Must("GET", "/v1/accounts/acme/entities/acme", ""), `{"type":"account","parent":null,"name":"Acme","metadata":{},"archived":false}`)
+	admintest.SameJSON(t, p.Must("GET", "/v1/accounts/acme/entities/acme", ""), `{"type":"account","parent":null,"name":"Acme","metadata":{},"archived":false}`)
 
 	if r := p.Must("POST", "/v1/accounts/acme/entities/dave/move", `{"parent":"team-b"}`); r.JSON["parent"] != "team-b" {
 		t.Errorf("move: %s", r.Body)
@@ -58,9 +59,9 @@ func TestEntitiesAreAnsweredAsStored(t *testing.T) {
 }
 
 func TestCatalogIsSharedAndAnsweredAsStored(t *testing.T) {
-	p := NewPlane(t)
-	SameJSON(t, p.Must("PUT", "/v1/capabilities", `{"capabilities":[{"id":"images","unit":"image"}]}`), `{"capabilities":[{"unit":"image","decimals":0,"builtin":false}]}`)
-	SameJSON(t, p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"},{"id":"user","name":"User","parents":["team"]}]}`),
+	p := admintest.NewPlane(t)
+	admintest.SameJSON(t, p.Must("PUT", "/v1/capabilities", `{"capabilities":[{"id":"images","unit":"image"}]}`), `{"capabilities":[{"unit":"image","decimals":0,"builtin":false}]}`)
+	admintest.SameJSON(t, p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"},{"id":"user","name":"User","parents":["team"]}]}`),
 		`{"entity_types":[{"name":"","parents":[]},{"name":"User","parents":["team"]}]}`)
 	got := p.Must("GET", "/v1/capabilities", "").Items("id")
 	for _, want := range []string{"images", "usd", "tokens", "requests", "input_tokens", "output_tokens", "cached_tokens"} {
@@ -71,7 +72,7 @@ func TestCatalogIsSharedAndAnsweredAsStored(t *testing.T) {
 }
 
 func TestSearchFindsEntitiesKeysAndEvents(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Settle("evt-alice", p.Assignment("team-a", "tokens"), 500)
 	for text, want := range map[string]string{"ALI": "entity alice", "%C3%A4rzte": "entity team-a", "evt-alice": "event evt-alice", "evt": ""} {
@@ -90,7 +91,7 @@ func TestSearchFindsEntitiesKeysAndEvents(t *testing.T) {
 }
 
 func TestARateStaysUntilItIsEnded(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, step := range []struct{ more, want string }{
 		{`"credits","unit":"credit","from_cost":{"rate":"0.50"}`, `"from_cost":{"rate":"0.5"}`},
 		{`"credits","unit":"credit"`, `"from_cost":{"rate":"0.5"}`},
@@ -106,7 +107,7 @@ func TestARateStaysUntilItIsEnded(t *testing.T) {
 }
 
 func TestSubjectDetectionStaysAsItWasSet(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, step := range []struct {
 		body string

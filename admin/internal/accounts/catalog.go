@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"context"
@@ -6,22 +6,23 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // The catalog is what all accounts share: entity types and capabilities.
 
-func (a *API) catalogRoutes() {
+func (a *Handlers) catalogRoutes() {
 	const types, capabilities = "/v1/entity-types", "/v1/capabilities"
-	Handle(a, Route{Method: http.MethodGet, Path: types, ID: "list-entity-types", Tag: "catalog",
-		Summary: "List entity types", Reach: OfAny, Needs: AnyMember}, a.listEntityTypes)
-	Handle(a, Route{Method: http.MethodPut, Path: types, ID: "put-entity-types", Tag: "catalog",
-		Summary: "Create or change entity types, all or none", Reach: OfAll}, a.putEntityTypes)
-	Handle(a, Route{Method: http.MethodGet, Path: capabilities, ID: "list-capabilities", Tag: "catalog",
-		Summary: "List capabilities, built-in ones included", Reach: OfAny, Needs: AnyMember}, a.listCapabilities)
-	Handle(a, Route{Method: http.MethodPut, Path: capabilities, ID: "put-capabilities", Tag: "catalog",
-		Summary: "Create or change capabilities, all or none", Reach: OfAll}, a.putCapabilities)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: types, ID: "list-entity-types", Tag: "catalog",
+		Summary: "List entity types", Reach: api.OfAny, Needs: api.AnyMember}, a.listEntityTypes)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: types, ID: "put-entity-types", Tag: "catalog",
+		Summary: "Create or change entity types, all or none", Reach: api.OfAll}, a.putEntityTypes)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: capabilities, ID: "list-capabilities", Tag: "catalog",
+		Summary: "List capabilities, built-in ones included", Reach: api.OfAny, Needs: api.AnyMember}, a.listCapabilities)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: capabilities, ID: "put-capabilities", Tag: "catalog",
+		Summary: "Create or change capabilities, all or none", Reach: api.OfAll}, a.putCapabilities)
 }
 
 type listCatalogInput struct {
@@ -29,18 +30,18 @@ type listCatalogInput struct {
 	After string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listEntityTypes(_ context.Context, in *listCatalogInput) (*Response[client.List[client.EntityType]], error) {
+func (a *Handlers) listEntityTypes(_ context.Context, in *listCatalogInput) (*api.Response[client.List[client.EntityType]], error) {
 	index := a.Applied()
 	items, next, err := a.Machine().ListEntityTypes(in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.EntityType]]{Index: index, Body: ListOf(items, next, wireEntityType)}, nil
+	return &api.Response[client.List[client.EntityType]]{Index: index, Body: api.ListOf(items, next, wireEntityType)}, nil
 }
 
 type putEntityTypesInput struct{ Body client.EntityTypes }
 
-func (a *API) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*Response[client.EntityTypes], error) {
+func (a *Handlers) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*api.Response[client.EntityTypes], error) {
 	put := fsm.PutEntityTypes{Items: make([]fsm.EntityType, len(in.Body.EntityTypes))}
 	for i, t := range in.Body.EntityTypes {
 		put.Items[i] = fsm.EntityType{ID: t.ID, Name: t.Name, Parents: t.Parents}
@@ -48,13 +49,13 @@ func (a *API) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*Res
 	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := Response[client.EntityTypes]{Body: client.EntityTypes{EntityTypes: make([]client.EntityType, len(put.Items))}}
+	out := api.Response[client.EntityTypes]{Body: client.EntityTypes{EntityTypes: make([]client.EntityType, len(put.Items))}}
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			t := v.EntityType(put.Items[i].ID)
 			if t == nil {
-				return GoneAgain("entity type", put.Items[i].ID)
+				return api.GoneAgain("entity type", put.Items[i].ID)
 			}
 			out.Body.EntityTypes[i] = wireEntityType(t)
 		}
@@ -63,24 +64,24 @@ func (a *API) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*Res
 	return &out, err
 }
 
-func (a *API) listCapabilities(ctx context.Context, in *listCatalogInput) (*Response[client.List[client.Capability]], error) {
+func (a *Handlers) listCapabilities(ctx context.Context, in *listCatalogInput) (*api.Response[client.List[client.Capability]], error) {
 	index := a.Applied()
 	items, next, err := a.Machine().ListCapabilities(in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	if s := Caller(ctx).Screen(); s != nil {
+	if s := api.Caller(ctx).Screen(); s != nil {
 		items = slices.DeleteFunc(items, func(c fsm.Capability) bool { return s.Hides(c.ID) })
 		for i := range items {
 			items[i].FromCost = nil // an amount and its rate give the cost
 		}
 	}
-	return &Response[client.List[client.Capability]]{Index: index, Body: ListOf(items, next, wireCapability)}, nil
+	return &api.Response[client.List[client.Capability]]{Index: index, Body: api.ListOf(items, next, wireCapability)}, nil
 }
 
 type putCapabilitiesInput struct{ Body client.Capabilities }
 
-func (a *API) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*Response[client.Capabilities], error) {
+func (a *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*api.Response[client.Capabilities], error) {
 	put := fsm.PutCapabilities{Items: make([]fsm.Capability, len(in.Body.Capabilities))}
 	for i, c := range in.Body.Capabilities {
 		from, err := domainDerivation(i, c.FromCost)
@@ -92,13 +93,13 @@ func (a *API) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*R
 	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := Response[client.Capabilities]{Body: client.Capabilities{Capabilities: make([]client.Capability, len(put.Items))}}
+	out := api.Response[client.Capabilities]{Body: client.Capabilities{Capabilities: make([]client.Capability, len(put.Items))}}
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			c := v.Capability(put.Items[i].ID)
 			if c == nil {
-				return GoneAgain("capability", put.Items[i].ID)
+				return api.GoneAgain("capability", put.Items[i].ID)
 			}
 			out.Body.Capabilities[i] = wireCapability(c)
 		}
@@ -108,7 +109,7 @@ func (a *API) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*R
 }
 
 func wireEntityType(x *fsm.EntityType) client.EntityType {
-	return client.EntityType{ID: x.ID, Name: x.Name, Parents: OrNone(x.Parents)}
+	return client.EntityType{ID: x.ID, Name: x.Name, Parents: api.OrNone(x.Parents)}
 }
 
 func wireCapability(x *fsm.Capability) client.Capability {
@@ -137,7 +138,7 @@ func domainDerivation(i int, x *client.FromCost) (d *fsm.Derivation, err error) 
 	rate := func(field, text string) fsm.CostRate {
 		r, ok := fsm.ParseCostRate(text)
 		if !ok && err == nil {
-			err = InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "is %q; write the units for one dollar as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point", Shown(text))
+			err = api.InvalidField(fmt.Sprintf("capabilities[%d].from_cost.%s", i, field), "is %q; write the units for one dollar as a decimal such as 100 or 0.5, with at most 9 digits on each side of the point", api.Shown(text))
 		}
 		return r
 	}

@@ -1,28 +1,29 @@
-package admin
+package accounts
 
 import (
 	"cmp"
 	"context"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) entityRoutes() {
+func (a *Handlers) entityRoutes() {
 	const path = "/v1/accounts/{account}/entities"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-entities", Tag: "entities",
-		Summary: "List an account's entities by id, the root and archived ones included", Reach: OfAccount, Needs: "entity:read", At: Anywhere}, a.listEntities)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-entities", Tag: "entities",
-		Summary: "Create or change entities, all or none", Reach: OfAccount, Needs: "entity:write", At: InHandler}, a.putEntities)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-entity", Tag: "entities",
-		Summary: "Get an entity", Reach: OfAccount, Needs: "entity:read", At: "path.id"}, a.getEntity)
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/{id}/archive", ID: "archive-entity", Tag: "entities",
-		Summary: "Archive an entity with its subtree", Reach: OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(true))
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/{id}/unarchive", ID: "unarchive-entity", Tag: "entities",
-		Summary: "Restore an archived entity with its subtree", Reach: OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(false))
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
-		Summary: "Move an entity with its subtree to another parent", Reach: OfAccount, Needs: "entity:write", At: "path.id"}, a.moveEntity)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-entities", Tag: "entities",
+		Summary: "List an account's entities by id, the root and archived ones included", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, a.listEntities)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entities", Tag: "entities",
+		Summary: "Create or change entities, all or none", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, a.putEntities)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-entity", Tag: "entities",
+		Summary: "Get an entity", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, a.getEntity)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/archive", ID: "archive-entity", Tag: "entities",
+		Summary: "Archive an entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(true))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/unarchive", ID: "unarchive-entity", Tag: "entities",
+		Summary: "Restore an archived entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(false))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
+		Summary: "Move an entity with its subtree to another parent", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, a.moveEntity)
 }
 
 type listEntitiesInput struct {
@@ -31,19 +32,19 @@ type listEntitiesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listEntities(ctx context.Context, in *listEntitiesInput) (*Response[client.List[client.Entity]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*api.Response[client.List[client.Entity]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := ListPart(ctx, a, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
+	items, next, err := api.ListPart(ctx, a.API, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
 		func(after string, limit int) ([]fsm.Entity, string, error) {
 			return a.Machine().ListEntities(in.Account, after, limit)
 		})
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Entity]]{Index: index, Body: ListOf(items, next, wireEntity)}, nil
+	return &api.Response[client.List[client.Entity]]{Index: index, Body: api.ListOf(items, next, wireEntity)}, nil
 }
 
 type putEntitiesInput struct {
@@ -51,11 +52,11 @@ type putEntitiesInput struct {
 	Body    client.Entities
 }
 
-func (a *API) putEntities(ctx context.Context, in *putEntitiesInput) (*Response[client.Entities], error) {
+func (a *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.Response[client.Entities], error) {
 	put := fsm.PutEntities{Account: in.Account, Items: make([]fsm.Entity, len(in.Body.Entities))}
 	for i, e := range in.Body.Entities {
 		put.Items[i] = fsm.Entity{
-			Account: in.Account, ID: e.ID, Type: e.Type, Parent: OrEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
+			Account: in.Account, ID: e.ID, Type: e.Type, Parent: api.OrEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
 		}
 	}
 	if err := a.allowEntities(ctx, &put); err != nil {
@@ -64,13 +65,13 @@ func (a *API) putEntities(ctx context.Context, in *putEntitiesInput) (*Response[
 	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := Response[client.Entities]{Body: client.Entities{Entities: make([]client.Entity, len(put.Items))}}
+	out := api.Response[client.Entities]{Body: client.Entities{Entities: make([]client.Entity, len(put.Items))}}
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			e := v.Entity(in.Account, put.Items[i].ID)
 			if e == nil {
-				return GoneAgain("entity", put.Items[i].ID)
+				return api.GoneAgain("entity", put.Items[i].ID)
 			}
 			out.Body.Entities[i] = wireEntity(e)
 		}
@@ -81,7 +82,7 @@ func (a *API) putEntities(ctx context.Context, in *putEntitiesInput) (*Response[
 
 // allowEntities judges a write of entities. One that exists belongs to the tier above it, and a new one to
 // the tier that it will hang below.
-func (a *API) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
+func (a *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	fresh := map[string]string{} // parents of new entities
 	var changed, parents []string
 	a.Machine().View(func(v *fsm.View) {
@@ -104,12 +105,12 @@ func (a *API) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	return a.AllowBelow(ctx, put.Account, "entity:write", parents...)
 }
 
-func (a *API) getEntity(_ context.Context, in *ObjectInput) (*Response[client.Entity], error) {
+func (a *Handlers) getEntity(_ context.Context, in *api.ObjectInput) (*api.Response[client.Entity], error) {
 	return a.readEntity(in.Account, in.ID)
 }
 
-func (a *API) archive(archived bool) func(context.Context, *ObjectInput) (*Response[client.Entity], error) {
-	return func(ctx context.Context, in *ObjectInput) (*Response[client.Entity], error) {
+func (a *Handlers) archive(archived bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Entity], error) {
+	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Entity], error) {
 		if err := a.Propose(ctx, fsm.ArchiveEntity{Account: in.Account, ID: in.ID, Archived: archived}); err != nil {
 			return nil, err
 		}
@@ -123,7 +124,7 @@ type moveEntityInput struct {
 	Body    client.MoveEntity
 }
 
-func (a *API) moveEntity(ctx context.Context, in *moveEntityInput) (*Response[client.Entity], error) {
+func (a *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Response[client.Entity], error) {
 	if err := a.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
 		return nil, err
 	}
@@ -133,15 +134,15 @@ func (a *API) moveEntity(ctx context.Context, in *moveEntityInput) (*Response[cl
 	return a.readEntity(in.Account, in.ID)
 }
 
-func (a *API) readEntity(account, id string) (*Response[client.Entity], error) {
-	var out Response[client.Entity]
+func (a *Handlers) readEntity(account, id string) (*api.Response[client.Entity], error) {
+	var out api.Response[client.Entity]
 	index, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		e := v.Entity(account, id)
 		if e == nil {
-			return NoEntity(account, id)
+			return api.NoEntity(account, id)
 		}
 		out.Body = wireEntity(e)
 		return nil
@@ -152,8 +153,8 @@ func (a *API) readEntity(account, id string) (*Response[client.Entity], error) {
 
 func wireEntity(x *fsm.Entity) client.Entity {
 	e := client.Entity{
-		ID: x.ID, Type: x.Type, Parent: OrNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
-		CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
+		ID: x.ID, Type: x.Type, Parent: api.OrNull(x.Parent), Name: x.Name, Metadata: x.Metadata, Archived: x.Archived,
+		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
 	if e.Metadata == nil {
 		e.Metadata = map[string]string{}

@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"context"
@@ -8,15 +8,16 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) erasureRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/erasures", ID: "erase-person", Tag: "accounts",
+func (a *Handlers) erasureRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/erasures", ID: "erase-person", Tag: "accounts",
 		Summary: "Erase a member or an end user from every node, permanently; amounts and hashes stay. With dry_run, only say what would be removed and what would remain",
-		Reach:   OfAccount, Needs: people.PersonErase}, a.erase)
+		Reach:   api.OfAccount, Needs: people.PersonErase}, a.erase)
 }
 
 type eraseInput struct {
@@ -25,7 +26,7 @@ type eraseInput struct {
 }
 
 // erase answers with the plan of a moment before its entry. The audit entry has the counts of the entry itself.
-func (a *API) erase(ctx context.Context, in *eraseInput) (*Response[client.Erasure], error) {
+func (a *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
 	if err := a.Machine().Version().Admits(c); err != nil {
 		return nil, err
@@ -35,7 +36,7 @@ func (a *API) erase(ctx context.Context, in *eraseInput) (*Response[client.Erasu
 		return nil, err
 	}
 	// The state knows only the reservations that are rows. Nodes know those on their leases.
-	_, balances, err := a.BalancesOf(ctx, preview.Budgets)
+	_, balances, err := a.budgets.BalancesOf(ctx, preview.Budgets)
 	if err != nil {
 		return nil, err
 	}
@@ -52,18 +53,18 @@ func (a *API) erase(ctx context.Context, in *eraseInput) (*Response[client.Erasu
 			}
 		}
 	})
-	out := wireErasure(&preview, strings.HasPrefix(c.Subject, MemberPrefix))
+	out := wireErasure(&preview, strings.HasPrefix(c.Subject, api.MemberPrefix))
 	if out.DryRun = in.Body.DryRun; !out.DryRun {
 		if err := a.Propose(ctx, c); err != nil {
 			return nil, err
 		}
 		out.ID = c.ID
 	}
-	return &Response[client.Erasure]{Index: a.Applied(), Body: out}, nil
+	return &api.Response[client.Erasure]{Index: a.Applied(), Body: out}, nil
 }
 
 func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
-	out := client.Erasure{Pseudonym: OrNull(p.Pseudonym), Removed: map[string]int64{}, ClearLines: p.ClearLines, ClearEntries: p.ClearEntries}
+	out := client.Erasure{Pseudonym: api.OrNull(p.Pseudonym), Removed: map[string]int64{}, ClearLines: p.ClearLines, ClearEntries: p.ClearEntries}
 	for kind, n := range p.Removed {
 		out.Removed[kind] = int64(n)
 	}
@@ -82,7 +83,7 @@ func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
 }
 
 // pseudonymize returns the change of an account's setting, or nil if the request has none.
-func (a *API) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
+func (a *Handlers) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
 	if subjects == nil || len(*subjects) == 0 && !a.Machine().Names(account).Used() {
 		return nil, nil // so a request that asks for nothing new also works during an upgrade
 	}

@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"encoding/json"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
@@ -25,9 +27,9 @@ const (
 )
 
 // usedBy records an event of a member and an end user, which charges the budgets that they have at the root.
-func (p *Plane) usedBy(account, id, member, endUser, model string, usd int64, at time.Time) {
+func usedBy(p *admintest.Plane, account, id, member, endUser, model string, usd int64, at time.Time) {
 	e := fsm.Event{
-		Account: account, ID: id, Hash: TokenDigest(id), Member: member, Model: model, Chain: []string{account},
+		Account: account, ID: id, Hash: api.TokenDigest(id), Member: member, Model: model, Chain: []string{account},
 		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
 	}
 	if endUser != "" {
@@ -45,9 +47,9 @@ func (p *Plane) usedBy(account, id, member, endUser, model string, usd int64, at
 }
 
 // itemTexts returns the items of a list as texts.
-func (p *Plane) itemTexts(path string, text func(item json.RawMessage) string) (all []string) {
+func itemTexts(p *admintest.Plane, path string, text func(item json.RawMessage) string) (all []string) {
 	for after := ""; ; {
-		page := Decoded[client.List[json.RawMessage]](p.T.(*testing.T), p.Must("GET", path+after, "").Body)
+		page := admintest.Decoded[client.List[json.RawMessage]](p.T.(*testing.T), p.Must("GET", path+after, "").Body)
 		for _, item := range page.Items {
 			all = append(all, text(item))
 		}
@@ -60,7 +62,7 @@ func (p *Plane) itemTexts(path string, text func(item json.RawMessage) string) (
 
 // Three accounts get the same events. One has names, one has pseudonyms, and one changes its mind again and again.
 func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/accounts/always", `{"name":"Always","pseudonymize":["member","end_user"]}`)
 	p.Must("PUT", "/v1/accounts/mixed", `{"name":"Mixed"}`)
 	members, users := []string{"", "ada@acme.test", "bo@acme.test", "ü@acme.test"}, []string{"", "u-1", "u 2", "~x", "äsa"}
@@ -72,29 +74,29 @@ func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
 		member, user, model := members[rng.IntN(len(members))], users[rng.IntN(len(users))], []string{"a", "b", "c"}[rng.IntN(3)]
 		at := today.Add(-time.Duration(1+rng.IntN(150)) * time.Minute)
 		for _, account := range []string{"acme", "always", "mixed"} {
-			p.usedBy(account, fmt.Sprint("e", i), member, user, model, int64(1+i), at)
+			usedBy(p, account, fmt.Sprint("e", i), member, user, model, int64(1+i), at)
 		}
 	}
 	span := fmt.Sprintf("from=%s&to=%s", today.Add(-24*time.Hour).Format(time.RFC3339), today.Format(time.RFC3339))
 	asText := func(item json.RawMessage) string { return string(item) }
 	namedLine := func(item json.RawMessage) string {
-		l := Decoded[client.LedgerLine](t, item)
+		l := admintest.Decoded[client.LedgerLine](t, item)
 		name := func(stored string) string {
 			if named, ok := l.Names[stored]; ok {
 				return named
 			}
 			return stored
 		}
-		return fmt.Sprint(l.Seq, name(OrEmpty(l.Member)), " ", name(l.Subjects["end_user"]))
+		return fmt.Sprint(l.Seq, name(api.OrEmpty(l.Member)), " ", name(l.Subjects["end_user"]))
 	}
 	for _, filter := range []string{"", "&member=ada@acme.test", "&member=%C3%BC@acme.test", "&subject=end_user:u+2", "&member=bo@acme.test&subject=end_user:%C3%A4sa", "&member=nobody"} {
 		compare := func(path string, ordered bool, text func(json.RawMessage) string) {
-			want := p.itemTexts("/v1/accounts/acme/"+path+filter, text)
+			want := itemTexts(p, "/v1/accounts/acme/"+path+filter, text)
 			if len(want) == 0 != strings.Contains(filter, "nobody") {
 				t.Fatalf("%s%s has %d items", path, filter, len(want))
 			}
 			for _, account := range []string{"always", "mixed"} {
-				got := p.itemTexts("/v1/accounts/"+account+"/"+path+filter, text)
+				got := itemTexts(p, "/v1/accounts/"+account+"/"+path+filter, text)
 				if !ordered {
 					slices.Sort(want)
 					slices.Sort(got)
@@ -126,17 +128,17 @@ func TestReportsAndFiltersAreTheSameWithPseudonyms(t *testing.T) {
 }
 
 func TestAnOldValueThatLooksLikeAPseudonymGetsNobodysName(t *testing.T) {
-	p := NewPlane(t)
-	p.usedBy("acme", "old", "", "~1", "m", 1, time.Now())
+	p := admintest.NewPlane(t)
+	usedBy(p, "acme", "old", "", "~1", "m", 1, time.Now())
 	p.Must("PUT", "/v1/accounts/acme", peoplePseudonyms)
-	p.usedBy("acme", "new", "", "jane", "m", 1, time.Now())
+	usedBy(p, "acme", "new", "", "jane", "m", 1, time.Now())
 	if got := p.Must("GET", "/v1/accounts/acme/ledger?subject=end_user:jane", "").Items("event_id"); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("jane has the events %q", got)
 	}
 }
 
 // inState returns which of some texts any row of the replicated state has.
-func (p *Plane) inState(texts ...string) []string {
+func inState(p *admintest.Plane, texts ...string) []string {
 	found, err := filesearch.In("state", p.Must("POST", "/v1/cluster/backup", "").Body, texts...)
 	if err != nil {
 		p.T.Fatal(err)
@@ -145,12 +147,12 @@ func (p *Plane) inState(texts ...string) []string {
 }
 
 // useEverywhere makes a member with an address, and puts the address in every place that takes one. It returns the member's id.
-func (f *Front) useEverywhere(email string) (member string) {
+func useEverywhere(f *admintest.Front, email string) (member string) {
 	const account = "/v1/accounts/acme"
 	with := func(body string) string { return strings.ReplaceAll(body, "EMAIL", email) }
 	f.Join("owner@acme.test")
 	her := f.NewBrowser()
-	her.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Marguerite Marked","password":%q}`, f.Invite(email, "owner", "acme"), GoodPassword))
+	her.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Marguerite Marked","password":%q}`, f.Invite(email, "owner", "acme"), admintest.GoodPassword))
 	member = her.Must(0, "GET", account+"/me", "").JSON["member"].(map[string]any)["id"].(string)
 	her.Must(0, "POST", "/v1/me/tokens", with(`{"name":"of EMAIL","account":"acme","permissions":["key:read"]}`))
 	her.Must(0, "PUT", "/v1/accounts/acme", `{"name":"Acme Inc."}`)
@@ -171,16 +173,16 @@ func (f *Front) useEverywhere(email string) (member string) {
 	if r := f.Call(f.Root, "POST", account+"/members", with(`{"email":"EMAIL","roles":[{"role":"owner","entity":"acme"}]}`)); r.Status != 409 {
 		f.T.Fatalf("a second invitation: %d %s", r.Status, r.Body)
 	}
-	f.usedBy("acme", "e1", email, email, "m", 6, time.Now())
-	f.usedBy("acme", "e2", strings.ToUpper(email), "", "m", 1, time.Now())
+	usedBy(f.Plane, "acme", "e1", email, email, "m", 6, time.Now())
+	usedBy(f.Plane, "acme", "e2", strings.ToUpper(email), "", "m", 1, time.Now())
 	return member
 }
 
 func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 	const email = "marked@acme.test"
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Must("PUT", "/v1/accounts/acme", peoplePseudonyms)
-	member := f.useEverywhere(email)
+	member := useEverywhere(f, email)
 	for _, path := range []string{"ledger", "alerts?event=budget.*", "alerts?event=request.*", "audit?action=assignment.put", "audit?action=request.create"} {
 		if r := f.Must("GET", "/v1/accounts/acme/"+path, ""); !strings.Contains(string(r.Body), email) {
 			t.Errorf("%s does not show the name: %s", path, r.Body)
@@ -193,11 +195,11 @@ func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 	f.Must("DELETE", "/v1/accounts/acme/members/"+member, "")
 	ledger := f.Must("GET", "/v1/accounts/acme/ledger", "").Items("hash")
 
-	dry := Decoded[client.Erasure](t, f.Must("POST", erasures, strings.Replace(asMember, "{", `{"dry_run":true,`, 1)).Body)
-	if len(f.inState(email)) == 0 || dry.ID != "" {
+	dry := admintest.Decoded[client.Erasure](t, f.Must("POST", erasures, strings.Replace(asMember, "{", `{"dry_run":true,`, 1)).Body)
+	if len(inState(f.Plane, email)) == 0 || dry.ID != "" {
 		t.Fatalf("the dry run has erased: %+v", dry)
 	}
-	done := Decoded[client.Erasure](t, f.Must("POST", erasures, asMember).Body)
+	done := admintest.Decoded[client.Erasure](t, f.Must("POST", erasures, asMember).Body)
 	dry.ID, dry.DryRun = done.ID, false
 	if diff := cmp.Diff(dry, done); diff != "" {
 		t.Errorf("(-dry run +erasure):\n%s", diff)
@@ -207,7 +209,7 @@ func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 		t.Errorf("%+v; removed (-want +got):\n%s", done, diff)
 	}
 	f.Must("POST", erasures, `{"subject":"end_user:`+email+`"}`)
-	if found := f.inState(email, "Marguerite"); len(found) > 0 {
+	if found := inState(f.Plane, email, "Marguerite"); len(found) > 0 {
 		t.Errorf("the state still has %q", found)
 	}
 
@@ -220,10 +222,10 @@ func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 	if r := f.Must("GET", "/v1/accounts/acme/audit?action=person.erase&target="+done.ID, ""); !strings.Contains(string(r.Body), `"pseudonym":"`+*done.Pseudonym+`"`) {
 		t.Errorf("the erasure's audit entry: %s", r.Body)
 	}
-	if allow := Decoded[client.Policy](t, f.Must("GET", "/v1/accounts/acme/policies/only", "").Body).Members.Allow; len(allow) != 1 {
+	if allow := admintest.Decoded[client.Policy](t, f.Must("GET", "/v1/accounts/acme/policies/only", "").Body).Members.Allow; len(allow) != 1 {
 		t.Errorf("a policy that allowed only her now allows %q", allow)
 	}
-	if r := f.NewBrowser().Do(0, "POST", "/v1/sessions", CredentialsOf(email, GoodPassword, "")); r.Status < 400 {
+	if r := f.NewBrowser().Do(0, "POST", "/v1/sessions", admintest.CredentialsOf(email, admintest.GoodPassword, "")); r.Status < 400 {
 		t.Errorf("she signs in: %s", r.Body)
 	}
 	if again := f.Must("POST", "/v1/accounts/acme/members", `{"email":"`+email+`"}`).JSON["id"]; again == member {
@@ -233,12 +235,12 @@ func TestAnErasedAddressIsInNoRowOfTheState(t *testing.T) {
 
 func TestAnErasureWithoutPseudonymsSaysWhatRemains(t *testing.T) {
 	const email = "marked@acme.test"
-	f := NewFront(t)
-	f.Must("DELETE", "/v1/accounts/acme/members/"+f.useEverywhere(email), "")
+	f := admintest.NewFront(t)
+	f.Must("DELETE", "/v1/accounts/acme/members/"+useEverywhere(f, email), "")
 	f.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"`+email+`","type":"user"}]}`)
 	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
 	f.Must("POST", "/v1/accounts/other/members", `{"email":"`+email+`"}`)
-	x := Decoded[client.Erasure](t, f.Must("POST", erasures, `{"subject":"member:`+email+`"}`).Body)
+	x := admintest.Decoded[client.Erasure](t, f.Must("POST", erasures, `{"subject":"member:`+email+`"}`).Body)
 	if x.Pseudonym != nil || x.ClearLines != 2 || x.ClearEntries < 10 || !strings.Contains(x.Remaining[2], "entity "+email) {
 		t.Errorf("%+v", x)
 	}
@@ -262,12 +264,12 @@ func TestAnErasureWithoutPseudonymsSaysWhatRemains(t *testing.T) {
 }
 
 func TestOnlyAnOwnerErasesAndNotWhileCallsRun(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	owner, body := f.Join("owner@acme.test"), `{"subject":"end_user:u-17"}`
 	all, _ := json.Marshal(people.Permissions)
 	f.Must("PUT", "/v1/accounts/acme/roles/deputy", `{"name":"Deputy","tier":"account","permissions":`+string(all)+`}`)
 	deputy := f.NewBrowser()
-	deputy.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Bo","password":%q}`, f.Invite("bo@acme.test", "deputy", "acme"), GoodPassword))
+	deputy.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Bo","password":%q}`, f.Invite("bo@acme.test", "deputy", "acme"), admintest.GoodPassword))
 	if r := deputy.Do(0, "POST", erasures, body); r.Status != 403 {
 		t.Errorf("a role with every other permission: %d %s", r.Status, r.Body)
 	}
@@ -287,7 +289,7 @@ func TestOnlyAnOwnerErasesAndNotWhileCallsRun(t *testing.T) {
 		t.Errorf("with a reservation on a node's lease: %d %s", r.Status, r.Body)
 	}
 	clear(f.Reserved)
-	if x := Decoded[client.Erasure](t, owner.Must(0, "POST", erasures, body).Body); x.Removed["budgets"] != 1 {
+	if x := admintest.Decoded[client.Erasure](t, owner.Must(0, "POST", erasures, body).Body); x.Removed["budgets"] != 1 {
 		t.Errorf("%+v", x)
 	}
 }

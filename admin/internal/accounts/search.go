@@ -1,4 +1,4 @@
-package admin
+package accounts
 
 import (
 	"context"
@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) searchRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/search", ID: "search", Tag: "entities",
-		Summary: "Search entities and keys by part of their id or name, and events by id; best matches first", Reach: OfAccount, Needs: "entity:read", At: Anywhere}, a.search)
+func (a *Handlers) searchRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/search", ID: "search", Tag: "entities",
+		Summary: "Search entities and keys by part of their id or name, and events by id; best matches first", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, a.search)
 }
 
 type searchInput struct {
@@ -22,16 +23,16 @@ type searchInput struct {
 	Limit   int    `query:"limit" minimum:"1" maximum:"100" default:"20"`
 }
 
-func (a *API) search(ctx context.Context, in *searchInput) (*Response[client.List[client.Found]], error) {
+func (a *Handlers) search(ctx context.Context, in *searchInput) (*api.Response[client.List[client.Found]], error) {
 	text := strings.TrimSpace(in.Text)
 	if text == "" {
-		return nil, InvalidField("text", "is missing: a part of an entity's id or name, or an event's id")
+		return nil, api.InvalidField("text", "is missing: a part of an entity's id or name, or an event's id")
 	}
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.List[client.Found]]{Index: index, Body: client.List[client.Found]{Items: []client.Found{}}}
+	out := &api.Response[client.List[client.Found]]{Index: index, Body: client.List[client.Found]{Items: []client.Found{}}}
 	if there, err := a.hasEvent(ctx, in.Account, text); err != nil {
 		return nil, err
 	} else if there && a.seesEvent(ctx, in.Account, text) {
@@ -42,21 +43,21 @@ func (a *API) search(ctx context.Context, in *searchInput) (*Response[client.Lis
 		if f.Entity.Type == fsm.TypeKey {
 			kind = "key"
 		}
-		out.Body.Items = append(out.Body.Items, client.Found{Kind: kind, ID: f.Entity.ID, Type: f.Entity.Type, Name: f.Entity.Name, Path: OrNone(f.Above)})
+		out.Body.Items = append(out.Body.Items, client.Found{Kind: kind, ID: f.Entity.ID, Type: f.Entity.Type, Name: f.Entity.Name, Path: api.OrNone(f.Above)})
 	}
 	return out, nil
 }
 
 // found finds the entities that the caller may read.
-func (a *API) found(ctx context.Context, account, text string, limit int) []fsm.Found {
+func (a *Handlers) found(ctx context.Context, account, text string, limit int) []fsm.Found {
 	whole := false
-	a.Machine().View(func(v *fsm.View) { whole = Sees(ctx, v, account, "entity:read") == nil })
+	a.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, account, "entity:read") == nil })
 	if whole {
 		return a.Machine().FindEntities(account, text, limit)
 	}
-	all := a.Machine().FindEntities(account, text, PageMax) // of which some may be his
+	all := a.Machine().FindEntities(account, text, api.PageMax) // of which some may be his
 	a.Machine().View(func(v *fsm.View) {
-		if see := Sees(ctx, v, account, "entity:read"); see != nil {
+		if see := api.Sees(ctx, v, account, "entity:read"); see != nil {
 			all = slices.DeleteFunc(all, func(f fsm.Found) bool { return !see(f.Entity.ID) })
 		}
 	})
@@ -67,7 +68,7 @@ func (a *API) found(ctx context.Context, account, text string, limit int) []fsm.
 const sealedSearchWait = time.Second
 
 // hasEvent reports whether the ledger has an event. The ledger's own filter searches further, and names a segment that it cannot read.
-func (a *API) hasEvent(ctx context.Context, account, id string) (bool, error) {
+func (a *Handlers) hasEvent(ctx context.Context, account, id string) (bool, error) {
 	if _, _, there, err := a.Machine().Event(account, id); there || err != nil {
 		return there, err
 	}
@@ -78,10 +79,10 @@ func (a *API) hasEvent(ctx context.Context, account, id string) (bool, error) {
 }
 
 // seesEvent reports whether the caller may read an event: one that is charged to his part of the account.
-func (a *API) seesEvent(ctx context.Context, account, id string) (ok bool) {
+func (a *Handlers) seesEvent(ctx context.Context, account, id string) (ok bool) {
 	lines, _, err := a.Machine().ListLedger(account, fsm.LedgerFilter{EventID: id}, 0, 1)
 	a.Machine().View(func(v *fsm.View) {
-		see := Sees(ctx, v, account, "ledger:read")
+		see := api.Sees(ctx, v, account, "ledger:read")
 		ok = see == nil || err == nil && len(lines) > 0 && slices.ContainsFunc(lines[0].Event.Chain, see)
 	})
 	return ok

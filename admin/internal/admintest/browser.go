@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
@@ -22,10 +23,11 @@ import (
 type Front struct {
 	*Plane
 	Nodes   []*httptest.Server
-	Configs []Config
+	Configs []api.Config
 }
 
-func NewFront(t testing.TB, adjust ...func(*Outside)) *Front {
+// NewFront starts the nodes. adjust changes how each reaches the outside.
+func NewFront(t testing.TB, adjust ...func(*api.Outside)) *Front {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "master")
 	if err := os.WriteFile(path, vault.NewMasterKey(), 0o600); err != nil {
@@ -38,12 +40,12 @@ func NewFront(t testing.TB, adjust ...func(*Outside)) *Front {
 	f := &Front{Plane: NewPlane(t)}
 	for range 3 {
 		c := f.Config()
-		c.Vault = NewVault(f.Machine, master)
-		c.Outside = Outside{PublicURL: "http://localhost:7080", Allow: outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}}
+		c.Vault = api.NewVault(f.Machine, master)
+		c.Outside = api.Outside{PublicURL: "http://localhost:7080", Allow: outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}}
 		for _, f := range adjust {
 			f(&c.Outside)
 		}
-		s := httptest.NewServer(New(c))
+		s := httptest.NewServer(NewHandler(c))
 		t.Cleanup(s.Close)
 		f.Nodes, f.Configs = append(f.Nodes, s), append(f.Configs, c)
 	}
@@ -57,6 +59,7 @@ type Person struct {
 	Jar http.CookieJar
 }
 
+// NewBrowser returns a browser without cookies.
 func (f *Front) NewBrowser() *Person {
 	jar, err := cookiejar.New(nil)
 	if err != nil {
@@ -98,8 +101,10 @@ func (p *Person) Must(node int, method, path, body string) Reply {
 	return r
 }
 
+// GoodPassword is the password of everybody who joins.
 const GoodPassword = "correct horse battery staple"
 
+// CredentialsOf returns the body of a sign-in.
 func CredentialsOf(email, password, code string) string {
 	b, _ := json.Marshal(map[string]string{"email": email, "password": password, "code": code})
 	return string(b)
@@ -121,6 +126,7 @@ func (f *Front) Join(email string) *Person {
 	return p
 }
 
+// SetupOf returns the body that completes the setup.
 func SetupOf(secret, email string) string {
 	return fmt.Sprintf(`{"token":%q,"account":"initech","account_name":"Initech","name":"Ada","email":%q,"password":%q}`, secret, email, GoodPassword)
 }

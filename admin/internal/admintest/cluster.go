@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"context"
@@ -46,6 +46,7 @@ func (c *FakeCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Bod
 	return c.Apply(actor, body)
 }
 
+// Apply commits a command without the hooks and the lock.
 func (c *FakeCluster) Apply(actor fsm.Actor, body fsm.Body) (uint64, error) {
 	id := ulid.Make().String()
 	if _, hot := body.(fsm.Reconcile); hot {
@@ -79,18 +80,21 @@ func (c *FakeCluster) Barrier(ctx context.Context) (uint64, error) {
 	return c.Index, c.fail
 }
 
+// SetBarrier has each barrier call f first.
 func (c *FakeCluster) SetBarrier(f func()) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.barrier = f
 }
 
+// SetPropose has each proposal call f first.
 func (c *FakeCluster) SetPropose(f func()) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
 	c.propose = f
 }
 
+// SetFail has the cluster answer with an error, or with nil work again.
 func (c *FakeCluster) SetFail(err error) {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
@@ -133,6 +137,7 @@ func (c *FakeCluster) TransferLeadership(ctx context.Context, to string) error {
 	return c.fail
 }
 
+// OpenMachine returns an empty state machine with all modules.
 func OpenMachine(t testing.TB) *fsm.Machine {
 	t.Helper()
 	m, err := fsm.Open(t.TempDir(), fsm.Options{Logger: slog.New(slog.DiscardHandler), Modules: modules.All()})

@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
 // openAPI is what conforms reads of the OpenAPI document.
@@ -48,7 +50,7 @@ func (s *schema) UnmarshalJSON(data []byte) error {
 
 var documented = sync.OnceValue(func() *openAPI {
 	doc := &openAPI{mux: http.NewServeMux()}
-	if err := json.Unmarshal(Document(), doc); err != nil {
+	if err := json.Unmarshal(document(), doc); err != nil {
 		panic(err)
 	}
 	for path, item := range doc.Paths {
@@ -138,7 +140,7 @@ func (s *schema) strayNulls(v any, at string) (found []string) {
 // FetchDocument fetches /openapi.json.
 func FetchDocument(t *testing.T) map[string]any {
 	t.Helper()
-	a := New(Config{Machine: OpenMachine(t)})
+	a := NewHandler(api.Config{Machine: OpenMachine(t)})
 	rec := httptest.NewRecorder()
 	a.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))
 	if rec.Code != http.StatusOK {

@@ -1,8 +1,9 @@
-package admin
+package admintest
 
 import (
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -37,13 +38,14 @@ func (p *Plane) Settle(id string, a fsm.Assignment, amount int64) {
 	at := time.Now().UnixMilli()
 	start, _ := a.Cadence.Period(at)
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{a.Entity}, Chain: []string{a.Entity, "acme"},
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{a.Entity}, Chain: []string{a.Entity, "acme"},
 		Model: "gpt-4o", Usage: []fsm.Quantity{{Capability: a.Capability, Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
 		Metadata: map[string]string{"trace": "a,b\n\"c\""},
 		Charges:  []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: amount}},
 	}}}}})
 }
 
+// SellCredits is the body that defines credits as derived from cost.
 const SellCredits = `{"capabilities":[{"id":"credits","unit":"credit","from_cost":{"rate":"7654321"}}]}`
 
 // CreditBudget gives an entity a budget of output tokens that takes credit grants, and returns its id.
@@ -81,6 +83,8 @@ func (p *Plane) Used(id, at, model string, usd int64) {
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
 }
 
+// EachMember is the body of a daily default budget for members.
 const EachMember = `{"subject":"member","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`
 
+// RequestsPath has acme's requests for more.
 const RequestsPath = "/v1/accounts/acme/requests"

@@ -1,10 +1,11 @@
-package admin
+package admintest
 
 import (
 	"fmt"
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -18,7 +19,7 @@ func (p *Plane) enroll(account, member string, person people.Person, grants ...p
 		p.Apply(people.Body(people.SetRoles{By: people.Cluster, Account: account, Member: member, Grants: grants}))
 		return
 	}
-	_, digest := NewSecret("")
+	_, digest := api.NewSecret("")
 	p.Apply(people.Body(people.Invite{
 		By: people.Cluster, Account: account, Member: member, Person: person, Grants: grants,
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: fsm.Forever},
@@ -29,7 +30,7 @@ func (p *Plane) enroll(account, member string, person people.Person, grants ...p
 // TokenOf returns the secret of a new personal token of a member. It has only some permissions, or else all that the member has.
 func (p *Plane) TokenOf(account, member string, only ...people.Permission) string {
 	p.T.Helper()
-	secret, digest := NewToken()
+	secret, digest := api.NewToken()
 	command := people.MakeToken{By: people.By{ID: member}, Token: people.Token{Digest: digest, ID: "tok_" + ulid.Make().String(), Account: account, Name: "test", Permissions: only}}
 	p.Machine.View(func(v *fsm.View) {
 		s := people.Of(v)

@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"encoding/json"
@@ -86,6 +86,7 @@ type Operation struct {
 	Queries                  []string
 }
 
+// Operations returns all operations below /v1, sorted.
 func (w *Walk) Operations(t *testing.T) (all []Operation) {
 	doc := FetchDocument(t)
 	w.schemas = doc["components"].(map[string]any)["schemas"].(map[string]any)

@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -44,6 +45,7 @@ type Plane struct {
 	Silent   int // how many more times a node does not answer
 }
 
+// LockedBuffer collects a log.
 type LockedBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -79,9 +81,9 @@ func PlaneOver(t testing.TB, m *fsm.Machine, listen func(net.Listener) net.Liste
 	}
 	p.Apply(fsm.PutAccount{ID: "acme", Name: "Acme"})
 	p.Root = p.Token(fsm.RoleRoot, "")
-	h := New(p.Config())
+	h := NewHandler(p.Config())
 	p.Server = httptest.NewUnstartedServer(h)
-	p.Server.Config = NewServer(h)
+	p.Server.Config = api.NewServer(h)
 	p.Server.Listener = listen(p.Server.Listener)
 	p.Server.Start()
 	t.Cleanup(p.Server.Close)
@@ -90,8 +92,8 @@ func PlaneOver(t testing.TB, m *fsm.Machine, listen func(net.Listener) net.Liste
 }
 
 // Config is that of the plane's node.
-func (p *Plane) Config() Config {
-	return Config{
+func (p *Plane) Config() api.Config {
+	return api.Config{
 		Cluster: p.Cluster, Machine: p.Machine, NodeName: "n1",
 		Reserved: func(_ context.Context, keys []fsm.BudgetKey) ([]int64, error) {
 			p.Mu.Lock()
@@ -146,7 +148,7 @@ func (p *Plane) Apply(body fsm.Body) uint64 {
 // Token makes a token and returns its secret.
 func (p *Plane) Token(role fsm.Role, account string) string {
 	p.T.Helper()
-	secret, digest := NewToken()
+	secret, digest := api.NewToken()
 	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_" + ulid.Make().String(), Name: string(role), Role: role, Account: account, Digest: digest}})
 	return secret
 }
@@ -157,6 +159,7 @@ func (p *Plane) Call(token, method, path, body string) Reply {
 	return p.CallWith(token, method, path, body, nil)
 }
 
+// CallWith is Call with more headers.
 func (p *Plane) CallWith(token, method, path, body string, header map[string]string) Reply {
 	p.T.Helper()
 	req, err := http.NewRequest(method, p.Server.URL+path, strings.NewReader(body))

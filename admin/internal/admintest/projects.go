@@ -1,10 +1,11 @@
-package admin
+package admintest
 
 import (
 	"fmt"
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -19,6 +20,7 @@ type Walk struct {
 	Victims map[string]string // ids of what belongs to zebra, by the part of a path before them
 }
 
+// NewWalk starts a control plane and fills it.
 func NewWalk(t *testing.T) *Walk {
 	p := NewPlane(t)
 	w := &Walk{Plane: p, Victims: map[string]string{"accounts": "acme", "entities": "zebra-user", "statements": "2026-01", "nodes": "n2"}}
@@ -37,7 +39,7 @@ func NewWalk(t *testing.T) *Walk {
 	w.Victims["roles"] = "keeper"
 	w.Victims["members"] = p.Must("POST", "/v1/accounts/acme/members", `{"email":"quagga@acme.test","name":"quagga","roles":[{"role":"keeper","entity":"zebra"}]}`).JSON["id"].(string)
 	w.Victims["tokens"] = "tok_zebra"
-	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: TokenDigest("zebra")}})
+	p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_zebra", Name: "quagga", Role: fsm.RoleAdmin, Account: "acme", Digest: api.TokenDigest("zebra")}})
 	w.Event("zebra-event", "quagga", "zebra-user", "zebra", "eng", "acme")
 	at := time.Now().UnixMilli()
 	p.Refusals = []enforcer.NodeRefusal{{Node: 1, Refusal: enforcer.Refusal{At: at, Code: "frozen", Entities: []string{"zebra-user"}, Model: "quagga", Detail: "quagga"}}}
@@ -48,7 +50,7 @@ func NewWalk(t *testing.T) *Walk {
 func (w *Walk) Event(id, model string, chain ...string) {
 	at := time.Now().UnixMilli()
 	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: chain[:1], Chain: chain, Model: model,
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: chain[:1], Chain: chain, Model: model,
 		Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}, At: at, ReceivedAt: at, Node: 1, Metadata: map[string]string{"model": model},
 	}}}}})
 }
@@ -57,7 +59,7 @@ func (w *Walk) Event(id, model string, chain ...string) {
 func (w *Walk) Colleague(name, entity string) (member, budget string) {
 	email := name + "@acme.test"
 	member = w.Must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).JSON["id"].(string)
-	w.Apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, TokenDigest(name), access.Seed{name[0]})))
+	w.Apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, api.TokenDigest(name), access.Seed{name[0]})))
 	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
 	w.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
 	w.Machine.View(func(v *fsm.View) {
@@ -72,13 +74,14 @@ func (w *Walk) Colleague(name, entity string) (member, budget string) {
 func (w *Walk) Spent(email, model string, usd int64, daysAgo int) {
 	at, id := time.Now().AddDate(0, 0, -daysAgo).UnixMilli(), fmt.Sprint(email, model, usd, daysAgo)
 	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: id, Hash: TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
 		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
 	}}}}})
 }
 
+// Holders returns what makes requests as a gateway hands them on.
 func (w *Walk) Holders(t *testing.T) holders {
-	serve := Holders(w.Config())
+	serve := NewHolders(w.Config())
 	return func(key, method, path, body string) client.HolderResponse {
 		return serve(t.Context(), "", client.HolderRequest{Key: key, IP: "192.0.2.1", Method: method, Target: client.HolderPrefix + path, Body: []byte(body)})
 	}

@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"encoding/json"
@@ -45,6 +45,7 @@ func WantStatus(t *testing.T, what string, r Reply, status int) {
 	}
 }
 
+// Decode reads the JSON of a reply.
 func Decode(t *testing.T, r Reply, into any) {
 	t.Helper()
 	if err := json.Unmarshal(r.Body, into); err != nil {
@@ -52,6 +53,7 @@ func Decode(t *testing.T, r Reply, into any) {
 	}
 }
 
+// Decoded returns the value of a JSON body.
 func Decoded[T any](t *testing.T, body []byte) (out T) {
 	t.Helper()
 	if err := json.Unmarshal(body, &out); err != nil {
@@ -90,6 +92,7 @@ func Without(v any, keys ...string) any {
 	return v
 }
 
+// MustJSON returns a value as JSON.
 func MustJSON(t *testing.T, v any) []byte {
 	t.Helper()
 	b, err := json.Marshal(v)

@@ -1,4 +1,4 @@
-package admin
+package admintest
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ type SCIMClient struct {
 	Token string
 }
 
+// Do makes a request below the SCIM path, which must get a status.
 func (d *SCIMClient) Do(status int, method, path, body string) Reply {
 	d.T.Helper()
 	r := d.CallWith(d.Token, method, "/scim/v2"+path, body, map[string]string{"Content-Type": "application/scim+json"})
@@ -25,6 +26,7 @@ func (d *SCIMClient) Do(status int, method, path, body string) Reply {
 	return r
 }
 
+// Patch sends operations that must succeed.
 func (d *SCIMClient) Patch(path, operations string) Reply {
 	d.T.Helper()
 	return d.Do(200, "PATCH", path, `{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+operations+`]}`)
@@ -62,6 +64,7 @@ func (d *SCIMClient) Activate(id string) {
 	}
 }
 
+// NewDirectory starts a control plane with a directory. roles lists what its groups give, as JSON objects.
 func NewDirectory(t testing.TB, roles string) *SCIMClient {
 	t.Helper()
 	p := NewPlane(t)

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -11,7 +11,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/guess"
@@ -60,47 +59,28 @@ type Config struct {
 	PurgeAfter time.Duration // for which a deleted account can be undeleted; 0: fsm.DefaultPurgeAfter
 }
 
-// API is the control plane on one node. It has no state of its own that another node would miss.
+// API is what all routes of one node share. It has no state of its own that another node would miss.
 type API struct {
-	cluster       Cluster
-	machine       *fsm.Machine
-	reserved      func(ctx context.Context, budgets []fsm.BudgetKey) ([]int64, error)
-	rejected      func(ctx context.Context, account string) []enforcer.NodeRejected
-	refusals      func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
-	providerStats func(ctx context.Context, account string) []enforcer.ProviderStats
-	outside       Outside
-	ask           func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
-	vault         *Vault
-	tokens        *trusted.Verifier
-	ready         func() error
-	node          string
-	log           *slog.Logger
+	cluster Cluster
+	machine *fsm.Machine
+	outside Outside
+	vault   *Vault
+	tokens  *trusted.Verifier
+	ready   func() error
+	node    string
+	log     *slog.Logger
+
 	mux           *http.ServeMux
 	openapi       *huma.OpenAPI
-	cross         http.CrossOriginProtection
-	children      childPace
-	denied        denials       // writes that were refused, on their way to the audit trail
-	streams       chan struct{} // has a place for each ledger stream in progress
-	backups       chan struct{} // the same for backups
-	verifies      chan struct{} // the same for verifications
-	drafts        chan struct{} // the same for statements that are being added up
-	reports       *report.Reader
-
-	statements chan struct{} // the same for statements until their last byte is sent
-
-	known, unknown *password.Queue // where passwords are hashed, from browsers that the person has signed in with, and others
-	trials         trials
-	locks          locks
-	failures       failures
-	issuers        issuers
-
-	purgeAfter time.Duration
-
 	withResponses bool // see DescribeResponses
+
+	cross   http.CrossOriginProtection
+	denied  denials       // writes that were refused, on their way to the audit trail
+	streams chan struct{} // has a place for each long list that is being sent
 }
 
-// NewAPI returns an API without routes.
-func NewAPI(c Config) *API {
+// New returns an API without routes.
+func New(c Config) *API {
 	a := &API{
 		cluster: c.Cluster,
 		machine: c.Machine,
@@ -113,14 +93,6 @@ func NewAPI(c Config) *API {
 		mux:     http.NewServeMux(),
 		openapi: newDocument(),
 		streams: make(chan struct{}, maxStreams),
-
-		purgeAfter: c.PurgeAfter, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, providerStats: c.Providers,
-		backups:    make(chan struct{}, maxBackups),
-		verifies:   make(chan struct{}, maxVerifications),
-		drafts:     make(chan struct{}, maxDrafts),
-		reports:    report.NewReader(c.Machine, c.Engine),
-		statements: make(chan struct{}, maxStatements),
-		known:      password.NewQueue(c.Checks), unknown: password.NewQueue(c.Checks),
 	}
 	if origin, err := url.Parse(c.Outside.PublicURL); err == nil && origin.Host != "" {
 		_ = a.cross.AddTrustedOrigin(origin.Scheme + "://" + origin.Host) // it has both, so it is an origin

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -135,7 +135,7 @@ func cut(s string, bytes int) string {
 // refusedWrite puts a write on the audit trail that its caller may not make, or that the state forbids.
 // It waits for the entry, so that a caller who has the refusal finds it on the trail, unless there are
 // too many of them.
-func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *problem) {
+func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *Problem) {
 	if !rt.Writes() || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
 		return
 	}

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -44,6 +44,7 @@ func (a *API) InBrowser(w http.ResponseWriter, r *http.Request) context.Context 
 	return context.WithValue(r.Context(), browserKey{}, a.browser(w, r))
 }
 
+// BrowserOf returns the browser of a context that the guard or API.InBrowser has made.
 func BrowserOf(ctx context.Context) *Browser { return ctx.Value(browserKey{}).(*Browser) }
 
 func (a *API) browser(w http.ResponseWriter, r *http.Request) *Browser {
@@ -84,6 +85,7 @@ func (b *Browser) SetCookie(name, value string, life time.Duration) {
 	})
 }
 
+// IP returns the address that the request came from.
 func (b *Browser) IP() string {
 	ip, _ := SenderOf(b.r)
 	return ip

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -96,6 +96,7 @@ func heldOf(v *fsm.View, account string, sp fsm.Spender, leaf, of, name string) 
 // MemberPrefix begins the subject of a member's budgets.
 const MemberPrefix = fsm.SubjectMember + ":"
 
+// MemberAt returns a member as the spender of the budgets that the member has at an entity.
 func MemberAt(entity string, o *client.Owner) fsm.Spender {
 	return fsm.Spender{Entity: entity, Subject: MemberPrefix + strings.ToLower(o.Email)}
 }

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"crypto/subtle"
@@ -144,7 +144,7 @@ func embedToken(v *fsm.View, secret string) (who Identity, ok bool) {
 }
 
 // KeyCaller recognises an API key. It opens only the routes that say so: those to ask for more, and
-// those of holder.go.
+// those that gateways hand on.
 func KeyCaller(v *fsm.View, secret string) (who Identity, ok bool) {
 	digest, ok := access.KeyDigest([]byte(secret))
 	if !ok {

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"encoding/json"
@@ -100,15 +100,18 @@ func takesBody(op *huma.Operation) bool {
 	return op.Method == http.MethodPut || op.Method == http.MethodPost || op.RequestBody != nil
 }
 
+// AccountInput is the input of a route whose path names an account.
 type AccountInput struct {
 	Account string `path:"account"`
 }
 
+// ObjectInput is the input of a route whose path names an object of an account.
 type ObjectInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 }
 
+// IDInput is the input of a route whose path names an object of the cluster.
 type IDInput struct {
 	ID string `path:"id"`
 }

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"bytes"
@@ -387,6 +387,7 @@ func typeName(s *huma.Schema) string {
 	return name
 }
 
+// JoinPath returns the name of a field within an object, as errors give it. The path of the body itself is empty.
 func JoinPath(path, key string) string {
 	if path == "" {
 		return key

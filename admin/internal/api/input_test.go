@@ -1,4 +1,4 @@
-package admin
+package api_test
 
 import (
 	"bufio"
@@ -12,11 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestBadInputIsRefusedByName(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const (
 		entities    = "/v1/accounts/acme/entities"
@@ -196,7 +198,7 @@ func TestBadInputIsRefusedByName(t *testing.T) {
 }
 
 func TestAnEmptyParameterCountsAsLeftOut(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, path := range []string{
 		"/tree?entity_types=&capabilities=&search=&subtree=&depth=&min_utilization=&scope=&sort_by=&order=&after=&limit=",
@@ -211,7 +213,7 @@ func TestAnEmptyParameterCountsAsLeftOut(t *testing.T) {
 
 // Without a token nobody is told which paths and methods there are.
 func TestWhoHasNoTokenIsToldNothing(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	service := p.Token(fsm.RoleService, "")
 	for _, c := range []struct {
 		method, path string
@@ -249,7 +251,7 @@ func TestWhoHasNoTokenIsToldNothing(t *testing.T) {
 
 // OPTIONS * has a path of its own, which net/http would answer by itself.
 func TestOptionsOfTheServerNeedsAToken(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for token, status := range map[string]int{"bt_nobody": 401, p.Root: 404} {
 		c, err := net.Dial("tcp", p.Server.Listener.Addr().String())
 		if err != nil {
@@ -269,7 +271,7 @@ func TestOptionsOfTheServerNeedsAToken(t *testing.T) {
 }
 
 func TestARequiredFieldSaysWhatItWants(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, c := range []struct{ path, field, message string }{
 		{"/v1/cluster/nodes/n2/forfeit", "charge", "is required: true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent"},
 		{"/v1/tokens", "role", "is required: one of root, admin, auditor, service, backup"},
@@ -285,7 +287,7 @@ func TestARequiredFieldSaysWhatItWants(t *testing.T) {
 
 // A file that an infrastructure tool applies again changes nothing, backfill and all.
 func TestApplyingTheSameAssignmentsAgainIsFine(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const body = `{"assignments":[{"entity":"team-a","capability":"usd","limit":5,"cadence":"month","backfill":true}]}`
 	first := p.Must("PUT", "/v1/accounts/acme/assignments", body)
@@ -300,7 +302,7 @@ func TestApplyingTheSameAssignmentsAgainIsFine(t *testing.T) {
 
 // A conflict about amounts or counts says them, and every one says what to do.
 func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const (
 		entities    = "/v1/accounts/acme/entities"
@@ -342,7 +344,7 @@ func TestAConflictSaysItsNumbersAndTheWayOut(t *testing.T) {
 }
 
 func TestMethodNotAllowedSaysWhatIs(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	r := p.Call(p.Root, "PATCH", "/v1/accounts/acme", "")
 	if allow := r.Header.Get("Allow"); !strings.Contains(allow, "GET") || !strings.Contains(allow, "PUT") {
 		t.Errorf("Allow = %q, want GET and PUT", allow)
@@ -350,8 +352,8 @@ func TestMethodNotAllowedSaysWhatIs(t *testing.T) {
 }
 
 func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
-	p := NewPlane(t)
-	fits := `{"name":"` + strings.Repeat(" ", maxBodyBytes-11) + `"}`
+	p := admintest.NewPlane(t)
+	fits := `{"name":"` + strings.Repeat(" ", api.MaxBodyBytes-11) + `"}`
 	if r := p.Call(p.Root, "PUT", "/v1/accounts/acme", fits); r.Status != 400 || r.Field() != "name" {
 		t.Errorf("%d bytes: %d, want 400 naming name", len(fits), r.Status)
 	}
@@ -366,7 +368,7 @@ func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(20 * time.Second))
-	const size = 4 * maxBodyBytes
+	const size = 4 * api.MaxBodyBytes
 	head := fmt.Sprintf("PUT /v1/accounts/acme HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n", p.Root, size)
 	if _, err := io.WriteString(c, head+strings.Repeat(" ", size)); err != nil {
 		t.Fatalf("the connection broke while the body was being sent: %v", err)
@@ -388,7 +390,7 @@ func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
 }
 
 func TestBodyIsJSONWhateverItIsCalled(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, ct := range []string{"application/json", "application/json; charset=utf-8", "application/x-www-form-urlencoded", "text/plain", ""} {
 		r := p.CallWith(p.Root, "PUT", "/v1/accounts/acme", `{"name":"Acme"}`, map[string]string{"Content-Type": ct})
 		if r.Status != 200 {
@@ -398,7 +400,7 @@ func TestBodyIsJSONWhateverItIsCalled(t *testing.T) {
 }
 
 func TestACompressedBodyIsRefusedByItsHeader(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	r := p.CallWith(p.Root, "PUT", "/v1/accounts/acme", "\x1f\x8b", map[string]string{"Content-Encoding": "gzip"})
 	if r.Status != 400 || r.Field() != "Content-Encoding" {
 		t.Errorf("%d %s", r.Status, r.Body)
@@ -406,7 +408,7 @@ func TestACompressedBodyIsRefusedByItsHeader(t *testing.T) {
 }
 
 func TestBulkTakesUpToAThousand(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	var items []string
 	for i := range 1000 {

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"context"
@@ -98,6 +98,7 @@ func (a *API) EntityOf(account, id string) string {
 	return account
 }
 
+// MayNot is the problem of a caller who lacks a permission for an entity.
 func MayNot(needs people.Permission, entity string) error {
 	return Forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would, and where", needs, Shown(entity))
 }

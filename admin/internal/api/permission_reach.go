@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"context"
@@ -16,7 +16,7 @@ const (
 	// OfAccount: the caller has to cover the account in the path. To any other caller, the account
 	// does not exist.
 	OfAccount Reach = iota + 1
-	// OfAll: an access token that covers all accounts, or a person who operates the cluster (setup.go).
+	// OfAll: an access token that covers all accounts, or a person who operates the cluster (Identity.Operates).
 	OfAll
 	// OfAny: every caller may use it. The handler shows only the accounts that the caller covers; see
 	// API.AccountFilter.

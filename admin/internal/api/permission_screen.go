@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"bytes"
@@ -39,6 +39,7 @@ func screenOfKey(v *fsm.View, k *access.Key) *Screen {
 	return nil
 }
 
+// Hides reports whether the caller must not see amounts of a capability.
 func (s *Screen) Hides(capability string) bool {
 	switch {
 	case s == nil || capability == "":

@@ -1,4 +1,4 @@
-package admin
+package api_test
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -13,8 +14,8 @@ import (
 // Every operation is called by views that may do everything but read the ledger. Every amount of dollars, and
 // the rate, has the digits 7654321.
 func TestAViewWithoutTheLedgerLearnsNoCost(t *testing.T) {
-	w := NewWalk(t)
-	w.Must("PUT", "/v1/capabilities", SellCredits)
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/capabilities", admintest.SellCredits)
 	w.Must("PUT", "/v1/prices", `{"zebra":{"input_cost_per_token":0.7654321}}`)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":76543210,"cadence":"month"},
 		{"entity":"zebra-user","capability":"usd","limit":7654321,"cadence":"month","mode":"allocated"},{"entity":"eng","capability":"credits","limit":9,"cadence":"month"}]}`)
@@ -30,10 +31,10 @@ func TestAViewWithoutTheLedgerLearnsNoCost(t *testing.T) {
 	if r := w.Call(view(`,"capabilities":["usd"]`), "GET", "/v1/accounts/acme/balances", ""); !strings.Contains(string(r.Body), "7654321") {
 		t.Errorf("a view that names usd: %s", r.Body)
 	}
-	operations := slices.DeleteFunc(w.Operations(t), func(op Operation) bool { return strings.HasSuffix(op.Path, "/test") }) // those call out
+	operations := slices.DeleteFunc(w.Operations(t), func(op admintest.Operation) bool { return strings.HasSuffix(op.Path, "/test") }) // those call out
 	operations = slices.Insert(operations, 0,
-		Operation{Method: "POST", Path: "/v1/accounts/acme/entities/zebra-user/move", Body: `{"parent":"other"}`, Queries: []string{""}},
-		Operation{Method: "GET", Path: "/v1/accounts/acme/tree", Queries: []string{"sort_by=used&order=desc&limit=1", "capabilities=usd"}})
+		admintest.Operation{Method: "POST", Path: "/v1/accounts/acme/entities/zebra-user/move", Body: `{"parent":"other"}`, Queries: []string{""}},
+		admintest.Operation{Method: "GET", Path: "/v1/accounts/acme/tree", Queries: []string{"sort_by=used&order=desc&limit=1", "capabilities=usd"}})
 	tokens := []string{view(""), view(`,"capabilities":["credits"]`)}
 	for _, reads := range []bool{true, false} { // before writes take things away
 		for _, op := range operations {
@@ -53,12 +54,12 @@ func TestAViewWithoutTheLedgerLearnsNoCost(t *testing.T) {
 }
 
 func TestAKeyThatPaysInCreditsLearnsNoCost(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ask := w.Holders(t)
-	w.Must("PUT", "/v1/capabilities", SellCredits)
+	w.Must("PUT", "/v1/capabilities", admintest.SellCredits)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":7654321,"cadence":"month"},{"entity":"search","capability":"credits","limit":9,"cadence":"month"}]}`)
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).JSON["secret"].(string)
-	if got := Decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items; len(got) != 1 || got[0].Capability != "credits" {
+	if got := admintest.Decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items; len(got) != 1 || got[0].Capability != "credits" {
 		t.Errorf("balance: %+v", got)
 	}
 	for capability, refused := range map[string]bool{"usd": true, "credits": false} { // a child's balance has what it has used
@@ -75,7 +76,7 @@ func TestAKeyThatPaysInCreditsLearnsNoCost(t *testing.T) {
 }
 
 func TestAViewRemovesNoBudgetThatItDoesNotShow(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	const policy, standard = "/v1/accounts/acme/policies/own", "/v1/accounts/acme/defaults/own"
 	const dollars = `"budgets":[{"capability":"usd","limit":7654321,"cadence":"month"}]`
 	w.Must("PUT", policy, `{`+dollars+`}`)

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -70,45 +70,46 @@ func Shown(text string) string {
 	return text[:cut] + "…"
 }
 
+// ProblemContentType is the content type of every error.
 const ProblemContentType = "application/problem+json"
 
 // problemType says that status and code identify a problem, which has no page of its own (RFC 9457,
 // 4.2.1).
 const problemType = "about:blank"
 
-// problem is an answer that reports an error (RFC 9457).
-type problem struct {
+// Problem is an answer that reports an error (RFC 9457).
+type Problem struct {
 	client.Problem
 	cause error         // for the log, and never sent
 	wait  time.Duration // of Retry-After; 0: retryAfter
 }
 
-func (p *problem) Error() string {
+func (p *Problem) Error() string {
 	if p.cause != nil {
 		return p.Code + ": " + p.cause.Error()
 	}
 	return p.Code + ": " + p.Detail
 }
 
-func (p *problem) Unwrap() error { return p.cause }
+func (p *Problem) Unwrap() error { return p.cause }
 
 // WithCause gives the problem a cause, which is logged and never sent, and returns the problem.
-func (p *problem) WithCause(err error) *problem {
+func (p *Problem) WithCause(err error) *Problem {
 	p.cause = err
 	return p
 }
 
 // WithRetryAfter says how long the caller should wait, and returns the problem.
-func (p *problem) WithRetryAfter(wait time.Duration) *problem {
+func (p *Problem) WithRetryAfter(wait time.Duration) *Problem {
 	p.wait = wait
 	return p
 }
 
 // RetryAfter returns what WithRetryAfter has set, or 0.
-func (p *problem) RetryAfter() time.Duration { return p.wait }
+func (p *Problem) RetryAfter() time.Duration { return p.wait }
 
 // headers returns the headers that the status needs.
-func (p *problem) headers() http.Header {
+func (p *Problem) headers() http.Header {
 	h := http.Header{}
 	switch p.Status {
 	case http.StatusUnauthorized:
@@ -120,7 +121,7 @@ func (p *problem) headers() http.Header {
 }
 
 // Write sends p as the answer. Nothing may have been sent before.
-func (p *problem) Write(w http.ResponseWriter) {
+func (p *Problem) Write(w http.ResponseWriter) {
 	for k, v := range p.headers() {
 		w.Header()[k] = v
 	}
@@ -129,8 +130,9 @@ func (p *problem) Write(w http.ResponseWriter) {
 	_ = writeJSON(w, p.Problem) // fails only if the caller has gone
 }
 
-func NewProblem(status int, code, format string, args ...any) *problem {
-	return &problem{Problem: client.Problem{
+// NewProblem returns a problem with a status, one of the codes, and a detail for the caller.
+func NewProblem(status int, code, format string, args ...any) *Problem {
+	return &Problem{Problem: client.Problem{
 		Type:   problemType,
 		Title:  http.StatusText(status),
 		Status: status,
@@ -139,33 +141,36 @@ func NewProblem(status int, code, format string, args ...any) *problem {
 	}}
 }
 
-func NotFound(format string, args ...any) *problem {
+// NotFound returns a 404.
+func NotFound(format string, args ...any) *Problem {
 	return NewProblem(http.StatusNotFound, codeNotFound, format, args...)
 }
 
-func Forbidden(format string, args ...any) *problem {
+// Forbidden returns a 403.
+func Forbidden(format string, args ...any) *Problem {
 	return NewProblem(http.StatusForbidden, codeForbidden, format, args...)
 }
 
-func Conflict(format string, args ...any) *problem {
+// Conflict returns a 409.
+func Conflict(format string, args ...any) *Problem {
 	return NewProblem(http.StatusConflict, codeConflict, format, args...)
 }
 
 // StartedWithout is the problem of a node that lacks a flag for a request. The cluster is well, and nothing
 // was proposed.
-func StartedWithout(flag, detail string) *problem {
+func StartedWithout(flag, detail string) *Problem {
 	p := NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%s", detail)
 	p.Missing = flag
 	return p
 }
 
 // InvalidField is the problem of one wrong field.
-func InvalidField(field, format string, args ...any) *problem {
+func InvalidField(field, format string, args ...any) *Problem {
 	return InvalidFields([]client.FieldError{{Field: field, Message: fmt.Sprintf(format, args...)}})
 }
 
 // InvalidFields is the problem of a request with wrong fields. There is at least one.
-func InvalidFields(fields []client.FieldError) *problem {
+func InvalidFields(fields []client.FieldError) *Problem {
 	detail := fields[0].Field + ": " + fields[0].Message
 	if n := len(fields) - 1; n > 0 {
 		detail += fmt.Sprintf(" (and %d more)", n)
@@ -178,14 +183,14 @@ func InvalidFields(fields []client.FieldError) *problem {
 }
 
 // add adds a wrong field.
-func (p *problem) add(field, message string) {
+func (p *Problem) add(field, message string) {
 	p.Errors = append(p.Errors, client.FieldError{Field: Shown(field), Message: Shown(message)})
 }
 
 // ProblemOf maps the errors of the layers below to problems. All such mappings are here. It returns
-// a *problem as it is. An unexpected error becomes a 500 without details.
-func ProblemOf(err error) *problem {
-	if p, ok := errors.AsType[*problem](err); ok {
+// a *Problem as it is. An unexpected error becomes a 500 without details.
+func ProblemOf(err error) *Problem {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
@@ -215,8 +220,8 @@ func ProblemOf(err error) *problem {
 }
 
 // problemOfRejection maps a rejection by the state machine.
-func problemOfRejection(e *fsm.Error) *problem {
-	var p *problem
+func problemOfRejection(e *fsm.Error) *Problem {
+	var p *Problem
 	message := reworded(e.Message)
 	switch e.Code {
 	case fsm.CodeInvalid:
@@ -246,6 +251,7 @@ func GoneAgain(kind, id string) error {
 	return Conflict("%s %q was written, and deleted by another request since", kind, id)
 }
 
+// NoEntity is the problem of an entity that does not exist.
 func NoEntity(account, id string) error { return NotFound("no entity %q in account %q", id, account) }
 
 // NoAccount is the problem of an account that does not exist, or that the caller does not cover.

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"strconv"
@@ -27,6 +27,7 @@ func SeqCursor(next uint64) string {
 	return strconv.FormatUint(next, 10)
 }
 
+// SeqAfter reads a cursor of SeqCursor. The empty one is 0.
 func SeqAfter(after string) (uint64, error) {
 	if after == "" {
 		return 0, nil

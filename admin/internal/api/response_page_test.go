@@ -1,4 +1,4 @@
-package admin
+package api_test
 
 import (
 	"fmt"
@@ -7,12 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // Following next to the end gives every item once, whatever the page size.
 func TestPagingNeitherSkipsNorRepeats(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	var entities, assignments []string
 	for i := range 23 {
@@ -68,7 +69,7 @@ func TestPagingNeitherSkipsNorRepeats(t *testing.T) {
 }
 
 func TestIndexOfAnAnswerCoversTheWriteBeforeIt(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	w := p.Must("PUT", "/v1/accounts/acme", `{"name":"A"}`)
 	index, _ := p.Machine.Applied()
 	if got := w.Header.Get("Bursar-Index"); got != fmt.Sprint(index) {

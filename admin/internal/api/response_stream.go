@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"io"
@@ -67,24 +67,24 @@ const StreamPage = 500
 // maxPiece is the number of bytes that make one piece of a long answer.
 const maxPiece = 1 << 20
 
-// pacedWriter allows each piece of a long answer as much time as a short answer has in all. A
+// PacedWriter allows each piece of a long answer as much time as a short answer has in all. A
 // caller that stops reading is cut off, and the node releases what it keeps for it.
-type pacedWriter struct {
+type PacedWriter struct {
 	w     http.ResponseWriter
 	rc    *http.ResponseController
 	begun bool // something was written
 }
 
 // NewPacedWriter returns a paced writer of a response's body.
-func NewPacedWriter(w http.ResponseWriter) *pacedWriter {
-	return &pacedWriter{w: w, rc: http.NewResponseController(w)}
+func NewPacedWriter(w http.ResponseWriter) *PacedWriter {
+	return &PacedWriter{w: w, rc: http.NewResponseController(w)}
 }
 
 // Begun reports whether anything was written.
-func (p *pacedWriter) Begun() bool { return p.begun }
+func (p *PacedWriter) Begun() bool { return p.begun }
 
 // Write implements io.Writer.
-func (p *pacedWriter) Write(b []byte) (n int, err error) {
+func (p *PacedWriter) Write(b []byte) (n int, err error) {
 	p.begun = true
 	for piece := range slices.Chunk(b, maxPiece) {
 		p.rc.SetWriteDeadline(time.Now().Add(WriteTimeout)) // only recorders in tests do not support it

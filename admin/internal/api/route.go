@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"context"
@@ -26,7 +26,7 @@ type Route struct {
 	Needs people.Permission   // that a caller needs who is no access token of the cluster; for OfAll, none is enough
 	Own   people.Permission   // that is enough for the caller's own API keys; may be empty
 	Or    []people.Permission // that are enough together, at the same entities; may be empty
-	At    string              // the entities at which it is needed; see target.go
+	At    string              // the entities at which it is needed; see permission.go
 	Keys  bool                // API keys may use it, too; its handler shows them only what is their own
 	Backs bool                // backup tokens may use it, too
 	Parts bool                // a list: its handler leaves out what the caller may not read

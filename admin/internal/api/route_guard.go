@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"context"
@@ -68,7 +68,7 @@ func (a *API) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 // LogProblem logs what an operator has to know: our own faults, and a cluster that cannot answer.
-func (a *API) LogProblem(ctx context.Context, p *problem, request string) {
+func (a *API) LogProblem(ctx context.Context, p *Problem, request string) {
 	switch {
 	case p.Code == codeInternal:
 		a.log.ErrorContext(ctx, "request failed", "request", request, "err", p.cause)

@@ -1,4 +1,4 @@
-package admin
+package api_test
 
 import (
 	"fmt"
@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAuthorizationHeaderIsReadStrictly(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, c := range []struct {
 		header string
 		want   int
@@ -35,10 +37,10 @@ func TestAuthorizationHeaderIsReadStrictly(t *testing.T) {
 }
 
 func TestExpiredTokenIsRefused(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	// If a busy machine answers only after the end, a token that lasts longer tries again.
 	for lasts := 200 * time.Millisecond; ; lasts *= 2 {
-		secret, digest := NewToken()
+		secret, digest := api.NewToken()
 		soon := time.Now().Add(lasts).Truncate(time.Millisecond)
 		token := fsm.Token{ID: fmt.Sprint("tok_", lasts.Milliseconds()), Name: "brief", Role: fsm.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}
 		_, err := p.Cluster.Propose(t.Context(), fsm.Actor{Type: "node", ID: "n1"}, fsm.PutToken{Token: token})
@@ -58,7 +60,7 @@ func TestExpiredTokenIsRefused(t *testing.T) {
 }
 
 func TestRevokedTokenIsRefusedAtOnce(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	made := p.Must("POST", "/v1/tokens", `{"name":"ci","role":"auditor"}`)
 	secret, id := made.JSON["token"].(string), made.JSON["id"].(string)
 	if r := p.Call(secret, "GET", "/v1/accounts", ""); r.Status != 200 {
@@ -77,9 +79,9 @@ func TestRevokedTokenIsRefusedAtOnce(t *testing.T) {
 
 // A node that was cut off still has the token; what it learns at the barrier counts.
 func TestTokenRevokedDuringTheBarrierIsRefused(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, method := range []string{"GET", "PUT"} {
-		secret, digest := NewToken()
+		secret, digest := api.NewToken()
 		p.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_" + method, Name: "cut off", Role: fsm.RoleAdmin, Digest: digest}})
 		arrived, revoked := make(chan struct{}), make(chan struct{})
 		p.Cluster.SetBarrier(func() { close(arrived); <-revoked })
@@ -96,13 +98,13 @@ func TestTokenRevokedDuringTheBarrierIsRefused(t *testing.T) {
 }
 
 func TestSecretsLeaveNoTrace(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	made := p.Must("POST", "/v1/tokens", `{"name":"ci","role":"admin"}`)
 	secret := made.JSON["token"].(string)
 	p.Call(secret, "GET", "/v1/accounts", "")
 	p.Call(secret, "GET", "/v1/nowhere", "")
-	for name, r := range map[string]Reply{"tokens": p.Must("GET", "/v1/tokens", ""), "audit": p.Must("GET", "/v1/audit", "")} {
-		if strings.Contains(string(r.Body), secret) || strings.Contains(string(r.Body), fmt.Sprintf("%x", TokenDigest(secret))) {
+	for name, r := range map[string]admintest.Reply{"tokens": p.Must("GET", "/v1/tokens", ""), "audit": p.Must("GET", "/v1/audit", "")} {
+		if strings.Contains(string(r.Body), secret) || strings.Contains(string(r.Body), fmt.Sprintf("%x", api.TokenDigest(secret))) {
 			t.Errorf("the list of %s has the secret or its digest: %s", name, r.Body)
 		}
 	}
@@ -112,7 +114,7 @@ func TestSecretsLeaveNoTrace(t *testing.T) {
 }
 
 func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
-	p, began := NewPlane(t), time.Now()
+	p, began := admintest.NewPlane(t), time.Now()
 	p.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
 	auditor, other := p.Token(fsm.RoleAuditor, "acme"), p.Token(fsm.RoleAdmin, "globex")
 	p.CallWith(auditor, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"x","type":"team"}]}`, map[string]string{"User-Agent": "terraform/" + strings.Repeat("1", 300)})
@@ -134,18 +136,18 @@ func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
 	if agent := r.Items("agent")[1]; len(agent) != fsm.MaxAgentBytes || !strings.HasPrefix(agent, "terraform/") {
 		t.Errorf("agent %q", agent)
 	}
-	for range 2 * maxRefusedAtOnce { // the trail cannot be filled
+	for range 2 * api.MaxRefusedAtOnce { // the trail cannot be filled
 		if r := p.Call(auditor, "POST", "/v1/accounts/acme/freeze", ""); r.Status != http.StatusForbidden {
 			t.Fatal(r.Status)
 		}
 	}
-	if n := len(p.Must("GET", "/v1/audit?outcome=refused&limit=1000", "").Items("seq")); n > maxRefusedAtOnce+1+int(time.Since(began)/refusedPause) {
-		t.Errorf("%d entries for %d refused writes", n, 2*maxRefusedAtOnce)
+	if n := len(p.Must("GET", "/v1/audit?outcome=refused&limit=1000", "").Items("seq")); n > api.MaxRefusedAtOnce+1+int(time.Since(began)/api.RefusedPause) {
+		t.Errorf("%d entries for %d refused writes", n, 2*api.MaxRefusedAtOnce)
 	}
 }
 
 func TestAnObjectThatMayBeNullIsStillChecked(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/accounts/acme/invoice", `{"numbers":null}`)
 	for body, field := range map[string]string{`{"numbers":{"colour":1}}`: "numbers.colour", `{"numbers":"7"}`: "numbers"} {
 		if r := p.Call(p.Root, "PUT", "/v1/accounts/acme/invoice", body); r.Status != 400 || r.Field() != field {

@@ -1,4 +1,4 @@
-package admin
+package api_test
 
 import (
 	"context"
@@ -13,12 +13,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 )
 
 func TestWithoutALeaderOnlyStaleReadsAreAnswered(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, fault := range []error{
 		fmt.Errorf("forwarding: %w", enforcer.ErrNoLeader), cluster.ErrNotLeader, enforcer.ErrUnreachable,
@@ -50,7 +52,7 @@ func TestWithoutALeaderOnlyStaleReadsAreAnswered(t *testing.T) {
 
 // Before its command is proposed, and for a read at any time, a lost answer has changed nothing.
 func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const unknown = "may still take effect"
 	p.Cluster.SetFail(fmt.Errorf("%w: node 2 did not answer", enforcer.ErrUnknownOutcome))
@@ -59,9 +61,9 @@ func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
 			t.Errorf("%s whose barrier got no answer: %d %s, want 503 that speaks of no write", method, r.Status, r.Body)
 		}
 	}
-	silent := fmt.Errorf("%w: %w: node 2 did not answer", ErrNotAllSaid, enforcer.ErrUnknownOutcome)
-	if got := ProblemOf(silent); got.Status != 503 || got.Detail != ErrNotAllSaid.Error() {
-		t.Errorf("a balance that a node did not answer for: %d %q, want 503 %q", got.Status, got.Detail, ErrNotAllSaid)
+	silent := fmt.Errorf("%w: %w: node 2 did not answer", api.ErrNotAllSaid, enforcer.ErrUnknownOutcome)
+	if got := api.ProblemOf(silent); got.Status != 503 || got.Detail != api.ErrNotAllSaid.Error() {
+		t.Errorf("a balance that a node did not answer for: %d %q, want 503 %q", got.Status, got.Detail, api.ErrNotAllSaid)
 	}
 
 	p.Cluster.SetFail(nil)
@@ -72,10 +74,10 @@ func TestOnlyAProposedWriteHasAnUnknownOutcome(t *testing.T) {
 }
 
 func TestProblemsAreShortWhateverWasSent(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	long := "x" + strings.Repeat("ü", 100_000) // ends in the middle of a character at any even length
-	const most = 8 * maxShownBytes
+	const most = 8 * api.MaxShownBytes
 	for name, body := range map[string]string{
 		"unknown field": `{"entities":[{"id":"x","type":"user","` + long + `":1}]}`,
 		"unknown type":  `{"entities":[{"id":"x","type":"` + long + `"}]}`,
@@ -92,7 +94,7 @@ func TestProblemsAreShortWhateverWasSent(t *testing.T) {
 }
 
 func TestUnexpectedErrorsSayNothingAndAreLogged(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Cluster.SetFail(errors.New("pebble: /var/lib/bursar is on fire"))
 	r := p.Call(p.Root, "PUT", "/v1/accounts/acme", `{"name":"A"}`)
 	if r.Status != 500 || strings.Contains(string(r.Body), "fire") {
@@ -104,19 +106,19 @@ func TestUnexpectedErrorsSayNothingAndAreLogged(t *testing.T) {
 }
 
 func TestOverloadIsRefusedAtOnce(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	release := make(chan struct{})
-	arrived := make(chan struct{}, maxRequests)
+	arrived := make(chan struct{}, api.MaxRequests)
 	p.Cluster.SetBarrier(func() { arrived <- struct{}{}; <-release })
 	var wg sync.WaitGroup
-	for range maxRequests {
+	for range api.MaxRequests {
 		wg.Go(func() {
 			if r := p.Call(p.Root, "GET", "/v1/accounts", ""); r.Status != 200 {
 				t.Errorf("a request within the limit: %d %s", r.Status, r.Body)
 			}
 		})
 	}
-	for range maxRequests {
+	for range api.MaxRequests {
 		<-arrived
 	}
 	r := p.Call(p.Root, "GET", "/v1/accounts", "")
@@ -137,7 +139,7 @@ func TestOverloadIsRefusedAtOnce(t *testing.T) {
 }
 
 func TestPanicIsAnsweredAndLogged(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Cluster.SetBarrier(func() { panic("slice bounds out of range") })
 	r := p.Call(p.Root, "GET", "/v1/accounts", "")
 	if r.Status != 500 || r.JSON["code"] != "internal" || strings.Contains(string(r.Body), "slice") {
@@ -154,8 +156,8 @@ func TestPanicIsAnsweredAndLogged(t *testing.T) {
 
 // huma panics when it cannot write an answer.
 func TestCallerWhoHangsUpIsNoFault(t *testing.T) {
-	logs := &LockedBuffer{}
-	a := NewAPI(Config{Machine: OpenMachine(t), Logger: slog.New(slog.NewTextHandler(logs, nil))})
+	logs := &admintest.LockedBuffer{}
+	a := api.New(api.Config{Machine: admintest.OpenMachine(t), Logger: slog.New(slog.NewTextHandler(logs, nil))})
 	a.Mux().HandleFunc("GET /v1/accounts", func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusOK)
 		panic(fmt.Errorf("error marshaling response: %w", &net.OpError{Op: "write", Err: syscall.EPIPE}))

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"crypto/rand"
@@ -37,7 +37,7 @@ var issued = regexp.MustCompile(`\b(bk|bt|be|bs|inv)_[0-9A-Za-z_-]{43,}`)
 // WithoutSecrets returns a text with only the prefix of each secret in it.
 func WithoutSecrets(text string) string { return issued.ReplaceAllString(text, "${1}_"+SecretMask) }
 
-// SecretMask stands for the part of a URL that is a secret.
+// SecretMask stands for a secret in a text or a URL.
 const SecretMask = "…"
 
 // NewKeySecret makes the secret of an API key.
@@ -49,6 +49,7 @@ func NewKeySecret() (secret string, digest [32]byte) {
 	return secret, digest
 }
 
+// NewKeySeed makes the random seed from which a command derives the ids of a key's budgets.
 func NewKeySeed() (s access.Seed) {
 	rand.Read(s[:])
 	return s

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"context"
@@ -54,6 +54,7 @@ func Unconfirmed(ctx context.Context, err error) error {
 // Now returns the time in Unix milliseconds.
 func Now() int64 { return time.Now().UnixMilli() }
 
+// DayMS is 24 hours in milliseconds.
 const DayMS = 24 * 60 * 60 * 1000
 
 // How long requests wait for the cluster.

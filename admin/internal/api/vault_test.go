@@ -1,4 +1,4 @@
-package admin
+package api_test
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -13,7 +15,7 @@ import (
 
 // behind is a cluster in which another node has just made the keyset, and this node's replica learns of it by a barrier only.
 type behind struct {
-	*FakeCluster
+	*admintest.FakeCluster
 	keyset fsm.Body
 }
 
@@ -34,7 +36,7 @@ func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	keyset, err := vault.New("test")
 	if err != nil {
 		t.Fatal(err)
@@ -43,10 +45,10 @@ func TestTwoNodesThatSealTheFirstSecretAtOnceShareAKeyset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := NewAPI(Config{
-		Cluster: behind{p.Cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, Machine: p.Machine, Vault: NewVault(p.Machine, master),
+	a := api.New(api.Config{
+		Cluster: behind{p.Cluster, sealed.Put(sealed.Keyset{Version: 1, Wrapped: wrapped, Cluster: "test"})}, Machine: p.Machine, Vault: api.NewVault(p.Machine, master),
 	})
-	secret, err := a.Seal(AsActor(t.Context(), fsm.Actor{}), "sk-1", "acme", "field")
+	secret, err := a.Seal(api.AsActor(t.Context(), fsm.Actor{}), "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,19 +67,19 @@ func TestARestoredClusterReadsItsSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := NewPlane(t)
-	a := NewAPI(Config{Cluster: p.Cluster, Machine: p.Machine, Vault: NewVault(p.Machine, master)})
-	ctx := AsActor(t.Context(), fsm.Actor{})
+	p := admintest.NewPlane(t)
+	a := api.New(api.Config{Cluster: p.Cluster, Machine: p.Machine, Vault: api.NewVault(p.Machine, master)})
+	ctx := api.AsActor(t.Context(), fsm.Actor{})
 	secret, err := a.Seal(ctx, "sk-1", "acme", "field")
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.Apply(fsm.Restore{ClusterID: "another", Node: "n9"})
-	v := NewVault(p.Machine, master)
+	v := api.NewVault(p.Machine, master)
 	if text, err := v.Open(secret, "acme", "field"); err != nil || text != "sk-1" {
 		t.Errorf("read %q, %v", text, err)
 	}
-	a = NewAPI(Config{Cluster: p.Cluster, Machine: p.Machine, Vault: v})
+	a = api.New(api.Config{Cluster: p.Cluster, Machine: p.Machine, Vault: v})
 	if secret, err = a.Seal(ctx, "sk-2", "acme", "field"); err != nil {
 		t.Fatal(err)
 	}

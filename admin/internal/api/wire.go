@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 // Moment converts a time for the wire: UTC, to the millisecond.
 func Moment(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
-// MomentOrNull is moment with zero as null.
+// MomentOrNull is Moment with zero as null.
 func MomentOrNull(ms int64) *time.Time {
 	if ms == 0 {
 		return nil
@@ -46,6 +46,7 @@ func OrNone[T any](s []T) []T {
 	return s
 }
 
+// WireCadence converts a cadence for the wire, where it always has a time zone.
 func WireCadence(x fsm.Cadence) client.Cadence {
 	c := client.Cadence{Every: string(x.Every), Count: int(x.Count), Timezone: x.Timezone}
 	if c.Timezone == "" {
@@ -58,6 +59,7 @@ func WireCadence(x fsm.Cadence) client.Cadence {
 	return c
 }
 
+// DomainCadence converts a cadence for the state machine.
 func DomainCadence(x client.Cadence) fsm.Cadence {
 	c := fsm.Cadence{Every: fsm.Every(x.Every), Count: int32(x.Count), Timezone: x.Timezone}.Normal() // the schema bounds the count
 	if x.Anchor != nil {
@@ -70,6 +72,7 @@ func DomainCadence(x client.Cadence) fsm.Cadence {
 // the beginning of 1970 for a date that they lack. It is in the past, and must not become never.
 func ExpiryOf(t time.Time) int64 { return cmp.Or(t.UnixMilli(), 1) }
 
+// AmountsOf converts usage for the wire: amounts by capability.
 func AmountsOf(usage []fsm.Quantity) map[string]int64 {
 	out := make(map[string]int64, len(usage))
 	for _, q := range usage {
@@ -78,6 +81,7 @@ func AmountsOf(usage []fsm.Quantity) map[string]int64 {
 	return out
 }
 
+// SetOf returns the ids of a list that are not empty.
 func SetOf(items []string) map[string]bool {
 	set := make(map[string]bool, len(items))
 	for _, s := range items {

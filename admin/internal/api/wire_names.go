@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"cmp"
@@ -20,6 +20,7 @@ func WireOwner(v *fsm.View, account, member string) *client.Owner {
 	return &client.Owner{ID: m.ID, Name: p.Name, Email: p.Email}
 }
 
+// OwnerName returns a member's name, or else the email.
 func OwnerName(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
 
 // MemberOrKeyName returns what people call a member or a key, or "".
@@ -61,6 +62,7 @@ func EntityName(v *fsm.View, account, id string) string {
 	return id
 }
 
+// WirePlace converts an entity at which a member may make keys.
 func WirePlace(e *fsm.Entity) client.KeyPlace {
 	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}
 }

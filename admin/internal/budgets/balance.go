@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -19,13 +20,13 @@ const (
 	reservedRetry = 100 * time.Millisecond // before the read starts again
 )
 
-func (a *API) balanceRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/balances", ID: "list-balances", Tag: "budgets",
+func (a *Handlers) balanceRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/balances", ID: "list-balances", Tag: "budgets",
 		Summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
-		Reach:   OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listBalances)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/assignments/{id}/overspend", ID: "get-overspend", Tag: "budgets",
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listBalances)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/assignments/{id}/overspend", ID: "get-overspend", Tag: "budgets",
 		Summary: "Show by how much calls exceeded their reservations and the budget's limit in this period, by cause",
-		Reach:   OfAccount, Needs: "ledger:read", At: "path.id"}, a.getOverspend)
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "path.id"}, a.getOverspend)
 }
 
 type listBalancesInput struct {
@@ -44,8 +45,8 @@ type budgetRow struct {
 	start, end int64
 }
 
-func (a *API) listBalances(ctx context.Context, in *listBalancesInput) (*Response[client.List[client.Balance]], error) {
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+func (a *Handlers) listBalances(ctx context.Context, in *listBalancesInput) (*api.Response[client.List[client.Balance]], error) {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}, in.After, in.Limit)
@@ -56,14 +57,14 @@ func (a *API) listBalances(ctx context.Context, in *listBalancesInput) (*Respons
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Balance]]{Index: index, Body: client.List[client.Balance]{Items: balances, Next: OrNull(next)}}, nil
+	return &api.Response[client.List[client.Balance]]{Index: index, Body: client.List[client.Balance]{Items: balances, Next: api.OrNull(next)}}, nil
 }
 
 // BalancesOf returns the present balances of the assignments that exist, and the index at which they were read.
-func (a *API) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
+func (a *Handlers) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
-		var known Nodes
+		var known api.Nodes
 		index, rows, known = a.budgetRows(items)
 		balances, err = a.balances(ctx, rows, known)
 		return err
@@ -73,10 +74,10 @@ func (a *API) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uin
 
 // budgetRows reads the present budgets of assignments in one view. It leaves out assignments that
 // were deleted since the list was read.
-func (a *API) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known Nodes) {
-	at := Now()
+func (a *Handlers) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known api.Nodes) {
+	at := api.Now()
 	a.Machine().View(func(v *fsm.View) {
-		index, known = v.Index(), NodesOf(v)
+		index, known = v.Index(), api.NodesOf(v)
 		for i := range items {
 			if x := v.AssignmentByNum(items[i].Num); x != nil {
 				start, end := x.Cadence.Period(at)
@@ -91,11 +92,11 @@ func (a *API) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow
 // has just died counts as live until the leader notices, which takes a second. After that its part
 // is in doubt.
 func retryReserved(ctx context.Context, read func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, BarrierWait)
+	ctx, cancel := context.WithTimeout(ctx, api.BarrierWait)
 	defer cancel()
 	for {
 		err := read()
-		if !errors.Is(err, ErrNotAllSaid) {
+		if !errors.Is(err, api.ErrNotAllSaid) {
 			return err
 		}
 		select {
@@ -114,12 +115,12 @@ func cloneBudget(b fsm.Budget) fsm.Budget {
 
 // balances completes rows with what the live nodes have set aside just now. For a stale read, the
 // nodes that answer are enough.
-func (a *API) balances(ctx context.Context, rows []budgetRow, known Nodes) ([]client.Balance, error) {
+func (a *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nodes) ([]client.Balance, error) {
 	out := make([]client.Balance, 0, len(rows))
 	for chunk := range slices.Chunk(rows, reservedChunk) {
 		reserved, err := a.reservedOf(ctx, chunk)
-		if err != nil && !Caller(ctx).AcceptsStale() {
-			return nil, fmt.Errorf("%w: %w", ErrNotAllSaid, err)
+		if err != nil && !api.Caller(ctx).AcceptsStale() {
+			return nil, fmt.Errorf("%w: %w", api.ErrNotAllSaid, err)
 		}
 		for i := range chunk {
 			out = append(out, balanceOf(&chunk[i], reserved[i], known))
@@ -130,7 +131,7 @@ func (a *API) balances(ctx context.Context, rows []budgetRow, known Nodes) ([]cl
 
 // reservedOf asks the live nodes what they have set aside. If it returns an error, the amounts are
 // those of the nodes that have answered.
-func (a *API) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
+func (a *Handlers) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, reservedWait)
 	defer cancel()
 	keys := make([]fsm.BudgetKey, len(rows))
@@ -146,19 +147,19 @@ func (a *API) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error)
 //
 // Leases of live nodes do not reduce available, because a node gives up what another one needs.
 // Those of nodes in doubt do, because nobody takes a lease away.
-func balanceOf(r *budgetRow, reserved int64, known Nodes) client.Balance {
+func balanceOf(r *budgetRow, reserved int64, known api.Nodes) client.Balance {
 	x := &r.assignment
-	at := Now()
+	at := api.Now()
 	r.budget = r.budget.WithCreditsAt(at)
 	b := client.Balance{
-		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: OrNone(x.Scope),
-		Cadence: WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
+		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: api.OrNone(x.Scope),
+		Cadence: api.WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
-		Leased: map[string]int64{}, PeriodStart: Moment(r.start), GuaranteeAllocations: x.Guarantee,
+		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
 		CreditBalance: WireCreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance,
 	}
 	if r.end != fsm.Forever {
-		t := Moment(r.end)
+		t := api.Moment(r.end)
 		b.ResetsAt = &t
 	}
 	for _, l := range r.budget.Leases {

@@ -1,25 +1,26 @@
-package admin
+package budgets
 
 import (
 	"cmp"
 	"context"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // Allowances reads lists of budgets at one index, with what is reserved of them. Of the shared budgets in
 // a list it keeps those that would refuse a call before the others do.
-func (a *API) Allowances(ctx context.Context, pick func(*fsm.View) [][]HeldBudget) (index uint64, out [][]client.Allowance, err error) {
-	var lists [][]HeldBudget
+func (a *Handlers) Allowances(ctx context.Context, pick func(*fsm.View) [][]api.HeldBudget) (index uint64, out [][]client.Allowance, err error) {
+	var lists [][]api.HeldBudget
 	var balances []client.Balance
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
-		var known Nodes
-		at := Now()
+		var known api.Nodes
+		at := api.Now()
 		a.Machine().View(func(v *fsm.View) {
-			index, known, lists = v.Index(), NodesOf(v), pick(v)
+			index, known, lists = v.Index(), api.NodesOf(v), pick(v)
 			for _, h := range slices.Concat(lists...) {
 				start, end := h.Cadence.Period(at)
 				x := cmp.Or(h.Rest(), h.Assignment)
@@ -49,7 +50,7 @@ func (a *API) Allowances(ctx context.Context, pick func(*fsm.View) [][]HeldBudge
 		shared = slices.DeleteFunc(shared, func(s client.Allowance) bool {
 			return slices.ContainsFunc(own, func(o client.Allowance) bool { return endsFirst(&o, &s) })
 		})
-		out, balances = append(out, OrNone(append(own, shared...))), balances[len(list):]
+		out, balances = append(out, api.OrNone(append(own, shared...))), balances[len(list):]
 	}
 	return index, out, nil
 }
@@ -60,7 +61,7 @@ func endsFirst(a, b *client.Allowance) bool {
 		(len(a.Models) == 0 || slices.Equal(a.Models, b.Models))
 }
 
-func wireAllowance(h HeldBudget, b *client.Balance) client.Allowance {
+func wireAllowance(h api.HeldBudget, b *client.Balance) client.Allowance {
 	x := client.Allowance{
 		Name: h.HolderName(), Of: h.Whose(), Capability: h.Capability, Decimals: h.Decimals(), Models: h.Models, Remaining: b.Available, ResetsAt: b.ResetsAt,
 		Soft: h.Enforcement == fsm.Soft, Assignment: h.Reference(), CreditBalance: b.CreditBalance,

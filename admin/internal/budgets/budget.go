@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"context"
@@ -8,22 +8,23 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) assignmentRoutes() {
+func (a *Handlers) assignmentRoutes() {
 	const path = "/v1/accounts/{account}/assignments"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-assignments", Tag: "assignments",
-		Summary: "List an account's budgets, oldest first", Reach: OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listAssignments)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-assignments", Tag: "assignments",
-		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: OfAccount, Needs: "assignment:write", At: "body.assignments.entity"}, a.putAssignments)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-assignment", Tag: "assignments",
-		Summary: "Get a budget", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.getAssignment)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-assignment", Tag: "assignments",
-		Summary: "Delete a budget; ledger lines are kept", Reach: OfAccount, Needs: "assignment:write", At: "path.id"}, a.deleteAssignment)
-	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}/guarantee", ID: "put-guarantee", Tag: "assignments",
-		Summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.putGuarantee)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-assignments", Tag: "assignments",
+		Summary: "List an account's budgets, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listAssignments)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-assignments", Tag: "assignments",
+		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: api.OfAccount, Needs: "assignment:write", At: "body.assignments.entity"}, a.putAssignments)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-assignment", Tag: "assignments",
+		Summary: "Get a budget", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.getAssignment)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-assignment", Tag: "assignments",
+		Summary: "Delete a budget; ledger lines are kept", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.deleteAssignment)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}/guarantee", ID: "put-guarantee", Tag: "assignments",
+		Summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.putGuarantee)
 }
 
 type listAssignmentsInput struct {
@@ -35,8 +36,8 @@ type listAssignmentsInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listAssignments(ctx context.Context, in *listAssignmentsInput) (*Response[client.List[client.Assignment]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput) (*api.Response[client.List[client.Assignment]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -44,12 +45,12 @@ func (a *API) listAssignments(ctx context.Context, in *listAssignmentsInput) (*R
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Assignment]]{Index: index, Body: ListOf(items, next, wireAssignment)}, nil
+	return &api.Response[client.List[client.Assignment]]{Index: index, Body: api.ListOf(items, next, wireAssignment)}, nil
 }
 
 // assignmentsSeen lists the assignments that the caller may read.
-func (a *API) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
-	return ListPart(ctx, a, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
+func (a *Handlers) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
+	return api.ListPart(ctx, a.API, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
 		func(after string, limit int) ([]fsm.Assignment, string, error) {
 			return a.Machine().ListAssignments(account, filter, after, limit)
 		})
@@ -60,12 +61,12 @@ type putAssignmentsInput struct {
 	Body    client.Assignments
 }
 
-func (a *API) putAssignments(ctx context.Context, in *putAssignmentsInput) (*Response[client.Assignments], error) {
+func (a *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) (*api.Response[client.Assignments], error) {
 	put := fsm.PutAssignments{Account: in.Account, Items: make([]fsm.AssignmentPut, len(in.Body.Assignments))}
 	for i := range in.Body.Assignments {
 		x := &in.Body.Assignments[i]
 		if x.Policy != "" { // only a list that is sent back has one; writing it would make a second budget beside the policy's
-			return nil, InvalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or omit the field to create a separate budget", x.Policy)
+			return nil, api.InvalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or omit the field to create a separate budget", x.Policy)
 		}
 		put.Items[i] = fsm.AssignmentPut{
 			Assignment: DomainAssignment(in.Account, "asg_"+ulid.Make().String(), x),
@@ -78,14 +79,14 @@ func (a *API) putAssignments(ctx context.Context, in *putAssignmentsInput) (*Res
 	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := Response[client.Assignments]{Body: client.Assignments{Assignments: make([]client.Assignment, len(put.Items))}}
+	out := api.Response[client.Assignments]{Body: client.Assignments{Assignments: make([]client.Assignment, len(put.Items))}}
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			want := &put.Items[i].Assignment
 			x := findAssignment(v, want)
 			if x == nil {
-				return GoneAgain("the budget of "+want.Capability+" to", want.Entity)
+				return api.GoneAgain("the budget of "+want.Capability+" to", want.Entity)
 			}
 			out.Body.Assignments[i] = wireAssignment(x)
 		}
@@ -109,18 +110,18 @@ type assignmentInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *API) getAssignment(_ context.Context, in *assignmentInput) (*Response[client.Assignment], error) {
+func (a *Handlers) getAssignment(_ context.Context, in *assignmentInput) (*api.Response[client.Assignment], error) {
 	index := a.Applied()
 	x, err := a.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.Assignment]{Index: index, Body: wireAssignment(&x)}, nil
+	return &api.Response[client.Assignment]{Index: index, Body: wireAssignment(&x)}, nil
 }
 
-func (a *API) deleteAssignment(ctx context.Context, in *assignmentInput) (*Done, error) {
+func (a *Handlers) deleteAssignment(ctx context.Context, in *assignmentInput) (*api.Done, error) {
 	if err := a.Propose(ctx, fsm.DeleteAssignment{Account: in.Account, ID: in.ID}); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }

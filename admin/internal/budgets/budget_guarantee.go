@@ -1,8 +1,9 @@
-package admin
+package budgets
 
 import (
 	"context"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -15,9 +16,9 @@ type putGuaranteeInput struct {
 
 // putGuarantee is for whoever allocates a budget. They may not be allowed to change the budget itself, as
 // with the top of an embedded view.
-func (a *API) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*Response[client.Assignment], error) {
+func (a *Handlers) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*api.Response[client.Assignment], error) {
 	if err := a.AllowBelow(ctx, in.Account, "assignment:write", a.EntityOf(in.Account, in.ID)); err != nil {
-		return nil, MayNot("assignment:write", in.ID) // without the entity, which the caller may not know
+		return nil, api.MayNot("assignment:write", in.ID) // without the entity, which the caller may not know
 	}
 	if err := a.Propose(ctx, fsm.SetGuarantee{Account: in.Account, Assignment: in.ID, On: in.Body.GuaranteeAllocations}); err != nil {
 		return nil, err

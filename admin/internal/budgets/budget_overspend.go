@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -17,14 +18,14 @@ const (
 	overspendPages = 20
 )
 
-func (a *API) getOverspend(ctx context.Context, in *assignmentInput) (*Response[client.Overspend], error) {
+func (a *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.Response[client.Overspend], error) {
 	x, err := a.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	index, rows, _ := a.budgetRows([]fsm.Assignment{x})
 	if len(rows) == 0 {
-		return nil, NotFound("no budget %q in account %q", in.ID, in.Account)
+		return nil, api.NotFound("no budget %q in account %q", in.ID, in.Account)
 	}
 	row := &rows[0]
 	sum := overspendSum{Overspend: client.Overspend{Capability: x.Capability, PeriodStart: time.UnixMilli(row.start).UTC(), Causes: []client.OverspendCause{}}}
@@ -51,7 +52,7 @@ func (a *API) getOverspend(ctx context.Context, in *assignmentInput) (*Response[
 	slices.SortStableFunc(sum.Causes, func(x, y client.OverspendCause) int {
 		return cmp.Or(cmp.Compare(y.Passed, x.Passed), cmp.Compare(y.Overrun, x.Overrun))
 	})
-	return &Response[client.Overspend]{Index: index, Body: sum.Overspend}, nil
+	return &api.Response[client.Overspend]{Index: index, Body: sum.Overspend}, nil
 }
 
 type overspendSum struct {

@@ -1,17 +1,18 @@
-package admin
+package budgets
 
 import (
 	"context"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // allocateFromPools makes the budgets that an embedded view writes allocations of their pools, so the state
 // machine refuses a sum beyond the pool. A budget without a pool in the view is a cap.
-func (a *API) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
-	who := Caller(ctx)
+func (a *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
+	who := api.Caller(ctx)
 	if who.Actor().Type != fsm.ActorEmbed {
 		return nil
 	}
@@ -25,7 +26,7 @@ func (a *API) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (e
 			case pool != nil:
 				x.Mode, x.Cadence = fsm.Allocated, pool.Cadence
 			case x.Mode == fsm.Allocated && (was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit):
-				err = Forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
+				err = api.Forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
 			}
 		}
 	})
@@ -65,8 +66,8 @@ func prepaid(v *fsm.View, x *fsm.Assignment) bool {
 
 // addUnallocated says of each pool what is left to allocate. To an embedded view, every budget that can be
 // one is a pool.
-func (a *API) addUnallocated(ctx context.Context, account string, items []client.Kin) {
-	embedded := Caller(ctx).Actor().Type == fsm.ActorEmbed
+func (a *Handlers) addUnallocated(ctx context.Context, account string, items []client.Kin) {
+	embedded := api.Caller(ctx).Actor().Type == fsm.ActorEmbed
 	a.Machine().View(func(v *fsm.View) {
 		for _, kin := range items {
 			for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: kin.ID}) {
@@ -74,7 +75,7 @@ func (a *API) addUnallocated(ctx context.Context, account string, items []client
 				if i < 0 || x.Unlimited || x.Policy != "" || x.Default != "" || prepaid(v, x) {
 					continue
 				}
-				if left, given := v.Unallocated(x, Now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
+				if left, given := v.Unallocated(x, api.Now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
 					kin.Budgets[i].Unallocated = &left
 				}
 				if rest := v.Rest(x); rest != nil {

@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"encoding/json"
@@ -11,12 +11,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAssignmentsAreAnsweredAsStored(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	r := p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
 		{"entity":"carol","capability":"usd","limit":null,"cadence":"week"},
@@ -29,7 +31,7 @@ func TestAssignmentsAreAnsweredAsStored(t *testing.T) {
 	if !strings.Contains(string(r.Body), `"limit":1000000000000000000`) {
 		t.Errorf("10^18 is not an integer in the answer: %s", r.Body)
 	}
-	SameJSON(t, r, `{"assignments":[
+	admintest.SameJSON(t, r, `{"assignments":[
 		{"entity":"carol","capability":"usd","limit":null,"cadence":{"every":"week","timezone":"UTC"},"enforcement":"hard","mode":"cap","scope":[],"alert_thresholds":[],"backfill":false},
 		{"entity":"carol","capability":"tokens","limit":1000000000000000000,"cadence":{"every":"month","timezone":"Europe/Berlin","anchor":"2026-01-15T00:00:00Z"},
 		 "enforcement":"soft","mode":"cap","scope":["team-a","team-b"],"alert_thresholds":[50,80],"backfill":false}]}`)
@@ -53,7 +55,7 @@ func TestAssignmentsAreAnsweredAsStored(t *testing.T) {
 }
 
 func TestAllocationConflictCarriesTheNumbers(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"requests","limit":100,"cadence":"day"}]}`)
 	r := p.Call(p.Root, "PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"requests","limit":101,"cadence":"day","mode":"allocated"}]}`)
@@ -67,7 +69,7 @@ func TestAllocationConflictCarriesTheNumbers(t *testing.T) {
 }
 
 func TestBalanceArithmetic(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	a := p.Assignment("team-a", "tokens")
 	p.Settle("evt-1", a, 1200)
@@ -90,7 +92,7 @@ func TestBalanceArithmetic(t *testing.T) {
 	}
 	start, end := a.Cadence.Period(time.Now().UnixMilli())
 	if b.PeriodStart.UnixMilli() != start || b.ResetsAt.UnixMilli() != end {
-		t.Errorf("period %v to %v, want %v to %v", b.PeriodStart, b.ResetsAt, Moment(start), Moment(end))
+		t.Errorf("period %v to %v, want %v to %v", b.PeriodStart, b.ResetsAt, api.Moment(start), api.Moment(end))
 	}
 
 	// A node that dies takes its lease into doubt, not out of the books.
@@ -112,7 +114,7 @@ func TestBalanceArithmetic(t *testing.T) {
 
 // A node that has just died counts as live until the leader notices.
 func TestBalancesWaitForASilentNodeUnlessStale(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	say := func(silent int) {
 		p.Mu.Lock()
@@ -141,13 +143,13 @@ func TestReservedIsWaitedForOnlySoLong(t *testing.T) {
 		began, tries := time.Now(), 0
 		err := retryReserved(t.Context(), func() error {
 			tries++
-			return fmt.Errorf("%w: node 2", ErrNotAllSaid)
+			return fmt.Errorf("%w: node 2", api.ErrNotAllSaid)
 		})
-		if p := ProblemOf(err); p.Status != 503 || p.Code != CodeUnavailable {
+		if p := api.ProblemOf(err); p.Status != 503 || p.Code != api.CodeUnavailable {
 			t.Errorf("problem = %+v, want 503", p.Problem)
 		}
-		if took := time.Since(began); took != BarrierWait || tries < 2 {
-			t.Errorf("gave up after %v and %d tries, want %v", took, tries, BarrierWait)
+		if took := time.Since(began); took != api.BarrierWait || tries < 2 {
+			t.Errorf("gave up after %v and %d tries, want %v", took, tries, api.BarrierWait)
 		}
 		tries = 0
 		if err := retryReserved(t.Context(), func() error { tries++; return fsm.ErrNotFound }); err != fsm.ErrNotFound || tries != 1 {
@@ -157,7 +159,7 @@ func TestReservedIsWaitedForOnlySoLong(t *testing.T) {
 }
 
 func TestBalancesOfUnlimitedAndEndless(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	r := p.Must("GET", "/v1/accounts/acme/balances?entity=bob", "")
 	item := r.JSON["items"].([]any)[0].(map[string]any)
@@ -181,7 +183,7 @@ func TestBalancesOfUnlimitedAndEndless(t *testing.T) {
 }
 
 func TestTreeOverHTTP(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 9000)
 	p.Settle("evt-2", p.Assignment("alice", "tokens"), 500)

@@ -1,8 +1,9 @@
-package admin
+package budgets
 
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -10,10 +11,10 @@ import (
 func wireAssignment(x *fsm.Assignment) client.Assignment {
 	return client.Assignment{
 		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
-		Cadence: WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
-		Scope: OrNone(x.Scope), AlertThresholds: OrNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
+		Cadence: api.WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
+		Scope: api.OrNone(x.Scope), AlertThresholds: api.OrNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
 		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
-		CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
+		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
 }
 
@@ -27,7 +28,7 @@ func wireCarryOver(x *fsm.Assignment) *client.CarryOver {
 // DomainAssignment fills in the fields that a caller may leave out.
 func DomainAssignment(account, id string, x *client.Assignment) fsm.Assignment {
 	d := fsm.Assignment{
-		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: DomainCadence(x.Cadence),
+		ID: id, Account: account, Entity: x.Entity, Capability: x.Capability, Cadence: api.DomainCadence(x.Cadence),
 		Unlimited: x.Limit == nil, Enforcement: fsm.Enforcement(x.Enforcement), Mode: fsm.Mode(x.Mode),
 		Scope:  slices.Compact(slices.Sorted(slices.Values(x.Scope))),
 		Models: fsm.NewModels(x.Models), Subject: fsm.NormalSubject(x.Subject), Default: x.Default, Guarantee: x.GuaranteeAllocations, LowBalance: x.LowBalance,
@@ -56,13 +57,15 @@ func wireLimit(limit int64, unlimited bool) *int64 {
 	return &limit
 }
 
+// WireBudget converts a budget to the shorter form that keys, policies and defaults have.
 func WireBudget(b *fsm.Assignment) client.Budget {
 	return client.Budget{
-		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: WireCadence(b.Cadence),
-		Enforcement: string(b.Enforcement), AlertThresholds: OrNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
+		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: api.WireCadence(b.Cadence),
+		Enforcement: string(b.Enforcement), AlertThresholds: api.OrNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
 	}
 }
 
+// DomainBudgets is the reverse of WireBudget. The results have no account and no entity.
 func DomainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
 	for _, b := range budgets {
 		out = append(out, DomainAssignment("", "", &client.Assignment{

@@ -1,31 +1,32 @@
-package admin
+package budgets
 
 import (
 	"cmp"
 	"context"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) creditRoutes() {
+func (a *Handlers) creditRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/credit-grants"
-	Handle(a, Route{Method: http.MethodPut, Path: path + "/{grant}", ID: "put-credit-grant", Tag: "budgets",
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{grant}", ID: "put-credit-grant", Tag: "budgets",
 		Summary: "Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing",
-		Reach:   OfAccount, Needs: "assignment:write", At: "path.id"}, a.putCreditGrant)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-credit-grants", Tag: "budgets",
-		Summary: "List all credit grants that a budget has had, newest first", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.listCreditGrants)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{grant}", ID: "get-credit-grant", Tag: "budgets",
-		Summary: "Get a credit grant with what remains of it", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.getCreditGrant)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{grant}", ID: "void-credit-grant", Tag: "budgets",
-		Summary: "Void what remains of a credit grant, and end its renewals", Reach: OfAccount, Needs: "assignment:write", At: "path.id"}, a.voidCreditGrant)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
+		Reach:   api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.putCreditGrant)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-credit-grants", Tag: "budgets",
+		Summary: "List all credit grants that a budget has had, newest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.listCreditGrants)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{grant}", ID: "get-credit-grant", Tag: "budgets",
+		Summary: "Get a credit grant with what remains of it", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.getCreditGrant)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{grant}", ID: "void-credit-grant", Tag: "budgets",
+		Summary: "Void what remains of a credit grant, and end its renewals", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.voidCreditGrant)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
 		Summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance",
-		Reach:   OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listCreditStatements)
-	Handle(a, Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/defaults/{id}/subjects", ID: "put-subject-value", Tag: "budgets",
-		Summary: "Give a value its budgets before its first call, so that it can be granted credits", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.putValue)
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listCreditStatements)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/defaults/{id}/subjects", ID: "put-subject-value", Tag: "budgets",
+		Summary: "Give a value its budgets before its first call, so that it can be granted credits", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.putValue)
 }
 
 type putCreditGrantInput struct {
@@ -41,20 +42,20 @@ type creditGrantInput struct {
 	Grant   string `path:"grant"`
 }
 
-func (a *API) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*Response[client.CreditGrant], error) {
+func (a *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*api.Response[client.CreditGrant], error) {
 	if _, err := a.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	g := &in.Body
 	if g.ID != "" && g.ID != in.Grant {
-		return nil, InvalidField("id", "is %q, but the path has %q; leave it out", Shown(g.ID), Shown(in.Grant))
+		return nil, api.InvalidField("id", "is %q, but the path has %q; leave it out", api.Shown(g.ID), api.Shown(in.Grant))
 	}
 	terms := fsm.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(fsm.DefaultCreditPriority)), Reason: g.Reason}
 	if g.ExpiresAt != nil {
 		terms.ExpiresAt = cmp.Or(g.ExpiresAt.UnixMilli(), -1) // 0 would be never
 	}
 	if g.Renews != nil {
-		terms.Renews = new(DomainCadence(*g.Renews))
+		terms.Renews = new(api.DomainCadence(*g.Renews))
 	}
 	if err := a.Propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
 		return nil, err
@@ -62,16 +63,16 @@ func (a *API) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*Res
 	return a.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
 }
 
-func (a *API) getCreditGrant(_ context.Context, in *creditGrantInput) (*Response[client.CreditGrant], error) {
+func (a *Handlers) getCreditGrant(_ context.Context, in *creditGrantInput) (*api.Response[client.CreditGrant], error) {
 	index := a.Applied()
 	if _, err := a.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	g, err := a.Machine().CreditGrant(in.Account, in.ID, in.Grant, Now())
+	g, err := a.Machine().CreditGrant(in.Account, in.ID, in.Grant, api.Now())
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.CreditGrant]{Index: index, Body: wireCreditGrant(&g)}, nil
+	return &api.Response[client.CreditGrant]{Index: index, Body: wireCreditGrant(&g)}, nil
 }
 
 type listCreditGrantsInput struct {
@@ -81,27 +82,27 @@ type listCreditGrantsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*Response[client.List[client.CreditGrant]], error) {
+func (a *Handlers) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*api.Response[client.List[client.CreditGrant]], error) {
 	index := a.Applied()
-	after, err := SeqAfter(in.After)
+	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := a.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	grants, next, err := a.Machine().ListCreditGrants(in.Account, in.ID, Now(), after, in.Limit)
+	grants, next, err := a.Machine().ListCreditGrants(in.Account, in.ID, api.Now(), after, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.CreditGrant]]{Index: index, Body: ListOf(grants, SeqCursor(next), wireCreditGrant)}, nil
+	return &api.Response[client.List[client.CreditGrant]]{Index: index, Body: api.ListOf(grants, api.SeqCursor(next), wireCreditGrant)}, nil
 }
 
-func (a *API) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*Done, error) {
+func (a *Handlers) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*api.Done, error) {
 	if err := a.Propose(ctx, fsm.VoidCredits{Account: in.Account, Assignment: in.ID, Grant: in.Grant}); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 type listCreditStatementsInput struct {
@@ -114,10 +115,10 @@ type listCreditStatementsInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listCreditStatements(ctx context.Context, in *listCreditStatementsInput) (*Response[client.List[client.CreditStatement]], error) {
-	at, present := Now(), ""
+func (a *Handlers) listCreditStatements(ctx context.Context, in *listCreditStatementsInput) (*api.Response[client.List[client.CreditStatement]], error) {
+	at, present := api.Now(), ""
 	index, err := a.View(func(v *fsm.View) error {
-		err := MustHaveAccount(v, in.Account)
+		err := api.MustHaveAccount(v, in.Account)
 		if err == nil {
 			present, _, _ = fsm.MonthAt(v.Account(in.Account).Zone(), at)
 		}
@@ -128,17 +129,17 @@ func (a *API) listCreditStatements(ctx context.Context, in *listCreditStatements
 	}
 	month := cmp.Or(in.Month, present)
 	if _, _, err := fsm.MonthOf("UTC", month); err != nil || month > present {
-		return nil, InvalidField("month", "is %q; name a month that has begun, such as %s", Shown(month), present)
+		return nil, api.InvalidField("month", "is %q; name a month that has begun, such as %s", api.Shown(month), present)
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
 	see := func(_ *fsm.View, s *fsm.CreditStatement, may func(string) bool) bool { return may(s.Entity) }
-	items, next, err := ListPart(ctx, a, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
+	items, next, err := api.ListPart(ctx, a.API, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
 		return a.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.CreditStatement]]{Index: index, Body: ListOf(items, next, func(s *fsm.CreditStatement) client.CreditStatement {
+	return &api.Response[client.List[client.CreditStatement]]{Index: index, Body: api.ListOf(items, next, func(s *fsm.CreditStatement) client.CreditStatement {
 		return client.CreditStatement{
 			Month: month, Assignment: s.Assignment, Entity: s.Entity, Subject: s.Subject, Capability: s.Capability, Deleted: s.Deleted,
 			Opening: s.Opening, Granted: s.Granted, Used: s.Used, Expired: s.Expired, Voided: s.Voided, Closing: s.Closing,
@@ -152,7 +153,7 @@ type putValueInput struct {
 	Value   string `query:"value" required:"true" maxLength:"256"`
 }
 
-func (a *API) putValue(ctx context.Context, in *putValueInput) (*Response[client.SubjectValue], error) {
+func (a *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Response[client.SubjectValue], error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write")
 	if err != nil {
 		return nil, err
@@ -162,7 +163,7 @@ func (a *API) putValue(ctx context.Context, in *putValueInput) (*Response[client
 		return nil, err
 	}
 	if err := fsm.CheckSubjectValue([]byte(in.Value)); err != nil {
-		return nil, InvalidField("value", "%v", err)
+		return nil, api.InvalidField("value", "%v", err)
 	}
 	if err := a.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
 		return nil, err
@@ -176,28 +177,29 @@ func (a *API) putValue(ctx context.Context, in *putValueInput) (*Response[client
 		}
 	})
 	if !value.Known {
-		return nil, Conflict("default %q has %d values, and its max is %d; raise that, or forget a value", d.ID, value.Values, value.Max)
+		return nil, api.Conflict("default %q has %d values, and its max is %d; raise that, or forget a value", d.ID, value.Values, value.Max)
 	}
 	index, balances, err := a.BalancesOf(ctx, budgets)
-	return &Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{
-		Value: sp.Subject[len(d.Subject)+1:], Subject: sp.Subject, LastSeen: Moment(value.SeenAt), Balances: OrNone(balances),
+	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{
+		Value: sp.Subject[len(d.Subject)+1:], Subject: sp.Subject, LastSeen: api.Moment(value.SeenAt), Balances: api.OrNone(balances),
 	}}, err
 }
 
 func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
-		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: MomentOrNull(g.CreatedAt),
+		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: api.MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: api.MomentOrNull(g.CreatedAt),
 		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided,
 	}
 	if g.Renews != nil {
-		x.Renews = new(WireCadence(*g.Renews))
+		x.Renews = new(api.WireCadence(*g.Renews))
 	}
 	if g.WillRenew() {
-		x.RenewsAt = MomentOrNull(g.Until)
+		x.RenewsAt = api.MomentOrNull(g.Until)
 	}
 	return x
 }
 
+// WireCreditBalance converts what a budget has of its credit grants. b is nil if it has had none.
 func WireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 	if b == nil {
 		return client.CreditBalance{}
@@ -212,14 +214,14 @@ func WireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 const maxOwnGrants = 20
 
 // ownGrants returns the latest grants of a budget that the caller spends from.
-func (a *API) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
-	grants, _, err := a.Machine().ListCreditGrants(x.Account, x.ID, Now(), 0, maxOwnGrants)
-	return ListOf(grants, "", wireCreditGrant).Items, err
+func (a *Handlers) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
+	grants, _, err := a.Machine().ListCreditGrants(x.Account, x.ID, api.Now(), 0, maxOwnGrants)
+	return api.ListOf(grants, "", wireCreditGrant).Items, err
 }
 
 func wireCreditEvent(at, amount int64) *client.CreditEvent {
 	if amount == 0 {
 		return nil
 	}
-	return &client.CreditEvent{At: Moment(at), Amount: amount}
+	return &client.CreditEvent{At: api.Moment(at), Amount: amount}
 }

@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"fmt"
@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestCreditsOverTheAPI(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	grants := "/v1/accounts/acme/assignments/" + p.CreditBudget("alice") + "/credit-grants"
 	expires := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
@@ -20,9 +22,9 @@ func TestCreditsOverTheAPI(t *testing.T) {
 	made := p.Must("PUT", grants+"/pay_812", pack)
 	p.Must("PUT", grants+"/pay_812", pack)
 	p.Must("PUT", grants+"/pay_812", string(made.Body)) // a response may be sent back
-	WantStatus(t, "another body", p.Call(p.Root, "PUT", grants+"/pay_812", `{"amount":101}`), 409)
-	WantStatus(t, "an expiry in 1970", p.Call(p.Root, "PUT", grants+"/old", `{"amount":1,"expires_at":"1970-01-01T00:00:00Z"}`), 400)
-	WantStatus(t, "an unknown grant", p.Call(p.Root, "GET", grants+"/none", ""), 404)
+	admintest.WantStatus(t, "another body", p.Call(p.Root, "PUT", grants+"/pay_812", `{"amount":101}`), 409)
+	admintest.WantStatus(t, "an expiry in 1970", p.Call(p.Root, "PUT", grants+"/old", `{"amount":1,"expires_at":"1970-01-01T00:00:00Z"}`), 400)
+	admintest.WantStatus(t, "an unknown grant", p.Call(p.Root, "GET", grants+"/none", ""), 404)
 	p.Must("PUT", grants+"/plan", fmt.Sprintf(`{"amount":30,"priority":0,"renews":{"every":"month","anchor":%q}}`, expires.Add(time.Hour).Format(time.RFC3339)))
 	p.Settle("e1", p.Assignment("alice", "output_tokens"), 90)
 
@@ -31,7 +33,7 @@ func TestCreditsOverTheAPI(t *testing.T) {
 	if got := fmt.Sprint(first.Items("status"), second.Items("status"), second.Items("used"), second.Items("remaining"), second.Items("priority")); got != "[depleted] [active] [60] [40] [50]" {
 		t.Errorf("the grants: %s\n%s", first.Body, second.Body)
 	}
-	b := Decoded[client.List[client.Balance]](t, p.Must("GET", "/v1/accounts/acme/balances?entity=alice&capability=output_tokens", "").Body).Items[0]
+	b := admintest.Decoded[client.List[client.Balance]](t, p.Must("GET", "/v1/accounts/acme/balances?entity=alice&capability=output_tokens", "").Body).Items[0]
 	if *b.Available != 40 || *b.CreditRemaining != 40 || *b.Overdraft != 0 || b.LowBalance != 50 || *b.NextExpiry != (client.CreditEvent{At: expires, Amount: 40}) || b.NextRenewal.Amount != 30 {
 		t.Errorf("the balance: %+v", b)
 	}
@@ -40,38 +42,38 @@ func TestCreditsOverTheAPI(t *testing.T) {
 	}
 
 	p.Must("DELETE", grants+"/pay_812", "")
-	month := Moment(Now()).Format("2006-01")
-	s := Decoded[client.List[client.CreditStatement]](t, p.Must("GET", "/v1/accounts/acme/credit-statements?entity=alice&month="+month, "").Body).Items
+	month := api.Moment(api.Now()).Format("2006-01")
+	s := admintest.Decoded[client.List[client.CreditStatement]](t, p.Must("GET", "/v1/accounts/acme/credit-statements?entity=alice&month="+month, "").Body).Items
 	if len(s) != 1 || s[0].Closing != 0 || s[0].Opening+s[0].Granted != s[0].Used+s[0].Voided {
 		t.Errorf("the statement: %+v", s)
 	}
 	for _, bad := range []string{"2026-13", "2026-1", "9000-01"} {
-		WantStatus(t, bad, p.Call(p.Root, "GET", "/v1/accounts/acme/credit-statements?month="+bad, ""), 400)
+		admintest.WantStatus(t, bad, p.Call(p.Root, "GET", "/v1/accounts/acme/credit-statements?month="+bad, ""), 400)
 	}
 }
 
 func TestAnEndUserIsGrantedCreditsBeforeTheFirstCall(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const path = "/v1/accounts/acme/defaults/users"
 	p.Must("PUT", path, `{"subject":"end_user","max":1,"budgets":[{"capability":"requests","limit":0,"cadence":"never","low_balance":2}]}`)
-	budget := Decoded[client.SubjectValue](t, p.Must("PUT", path+"/subjects?value=u-1", "").Body).Balances[0]
+	budget := admintest.Decoded[client.SubjectValue](t, p.Must("PUT", path+"/subjects?value=u-1", "").Body).Balances[0]
 	p.Must("PUT", "/v1/accounts/acme/assignments/"+budget.Assignment+"/credit-grants/trial", `{"amount":9}`)
-	again := Decoded[client.SubjectValue](t, p.Must("PUT", path+"/subjects?value=u-1", "").Body).Balances[0]
+	again := admintest.Decoded[client.SubjectValue](t, p.Must("PUT", path+"/subjects?value=u-1", "").Body).Balances[0]
 	if again.Assignment != budget.Assignment || *again.Available != 9 || again.Default != "users" || again.LowBalance != 2 {
 		t.Errorf("admitted again: %+v", again)
 	}
-	WantStatus(t, "one value too many", p.Call(p.Root, "PUT", path+"/subjects?value=u-2", ""), 409)
-	WantStatus(t, "a bad value", p.Call(p.Root, "PUT", path+"/subjects?value=%00", ""), 400)
-	WantStatus(t, "forgetting credits", p.Call(p.Root, "DELETE", path+"/subjects?value=u-1", ""), 409)
+	admintest.WantStatus(t, "one value too many", p.Call(p.Root, "PUT", path+"/subjects?value=u-2", ""), 409)
+	admintest.WantStatus(t, "a bad value", p.Call(p.Root, "PUT", path+"/subjects?value=%00", ""), 400)
+	admintest.WantStatus(t, "forgetting credits", p.Call(p.Root, "DELETE", path+"/subjects?value=u-1", ""), 409)
 }
 
 func TestCreditsAreGrantedAndSeenOnlyWhereARoleReaches(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	admin := w.Holding(people.ProjectAdmin, "search")
 	for _, entity := range []string{"acme", "search"} { // nobody gives themselves credits
 		grant := "/v1/accounts/acme/assignments/" + w.CreditBudget(entity) + "/credit-grants/pack"
-		WantStatus(t, "a grant to "+entity, w.Call(admin, "PUT", grant, `{"amount":5}`), 403)
+		admintest.WantStatus(t, "a grant to "+entity, w.Call(admin, "PUT", grant, `{"amount":5}`), 403)
 		w.Must("PUT", grant, `{"amount":5}`)
 	}
 	if r := w.Call(admin, "GET", "/v1/accounts/acme/credit-statements?capability=output_tokens", ""); fmt.Sprint(r.Items("entity")) != "[search]" {
@@ -80,7 +82,7 @@ func TestCreditsAreGrantedAndSeenOnlyWhereARoleReaches(t *testing.T) {
 }
 
 func TestAnEmbeddedViewSeesItsCreditsAndCannotAddToThem(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, top := range []string{"team-a", "acme"} {
 		grants := "/v1/accounts/acme/assignments/" + p.CreditBudget(top) + "/credit-grants"
@@ -90,7 +92,7 @@ func TestAnEmbeddedViewSeesItsCreditsAndCannotAddToThem(t *testing.T) {
 			t.Errorf("a budget below the credits of %s: %d %s", top, own.Status, own.Body)
 		}
 		p.Must("PUT", grants+"/pack", `{"amount":5}`)
-		WantStatus(t, "a grant to "+top, p.Call(view, "PUT", grants+"/more", `{"amount":5}`), 403)
+		admintest.WantStatus(t, "a grant to "+top, p.Call(view, "PUT", grants+"/more", `{"amount":5}`), 403)
 		chain := string(p.Call(view, "GET", "/v1/accounts/acme/entities/"+top+"/chain", "").Body)
 		if r := p.Call(view, "GET", grants, ""); fmt.Sprint(r.Items("remaining")) != "[5]" || !strings.Contains(chain, `"credit_remaining":5`) {
 			t.Errorf("the view of %s has the grants %s and the chain %s", top, r.Body, chain)
@@ -99,13 +101,13 @@ func TestAnEmbeddedViewSeesItsCreditsAndCannotAddToThem(t *testing.T) {
 }
 
 func TestAKeysBalanceSaysHowToWriteItsCredits(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ask := w.Holders(t)
 	w.Must("PUT", "/v1/capabilities", `{"capabilities":[{"id":"credits","unit":"credit","decimals":2}]}`)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"credits","limit":0,"cadence":"never"}]}`)
 	w.Must("PUT", "/v1/accounts/acme/assignments/"+w.Assignment("search", "credits").ID+"/credit-grants/pack", `{"amount":5000}`)
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).JSON["secret"].(string)
-	all := Decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items
+	all := admintest.Decoded[client.List[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items
 	if !slices.ContainsFunc(all, func(x client.Allowance) bool {
 		return x.Capability == "credits" && x.Decimals == 2 && *x.CreditRemaining == 5000
 	}) {

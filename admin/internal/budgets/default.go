@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"cmp"
@@ -9,25 +9,26 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) defaultRoutes() {
+func (a *Handlers) defaultRoutes() {
 	const path = "/v1/accounts/{account}/defaults"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-defaults", Tag: "budgets",
-		Summary: "List an account's default budgets, by id", Reach: OfAccount, Needs: "assignment:read", At: Anywhere, Parts: true}, a.listDefaults)
-	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-default", Tag: "budgets",
-		Summary: "Give each entity of a type, or each value of a subject, its own budgets", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.putDefault)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-default", Tag: "budgets",
-		Summary: "Get a default", Reach: OfAccount, Needs: "assignment:read", At: InHandler}, a.getDefault)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-default", Tag: "budgets",
-		Summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.deleteDefault)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}/subjects", ID: "list-subject-values", Tag: "budgets",
-		Summary: "List the values of a default's subject with their balances, ascending", Reach: OfAccount, Needs: "assignment:read", At: InHandler}, a.listValues)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}/subjects", ID: "forget-subject-value", Tag: "budgets",
-		Summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", Reach: OfAccount, Needs: "assignment:write", At: InHandler}, a.forgetValue)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-defaults", Tag: "budgets",
+		Summary: "List an account's default budgets, by id", Reach: api.OfAccount, Needs: "assignment:read", At: api.Anywhere, Parts: true}, a.listDefaults)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-default", Tag: "budgets",
+		Summary: "Give each entity of a type, or each value of a subject, its own budgets", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.putDefault)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-default", Tag: "budgets",
+		Summary: "Get a default", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, a.getDefault)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-default", Tag: "budgets",
+		Summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.deleteDefault)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}/subjects", ID: "list-subject-values", Tag: "budgets",
+		Summary: "List the values of a default's subject with their balances, ascending", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, a.listValues)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}/subjects", ID: "forget-subject-value", Tag: "budgets",
+		Summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.forgetValue)
 }
 
 type listDefaultsInput struct {
@@ -36,21 +37,21 @@ type listDefaultsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listDefaults(ctx context.Context, in *listDefaultsInput) (*Response[client.List[client.Default]], error) {
-	out := Response[client.List[client.Default]]{Body: client.List[client.Default]{Items: []client.Default{}}}
+func (a *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*api.Response[client.List[client.Default]], error) {
+	out := api.Response[client.List[client.Default]]{Body: client.List[client.Default]{Items: []client.Default{}}}
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
-		may := Sees(ctx, v, in.Account, "assignment:read")
+		may := api.Sees(ctx, v, in.Account, "assignment:read")
 		for _, d := range v.Defaults(in.Account) {
 			switch {
 			case d.ID <= in.After || may != nil && !may(d.Under):
 			case len(out.Body.Items) == in.Limit:
-				out.Body.Next = OrNull(out.Body.Items[in.Limit-1].ID)
+				out.Body.Next = api.OrNull(out.Body.Items[in.Limit-1].ID)
 			default:
 				out.Body.Items = append(out.Body.Items, wireDefault(v, d))
 			}
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	return &out, err
 }
@@ -61,7 +62,7 @@ type putDefaultInput struct {
 	Body    client.Default
 }
 
-func (a *API) putDefault(ctx context.Context, in *putDefaultInput) (*Response[client.Default], error) {
+func (a *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Response[client.Default], error) {
 	x := &in.Body
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
@@ -79,12 +80,12 @@ func (a *API) putDefault(ctx context.Context, in *putDefaultInput) (*Response[cl
 		return nil, err
 	}
 	a.TidyDefaults(ctx, in.Account)
-	var out Response[client.Default]
+	var out api.Response[client.Default]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		stored := v.Default(in.Account, in.ID)
 		if stored == nil {
-			return GoneAgain("default", in.ID)
+			return api.GoneAgain("default", in.ID)
 		}
 		out.Body = wireDefault(v, stored)
 		return nil
@@ -96,10 +97,10 @@ func (a *API) putDefault(ctx context.Context, in *putDefaultInput) (*Response[cl
 const tidyWait = 3 * time.Second
 
 // TidyDefaults gives spenders what a change of the defaults means for them. The leader does what is left.
-func (a *API) TidyDefaults(ctx context.Context, account string) {
+func (a *Handlers) TidyDefaults(ctx context.Context, account string) {
 	ctx, cancel := context.WithTimeout(ctx, tidyWait)
 	defer cancel()
-	_ = a.Machine().Tidy(account, Now(), func(b fsm.Body) error { return a.Propose(ctx, b) })
+	_ = a.Machine().Tidy(account, api.Now(), func(b fsm.Body) error { return a.Propose(ctx, b) })
 }
 
 type defaultInput struct {
@@ -109,10 +110,10 @@ type defaultInput struct {
 
 // allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
 // of a type are below its entity; those of a subject's values are the entity's own.
-func (a *API) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+func (a *Handlers) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
 	// A default's budgets are no allocations, and it may have some that the view does not show.
-	if Caller(ctx).Actor().Type == fsm.ActorEmbed && !needs.Reads() {
-		return Forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
+	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed && !needs.Reads() {
+		return api.Forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
 	}
 	if d.Type != "" {
 		return a.AllowBelow(ctx, d.Account, needs, d.Under)
@@ -121,31 +122,31 @@ func (a *API) allowDefault(ctx context.Context, d *fsm.Default, needs people.Per
 }
 
 // defaultFor returns a default if the caller has a permission for it.
-func (a *API) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
+func (a *Handlers) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
 	_, err = a.View(func(v *fsm.View) error {
 		d = v.Default(account, id)
-		return MustHaveAccount(v, account)
+		return api.MustHaveAccount(v, account)
 	})
 	if err := cmp.Or(a.allowDefault(ctx, cmp.Or(d, &fsm.Default{Account: account, Under: account}), needs), err); err != nil {
 		return nil, err
 	}
 	if d == nil {
-		return nil, NotFound("no default %q in account %q", Shown(id), account)
+		return nil, api.NotFound("no default %q in account %q", api.Shown(id), account)
 	}
 	return d, nil
 }
 
-func (a *API) getDefault(ctx context.Context, in *defaultInput) (*Response[client.Default], error) {
+func (a *Handlers) getDefault(ctx context.Context, in *defaultInput) (*api.Response[client.Default], error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
 		return nil, err
 	}
-	var out Response[client.Default]
+	var out api.Response[client.Default]
 	a.Machine().View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d) })
 	return &out, nil
 }
 
-func (a *API) deleteDefault(ctx context.Context, in *defaultInput) (*Done, error) {
+func (a *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Done, error) {
 	if _, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write"); err != nil {
 		return nil, err
 	}
@@ -153,13 +154,13 @@ func (a *API) deleteDefault(ctx context.Context, in *defaultInput) (*Done, error
 		return nil, err
 	}
 	a.TidyDefaults(ctx, in.Account)
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // valueOf returns the spender that a value of a default's subject is.
 func valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
-		return fsm.Spender{}, InvalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
+		return fsm.Spender{}, api.InvalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(d.Subject + ":" + value)}, nil
 }
@@ -172,7 +173,7 @@ type listValuesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listValues(ctx context.Context, in *listValuesInput) (*Response[client.List[client.SubjectValue]], error) {
+func (a *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Response[client.List[client.SubjectValue]], error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
 		return nil, err
@@ -192,7 +193,7 @@ func (a *API) listValues(ctx context.Context, in *listValuesInput) (*Response[cl
 			place[sp.Subject] = i
 			items[i] = client.SubjectValue{
 				Value: strings.TrimPrefix(sp.Subject, d.Subject+":"), Subject: sp.Subject,
-				LastSeen: Moment(v.Value(in.Account, sp).SeenAt), Balances: []client.Balance{},
+				LastSeen: api.Moment(v.Value(in.Account, sp).SeenAt), Balances: []client.Balance{},
 			}
 			for _, x := range v.BudgetsOf(in.Account, sp) {
 				budgets = append(budgets, *x)
@@ -204,7 +205,7 @@ func (a *API) listValues(ctx context.Context, in *listValuesInput) (*Response[cl
 		item := &items[place[b.Subject]]
 		item.Balances = append(item.Balances, b)
 	}
-	return &Response[client.List[client.SubjectValue]]{Index: index, Body: client.List[client.SubjectValue]{Items: items, Next: OrNull(next)}}, err
+	return &api.Response[client.List[client.SubjectValue]]{Index: index, Body: client.List[client.SubjectValue]{Items: items, Next: api.OrNull(next)}}, err
 }
 
 type forgetValueInput struct {
@@ -213,7 +214,7 @@ type forgetValueInput struct {
 	Value   string `query:"value" required:"true" maxLength:"256"`
 }
 
-func (a *API) forgetValue(ctx context.Context, in *forgetValueInput) (*Done, error) {
+func (a *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.Done, error) {
 	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write")
 	if err != nil {
 		return nil, err
@@ -225,24 +226,24 @@ func (a *API) forgetValue(ctx context.Context, in *forgetValueInput) (*Done, err
 	known := false
 	a.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
 	if !known {
-		return nil, NotFound("default %q has no value %q", d.ID, Shown(in.Value))
+		return nil, api.NotFound("default %q has no value %q", d.ID, api.Shown(in.Value))
 	}
 	if err := a.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 func wireDefault(v *fsm.View, d *fsm.Default) client.Default {
 	x := client.Default{
 		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays,
-		CreatedAt: MomentOrNull(d.CreatedAt), UpdatedAt: MomentOrNull(d.UpdatedAt),
+		CreatedAt: api.MomentOrNull(d.CreatedAt), UpdatedAt: api.MomentOrNull(d.UpdatedAt),
 	}
 	for i := range d.Budgets {
 		x.Budgets = append(x.Budgets, WireBudget(&d.Budgets[i]))
 	}
 	if len(d.ApprovalLimits) > 0 {
-		x.ApprovalLimits = AmountsOf(d.ApprovalLimits)
+		x.ApprovalLimits = api.AmountsOf(d.ApprovalLimits)
 	}
 	if d.Subject != "" {
 		values := v.Value(d.Account, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values

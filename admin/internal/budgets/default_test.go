@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -16,10 +17,10 @@ func requestsADay(each string, limit int) string {
 }
 
 // wantBalances compares a list's budgets of requests, each as "entity subject used/limit default".
-func (p *Plane) wantBalances(path string, want ...string) {
+func wantBalances(p *admintest.Plane, path string, want ...string) {
 	p.T.Helper()
 	var list client.List[client.Balance]
-	Decode(p.T.(*testing.T), p.Must("GET", "/v1/accounts/acme/"+path, ""), &list)
+	admintest.Decode(p.T.(*testing.T), p.Must("GET", "/v1/accounts/acme/"+path, ""), &list)
 	var got []string
 	for _, b := range list.Items {
 		if b.Capability == fsm.CapRequests {
@@ -32,7 +33,7 @@ func (p *Plane) wantBalances(path string, want ...string) {
 }
 
 func TestADefaultForATypeOverTheAPI(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/defaults/all", requestsADay(`"type":"user"`, 10))
 	p.Must("PUT", "/v1/accounts/acme/defaults/near", requestsADay(`"type":"user","under":"team-b"`, 20))
@@ -42,24 +43,24 @@ func TestADefaultForATypeOverTheAPI(t *testing.T) {
 	p.Must("POST", one+"/raises", `{"amount":5}`)
 	p.Must("PUT", "/v1/accounts/acme/defaults/all", requestsADay(`"type":"user"`, 11))
 	for _, path := range []string{"balances", "tree"} {
-		p.wantBalances(path, "alice 4/16 all", "bob 0/11 all", "carol 0/20 near")
+		wantBalances(p, path, "alice 4/16 all", "bob 0/11 all", "carol 0/20 near")
 	}
 	if r := p.Call(p.Root, "DELETE", one, ""); r.Status != 409 {
 		t.Errorf("deleting what a default gives: %d %s", r.Status, r.Body)
 	}
 	exception := `{"assignments":[{"entity":"alice","capability":"requests","limit":100,"cadence":"day"}]}`
 	p.Must("PUT", "/v1/accounts/acme/assignments", exception)
-	p.wantBalances("balances?entity=alice", "alice 4/105")
+	wantBalances(p, "balances?entity=alice", "alice 4/105")
 	p.Must("DELETE", one, "")
 	p.Must("DELETE", "/v1/accounts/acme/defaults/near", "")
-	p.wantBalances("balances", "alice 4/16 all", "bob 0/11 all", "carol 0/11 all")
+	wantBalances(p, "balances", "alice 4/16 all", "bob 0/11 all", "carol 0/11 all")
 	p.Must("PUT", "/v1/accounts/acme/assignments", exception)
 	p.Must("DELETE", "/v1/accounts/acme/defaults/all", "")
-	p.wantBalances("balances", "alice 4/105")
+	wantBalances(p, "balances", "alice 4/105")
 }
 
 func TestAValueIsFoundRaisedAndForgottenOverTheAPI(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const path = "/v1/accounts/acme/defaults/users"
 	p.Must("PUT", path, requestsADay(`"subject":"end_user","under":"team-a"`, 10))
@@ -80,16 +81,16 @@ func TestAValueIsFoundRaisedAndForgottenOverTheAPI(t *testing.T) {
 		t.Errorf("alerts: %s", r.Body)
 	}
 	p.Must("POST", "/v1/accounts/acme/assignments/"+budget.ID+"/raises", `{"amount":5}`)
-	p.wantBalances("balances?entity=team-a&subject=end_user:u-1", "team-a end_user:u-1 6/15 users")
+	wantBalances(p, "balances?entity=team-a&subject=end_user:u-1", "team-a end_user:u-1 6/15 users")
 	p.Must("DELETE", path+"/subjects?value=u-1", "")
-	p.wantBalances("balances?entity=team-a&subject=end_user:u-1")
+	wantBalances(p, "balances?entity=team-a&subject=end_user:u-1")
 	if r := p.Call(p.Root, "DELETE", path+"/subjects?value=u-1", ""); r.Status != 404 {
 		t.Errorf("forgetting it again: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAProjectsAdminHasOnlyTheDefaultsOfTheProject(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	const path = "/v1/accounts/acme/defaults"
 	mine := requestsADay(`"type":"user","under":"search"`, 1)
 	w.Must("PUT", path+"/imposed", requestsADay(`"subject":"end_user","under":"search"`, 1))
@@ -118,7 +119,7 @@ func TestAProjectsAdminHasOnlyTheDefaultsOfTheProject(t *testing.T) {
 }
 
 func TestAWrongDefaultIsRefusedByItsField(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for body, field := range map[string]string{
 		requestsADay(`"type":"user","subject":"member"`, 1):                                            "type",
@@ -138,11 +139,11 @@ func TestAWrongDefaultIsRefusedByItsField(t *testing.T) {
 }
 
 func TestInventedMembersDoNotTakeARealOnesPlace(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Invite("ada@acme.test", "auditor", "acme")
 	f.Must("PUT", "/v1/accounts/acme/defaults/members", requestsADay(`"subject":"member","max":1`, 10))
 	for _, name := range []string{"invented", "another", "ada@acme.test"} {
 		f.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "member:" + name}}, Called: true})
 	}
-	f.wantBalances("balances", "acme member:ada@acme.test 0/10 members", "acme member:invented 0/10 members")
+	wantBalances(f.Plane, "balances", "acme member:ada@acme.test 0/10 members", "acme member:invented 0/10 members")
 }

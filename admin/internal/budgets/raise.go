@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"context"
@@ -10,18 +10,19 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) raiseRoutes() {
+func (a *Handlers) raiseRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/raises"
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "create-raise", Tag: "budgets",
-		Summary: "Raise a limit temporarily; it takes effect on every node when the call returns. To sell credits, use a credit grant", Reach: OfAccount, Needs: "assignment:write", At: "path.id"}, a.createRaise)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-raises", Tag: "budgets",
-		Summary: "List a budget's active raises, oldest first", Reach: OfAccount, Needs: "assignment:read", At: "path.id"}, a.listRaises)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{raise}", ID: "end-raise", Tag: "budgets",
-		Summary: "End a raise early, which lowers the limit", Reach: OfAccount, Needs: "assignment:write", At: "path.id"}, a.endRaise)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-raise", Tag: "budgets",
+		Summary: "Raise a limit temporarily; it takes effect on every node when the call returns. To sell credits, use a credit grant", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.createRaise)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-raises", Tag: "budgets",
+		Summary: "List a budget's active raises, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.listRaises)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{raise}", ID: "end-raise", Tag: "budgets",
+		Summary: "End a raise early, which lowers the limit", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.endRaise)
 }
 
 // RaiseIDPrefix is the start of every raise's id that the caller has not chosen.
@@ -33,7 +34,7 @@ type createRaiseInput struct {
 	Body    client.Raise
 }
 
-func (a *API) createRaise(ctx context.Context, in *createRaiseInput) (*Response[client.Raise], error) {
+func (a *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.Response[client.Raise], error) {
 	assignment, err := a.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func (a *API) createRaise(ctx context.Context, in *createRaiseInput) (*Response[
 	if i := slices.IndexFunc(assignment.Raises, func(g fsm.Raise) bool { return g.ID == raise.ID }); i >= 0 {
 		raise = assignment.Raises[i]
 	}
-	return &Response[client.Raise]{Index: index, Body: wireRaise(&raise)}, nil
+	return &api.Response[client.Raise]{Index: index, Body: wireRaise(&raise)}, nil
 }
 
 // RaiseEnd returns when a raise of an assignment ends: at the given time, or when the present period
@@ -72,20 +73,20 @@ func RaiseEnd(x *fsm.Assignment, until *time.Time) (int64, error) {
 	if until != nil {
 		return until.UnixMilli(), nil
 	}
-	_, end := x.Cadence.Period(Now())
+	_, end := x.Cadence.Period(api.Now())
 	if end == fsm.Forever {
-		return 0, InvalidField("until", "is required, because this budget never resets")
+		return 0, api.InvalidField("until", "is required, because this budget never resets")
 	}
 	return end, nil
 }
 
-func (a *API) listRaises(_ context.Context, in *assignmentInput) (*Response[client.List[client.Raise]], error) {
+func (a *Handlers) listRaises(_ context.Context, in *assignmentInput) (*api.Response[client.List[client.Raise]], error) {
 	index := a.Applied()
 	x, err := a.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Raise]]{Index: index, Body: ListOf(x.Raises, "", wireRaise)}, nil
+	return &api.Response[client.List[client.Raise]]{Index: index, Body: api.ListOf(x.Raises, "", wireRaise)}, nil
 }
 
 type raiseInput struct {
@@ -94,25 +95,25 @@ type raiseInput struct {
 	Raise   string `path:"raise"`
 }
 
-func (a *API) endRaise(ctx context.Context, in *raiseInput) (*Done, error) {
+func (a *Handlers) endRaise(ctx context.Context, in *raiseInput) (*api.Done, error) {
 	if err := a.Propose(ctx, fsm.EndRaise{Account: in.Account, Assignment: in.ID, Raise: in.Raise}); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // Assignment returns an assignment, or a problem that says what is missing.
-func (a *API) Assignment(account, id string) (fsm.Assignment, error) {
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, account) }); err != nil {
+func (a *Handlers) Assignment(account, id string) (fsm.Assignment, error) {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
 		return fsm.Assignment{}, err
 	}
 	x, err := a.Machine().Assignment(account, id)
 	if errors.Is(err, fsm.ErrNotFound) {
-		err = NotFound("no budget %q in account %q", id, account)
+		err = api.NotFound("no budget %q in account %q", id, account)
 	}
 	return x, err
 }
 
 func wireRaise(g *fsm.Raise) client.Raise {
-	return client.Raise{ID: g.ID, Amount: g.Amount, Until: MomentOrNull(g.Until), Reason: g.Reason, Request: g.Request, CreatedAt: MomentOrNull(g.CreatedAt)}
+	return client.Raise{ID: g.ID, Amount: g.Amount, Until: api.MomentOrNull(g.Until), Reason: g.Reason, Request: g.Request, CreatedAt: api.MomentOrNull(g.CreatedAt)}
 }

@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"fmt"
@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 )
 
 func TestRaisesOverTheAPI(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	one := "/v1/accounts/acme/assignments/" + p.Assignment("team-a", "tokens").ID
 	until := time.Now().Add(time.Hour).UTC().Truncate(time.Second).Format(time.RFC3339)
@@ -60,7 +62,7 @@ func TestRaisesOverTheAPI(t *testing.T) {
 }
 
 func TestCarryOverOverTheAPI(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	put := `{"assignments":[{"entity":"team-a","capability":"requests","limit":10,"cadence":"month","carry_over":{"max":5,"debt":true}}]}`
 	if r := p.Must("PUT", "/v1/accounts/acme/assignments", put); !strings.Contains(string(r.Body), `"carry_over":{"max":5,"debt":true}`) {
@@ -75,7 +77,7 @@ func TestCarryOverOverTheAPI(t *testing.T) {
 }
 
 func TestARaiseWithAnIDIsMadeOnce(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	raises := "/v1/accounts/acme/assignments/" + p.Assignment("team-a", "tokens").ID + "/raises"
 	limit := func() string { return p.Must("GET", "/v1/accounts/acme/balances?entity=team-a", "").Items("limit")[0] }

@@ -1,3 +1,3 @@
-package admin
+package budgets
 
 import _ "github.com/bursar-dev/bursar/internal/test/seeded"

@@ -1,10 +1,11 @@
-package admin
+package budgets
 
 import (
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -13,12 +14,12 @@ import (
 // accountsPerLock bounds how long applying waits for a list of accounts.
 const accountsPerLock = 512
 
-func (a *API) summaryRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/account-summaries", ID: "list-account-summaries", Tag: "accounts",
-		Summary: "List the caller's accounts with spend, balance and utilization, searched and sorted", Reach: OfAny, Needs: AnyMember}, a.listAccountSummaries)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/entity-summaries", ID: "list-entity-summaries", Tag: "entities",
+func (a *Handlers) summaryRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/account-summaries", ID: "list-account-summaries", Tag: "accounts",
+		Summary: "List the caller's accounts with spend, balance and utilization, searched and sorted", Reach: api.OfAny, Needs: api.AnyMember}, a.listAccountSummaries)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/entity-summaries", ID: "list-entity-summaries", Tag: "entities",
 		Summary: "List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted",
-		Reach:   OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.listEntitySummaries)
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.listEntitySummaries)
 }
 
 type accountSummariesInput struct {
@@ -42,7 +43,7 @@ type entitySummariesInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*Response[client.List[client.Summary]], error) {
+func (a *Handlers) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*api.Response[client.List[client.Summary]], error) {
 	page, err := a.newSummaryPage(ctx, in)
 	if err != nil {
 		return nil, err
@@ -56,7 +57,7 @@ func (a *API) listAccountSummaries(ctx context.Context, in *accountSummariesInpu
 					continue
 				}
 				s.Entity.Name = v.Account(id).Name
-				if Sees(ctx, v, id, "assignment:read") == nil {
+				if api.Sees(ctx, v, id, "assignment:read") == nil {
 					readable = append(readable, s)
 				} else { // not even its place in the order may tell an amount
 					page.offer(summaryRow{Standing: fsm.Standing{Account: id, Entity: s.Entity}, hidden: true})
@@ -70,7 +71,7 @@ func (a *API) listAccountSummaries(ctx context.Context, in *accountSummariesInpu
 	return a.answerSummaries(ctx, page)
 }
 
-func (a *API) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*Response[client.List[client.Summary]], error) {
+func (a *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*api.Response[client.List[client.Summary]], error) {
 	root := in.Subtree
 	if root == "" {
 		root = in.Account
@@ -78,11 +79,11 @@ func (a *API) listEntitySummaries(ctx context.Context, in *entitySummariesInput)
 	if _, err := a.View(func(v *fsm.View) error {
 		switch {
 		case v.Account(in.Account) == nil:
-			return NoAccount(in.Account)
+			return api.NoAccount(in.Account)
 		case v.Entity(in.Account, root) == nil:
-			return NoEntity(in.Account, root)
+			return api.NoEntity(in.Account, root)
 		case in.EntityType != "" && v.EntityType(in.EntityType) == nil:
-			return InvalidField("entity_type", "is %q, which is not an entity type; see GET /v1/entity-types", Shown(in.EntityType))
+			return api.InvalidField("entity_type", "is %q, which is not an entity type; see GET /v1/entity-types", api.Shown(in.EntityType))
 		}
 		return nil
 	}); err != nil {
@@ -92,7 +93,7 @@ func (a *API) listEntitySummaries(ctx context.Context, in *entitySummariesInput)
 	if err != nil {
 		return nil, err
 	}
-	named := NameMatcher(in.Search)
+	named := api.NameMatcher(in.Search)
 	for after, more := "", true; more; more = after != "" {
 		var found []fsm.Standing
 		a.Machine().View(func(v *fsm.View) {
@@ -116,7 +117,7 @@ func (a *API) listEntitySummaries(ctx context.Context, in *entitySummariesInput)
 }
 
 // offerStandings offers rows to a page. It reads their spend only if the order depends on that.
-func (a *API) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
+func (a *Handlers) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
 	if page.SortBy == sortBySpend && len(standings) > 0 {
 		if err := a.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
 			return err
@@ -129,7 +130,7 @@ func (a *API) offerStandings(ctx context.Context, page *summaryPage, standings [
 }
 
 // answerSummaries completes the rows of a page.
-func (a *API) answerSummaries(ctx context.Context, page *summaryPage) (*Response[client.List[client.Summary]], error) {
+func (a *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api.Response[client.List[client.Summary]], error) {
 	rows, next := page.take()
 	standings := make([]fsm.Standing, len(rows))
 	var budgets []budgetRow
@@ -145,8 +146,8 @@ func (a *API) answerSummaries(ctx context.Context, page *summaryPage) (*Response
 	}
 	var balances []client.Balance
 	if err := retryReserved(ctx, func() (err error) {
-		var known Nodes
-		a.Machine().View(func(v *fsm.View) { known = NodesOf(v) })
+		var known api.Nodes
+		a.Machine().View(func(v *fsm.View) { known = api.NodesOf(v) })
 		balances, err = a.balances(ctx, budgets, known)
 		return err
 	}); err != nil {
@@ -168,10 +169,10 @@ func (a *API) answerSummaries(ctx context.Context, page *summaryPage) (*Response
 				x.Balance, x.Utilization = new(r.at.Limit-r.at.Used), new(float64(used)/float64(limit))
 				x.Budget, balances = &balances[0], balances[1:]
 			}
-			if may := Sees(ctx, v, r.Account, "policy:read"); may == nil || may(r.Entity.ID) {
+			if may := api.Sees(ctx, v, r.Account, "policy:read"); may == nil || may(r.Entity.ID) {
 				x.Policies = access.Of(v).BoundPolicies(r.Account, r.Entity.ID)
 			}
 		}
 	})
-	return &Response[client.List[client.Summary]]{Index: page.index, Body: client.List[client.Summary]{Items: items, Next: OrNull(next)}}, nil
+	return &api.Response[client.List[client.Summary]]{Index: page.index, Body: client.List[client.Summary]{Items: items, Next: api.OrNull(next)}}, nil
 }

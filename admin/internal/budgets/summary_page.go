@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -89,13 +90,13 @@ type summaryPage struct {
 	rows  []summaryRow
 }
 
-func (a *API) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*summaryPage, error) {
-	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc"}, now: Now(), size: in.Limit}
+func (a *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*summaryPage, error) {
+	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc"}, now: api.Now(), size: in.Limit}
 	var err error
 	if p.index, err = a.View(func(v *fsm.View) error {
 		// The screen cannot take an amount out of a cursor or an order.
-		if v.Capability(in.Capability) == nil || Caller(ctx).Screen().Hides(in.Capability) {
-			return InvalidField("capability", "is %q; name one of GET /v1/capabilities", Shown(in.Capability))
+		if v.Capability(in.Capability) == nil || api.Caller(ctx).Screen().Hides(in.Capability) {
+			return api.InvalidField("capability", "is %q; name one of GET /v1/capabilities", api.Shown(in.Capability))
 		}
 		return nil
 	}); err != nil || in.After == "" {
@@ -103,10 +104,10 @@ func (a *API) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*s
 	}
 	var c summaryCursor
 	if text, err := base64.RawURLEncoding.DecodeString(in.After); err != nil || json.Unmarshal(text, &c) != nil || c.At.ID == "" {
-		return nil, InvalidField("after", "is not a cursor of this list")
+		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
 	if c.Order != p.summaryOrder {
-		return nil, InvalidField("after", "is a cursor of another capability, sort_by or order")
+		return nil, api.InvalidField("after", "is a cursor of another capability, sort_by or order")
 	}
 	p.after = &c.At
 	return p, nil

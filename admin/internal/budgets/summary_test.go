@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"fmt"
@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // everyPage follows a list to its end, and returns one field of each item.
-func (p *Plane) everyPage(token, path, field string) (all []string) {
+func everyPage(p *admintest.Plane, token, path, field string) (all []string) {
 	p.T.Helper()
 	for after := ""; ; {
 		r := p.Call(token, "GET", path+after, "")
@@ -29,7 +31,7 @@ func (p *Plane) everyPage(token, path, field string) (all []string) {
 }
 
 // customer gives an entity a monthly budget of tokens, unless limit is 0, and spends some with two models.
-func (p *Plane) customer(account, entity string, limit, used int64) {
+func customer(p *admintest.Plane, account, entity string, limit, used int64) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
 	var charges []fsm.Charge
@@ -47,23 +49,23 @@ func (p *Plane) customer(account, entity string, limit, used int64) {
 	}
 	for _, model := range []string{"a", "b"} {
 		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-			Account: account, ID: entity + model, Hash: TokenDigest(entity + model), Entities: []string{entity}, Chain: slices.Compact([]string{entity, account}),
+			Account: account, ID: entity + model, Hash: api.TokenDigest(entity + model), Entities: []string{entity}, Chain: slices.Compact([]string{entity, account}),
 			Model: model, Usage: []fsm.Quantity{{Capability: "tokens", Amount: used / 2}}, At: at, ReceivedAt: at, Node: 1, Charges: charges,
 		}}}}})
 	}
 }
 
 func TestCustomersAreSortedByEachAmountAcrossPages(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"customer"}]}`)
 	for _, c := range []struct {
 		id, name    string
 		limit, used int64
 	}{{"c-1", "Zeta", 1000, 100}, {"c-10", "ärzte", 100, 120}, {"c-2", "Mono", 0, 500}, {"c-3", "beta", 400, 200}, {"c-4", "Alpha", 200, 100}} {
 		p.Must("PUT", "/v1/accounts/"+c.id, fmt.Sprintf(`{"name":%q,"timezone":"Asia/Tokyo"}`, c.name))
-		p.customer(c.id, c.id, c.limit, c.used)
+		customer(p, c.id, c.id, c.limit, c.used)
 		p.Must("PUT", "/v1/accounts/acme/entities", fmt.Sprintf(`{"entities":[{"id":%q,"name":%q,"type":"customer"}]}`, c.id, c.name))
-		p.customer("acme", c.id, c.limit, c.used)
+		customer(p, "acme", c.id, c.limit, c.used)
 	}
 	for _, list := range []string{"/v1/account-summaries?", "/v1/accounts/acme/entity-summaries?", "/v1/accounts/acme/entity-summaries?entity_type=customer&"} {
 		for _, c := range []struct{ query, field, want string }{
@@ -78,7 +80,7 @@ func TestCustomersAreSortedByEachAmountAcrossPages(t *testing.T) {
 		} {
 			for _, size := range []int{1, 2, 100} {
 				path := fmt.Sprintf("%scapability=tokens&limit=%d&%s", list, size, c.query)
-				if got := strings.Join(p.everyPage(p.Root, path, c.field), " "); got != c.want {
+				if got := strings.Join(everyPage(p, p.Root, path, c.field), " "); got != c.want {
 					t.Errorf("%s: %s is %s, want %s", path, c.field, got, c.want)
 				}
 			}
@@ -90,25 +92,25 @@ func TestCustomersAreSortedByEachAmountAcrossPages(t *testing.T) {
 			}
 		}
 	}
-	if got := p.everyPage(p.Root, "/v1/accounts?limit=1&search=ETA", "id"); !slices.Equal(got, []string{"c-1", "c-3"}) {
+	if got := everyPage(p, p.Root, "/v1/accounts?limit=1&search=ETA", "id"); !slices.Equal(got, []string{"c-1", "c-3"}) {
 		t.Errorf("accounts with ETA: %v", got)
 	}
 }
 
 func TestSummariesShowOnlyWhatTheCallerMayRead(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
-	w.customer("acme", "acme", 1000, 100)
-	w.customer("other", "other", 1000, 200)
+	customer(w.Plane, "acme", "acme", 1000, 100)
+	customer(w.Plane, "other", "other", 1000, 200)
 	const accounts = "/v1/account-summaries?capability=tokens&sort_by=spend&limit=1"
-	if token := w.Token(fsm.RoleAuditor, "other"); !slices.Equal(w.everyPage(token, accounts, "spend"), []string{"200"}) {
-		t.Errorf("a token of one account sees %v", w.everyPage(token, accounts, "id"))
+	if token := w.Token(fsm.RoleAuditor, "other"); !slices.Equal(everyPage(w.Plane, token, accounts, "spend"), []string{"200"}) {
+		t.Errorf("a token of one account sees %v", everyPage(w.Plane, token, accounts, "id"))
 	}
 	admin := w.Holding(people.ProjectAdmin, "search")
 	if r := w.Call(admin, "GET", accounts, ""); fmt.Sprint(r.Items("id"), r.Items("spend"), r.Items("balance"), r.Items("budget")) != "[acme] [<nil>] [<nil>] [<nil>]" {
 		t.Errorf("a project's admin gets the account's name alone: %s", r.Body)
 	}
-	if got := w.everyPage(admin, "/v1/accounts/acme/entity-summaries?limit=1", "id"); !slices.Equal(got, []string{"alice"}) {
+	if got := everyPage(w.Plane, admin, "/v1/accounts/acme/entity-summaries?limit=1", "id"); !slices.Equal(got, []string{"alice"}) {
 		t.Errorf("a project's admin sees %v, want what is below the project", got)
 	}
 	if r := w.Call(admin, "GET", "/v1/accounts/acme/entity-summaries?subtree=zebra", ""); r.Status != 403 {
@@ -121,7 +123,7 @@ func TestSummariesShowOnlyWhatTheCallerMayRead(t *testing.T) {
 }
 
 func TestCreditsAreMeasuredAgainstTheGrantsThatAreLive(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for entity, c := range map[string]struct {
 		grants []int
@@ -138,10 +140,10 @@ func TestCreditsAreMeasuredAgainstTheGrantsThatAreLive(t *testing.T) {
 		t.Errorf("ids, balances and utilization: %s", got)
 	}
 	const tree = "/v1/accounts/acme/tree?capabilities=output_tokens&sort_by=utilization&limit=1"
-	if got := fmt.Sprint(p.everyPage(p.Root, tree, "id"), p.everyPage(p.Root, tree, "utilization")); got != "[alice bob carol] [0.25 1 1]" {
+	if got := fmt.Sprint(everyPage(p, p.Root, tree, "id"), everyPage(p, p.Root, tree, "utilization")); got != "[alice bob carol] [0.25 1 1]" {
 		t.Errorf("the tree's ids and utilization: %s", got)
 	}
-	if got := p.everyPage(p.Root, tree+"&min_utilization=0.9", "id"); !slices.Equal(got, []string{"bob", "carol"}) {
+	if got := everyPage(p, p.Root, tree+"&min_utilization=0.9", "id"); !slices.Equal(got, []string{"bob", "carol"}) {
 		t.Errorf("about to run out: %v; alice has used 925 of all 1,000, but has most of her last pack", got)
 	}
 }

@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"container/heap"
@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) treeRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/tree", ID: "get-tree", Tag: "budgets",
+func (a *Handlers) treeRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/tree", ID: "get-tree", Tag: "budgets",
 		Summary: "List entities' budgets with their balances, filtered and sorted; archived entities are omitted",
-		Reach:   OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.getTree)
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.getTree)
 }
 
 type getTreeInput struct {
@@ -37,26 +38,26 @@ type getTreeInput struct {
 // parse converts the parameters to a query.
 func (in *getTreeInput) parse() (*treeQuery, error) {
 	q := &treeQuery{
-		types: SetOf(in.EntityTypes), capabilities: SetOf(in.Capabilities), search: strings.ToLower(in.Search),
+		types: api.SetOf(in.EntityTypes), capabilities: api.SetOf(in.Capabilities), search: strings.ToLower(in.Search),
 		scope: in.Scope, sortBy: in.SortBy, descending: in.Order == "desc",
 	}
 	if in.MinUtilization != "" {
 		r, ok := parseRatio(in.MinUtilization)
 		if !ok {
-			return nil, InvalidField("min_utilization", "must be a decimal ratio, such as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
+			return nil, api.InvalidField("min_utilization", "must be a decimal ratio, such as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
 		}
 		q.minUtilization, q.filtered = r, r.num > 0
 	}
 	return q, q.continueAfter(in.After)
 }
 
-func (a *API) getTree(ctx context.Context, in *getTreeInput) (*Response[client.List[client.TreeRow]], error) {
+func (a *Handlers) getTree(ctx context.Context, in *getTreeInput) (*api.Response[client.List[client.TreeRow]], error) {
 	q, err := in.parse()
 	if err != nil {
 		return nil, err
 	}
-	q.screen = Caller(ctx).Screen()
-	var out *Response[client.List[client.TreeRow]]
+	q.screen = api.Caller(ctx).Screen()
+	var out *api.Response[client.List[client.TreeRow]]
 	err = retryReserved(ctx, func() (err error) {
 		out, err = a.readTree(ctx, in, q)
 		return err
@@ -64,19 +65,19 @@ func (a *API) getTree(ctx context.Context, in *getTreeInput) (*Response[client.L
 	return out, err
 }
 
-func (a *API) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*Response[client.List[client.TreeRow]], error) {
+func (a *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*api.Response[client.List[client.TreeRow]], error) {
 	var page treePage
-	var known Nodes
+	var known api.Nodes
 	var index uint64
-	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: Now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
+	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: api.Now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
 	begin := func(v *fsm.View) error {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if in.Subtree != "" && v.Entity(in.Account, in.Subtree) == nil {
-			return NoEntity(in.Account, in.Subtree)
+			return api.NoEntity(in.Account, in.Subtree)
 		}
-		index, known = v.Index(), NodesOf(v)
+		index, known = v.Index(), api.NodesOf(v)
 		page = treePage{query: q, now: rowQuery.Now, size: in.Limit + 1} // one more row tells whether there is a next page
 		if in.LiveKeys {
 			page.leaveOut = a.ofEndedHolder
@@ -110,11 +111,11 @@ func (a *API) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*Re
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.TreeRow]]{Index: index, Body: client.List[client.TreeRow]{Items: items, Next: OrNull(next)}}, nil
+	return &api.Response[client.List[client.TreeRow]]{Index: index, Body: client.List[client.TreeRow]{Items: items, Next: api.OrNull(next)}}, nil
 }
 
 // treeRows converts rows for the wire, with their balances.
-func (a *API) treeRows(ctx context.Context, rows []fsm.TreeRow, known Nodes) ([]client.TreeRow, error) {
+func (a *Handlers) treeRows(ctx context.Context, rows []fsm.TreeRow, known api.Nodes) ([]client.TreeRow, error) {
 	budgets := make([]budgetRow, len(rows))
 	for i := range rows {
 		budgets[i] = budgetRow{rows[i].Assignment, rows[i].Budget, rows[i].Start, rows[i].End}
@@ -127,8 +128,8 @@ func (a *API) treeRows(ctx context.Context, rows []fsm.TreeRow, known Nodes) ([]
 	for i := range rows {
 		e := &rows[i].Entity
 		items[i] = client.TreeRow{
-			ID: e.ID, Type: e.Type, Parent: OrNull(e.Parent), Name: e.Name, Depth: rows[i].Depth,
-			CreatedAt: MomentOrNull(e.CreatedAt), Balance: balances[i],
+			ID: e.ID, Type: e.Type, Parent: api.OrNull(e.Parent), Name: e.Name, Depth: rows[i].Depth,
+			CreatedAt: api.MomentOrNull(e.CreatedAt), Balance: balances[i],
 		}
 		if !rows[i].Budget.Unlimited {
 			num, den := utilization(gaugeOf(&rows[i]))

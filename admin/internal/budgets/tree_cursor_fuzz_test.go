@@ -1,9 +1,11 @@
-package admin
+package budgets
 
 import (
 	"errors"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
@@ -16,14 +18,14 @@ func FuzzCursors(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(q.cursor(treePosition{Used: 5, Entity: "e", Assignment: "a"}))
-	f.Add(SeqCursor(17))
+	f.Add(api.SeqCursor(17))
 	f.Add("e30")
-	m := OpenMachine(f)
+	m := admintest.OpenMachine(f)
 	f.Fuzz(func(t *testing.T, after string) {
 		tree := in
 		tree.After = after
 		_, treeErr := tree.parse()
-		_, seqErr := SeqAfter(after)
+		_, seqErr := api.SeqAfter(after)
 		_, _, usageErr := report.Stored(t.Context(), m, "acme")(fsm.UsageQuery{Bucket: fsm.BucketDay, To: 1, After: after})
 		_, _, listErr := m.ListEntities("acme", after, 1)
 		for what, err := range map[string]error{"tree": treeErr, "sequence": seqErr, "usage": usageErr, "list": listErr} {
@@ -31,7 +33,7 @@ func FuzzCursors(f *testing.F) {
 				continue
 			}
 			var rejected *fsm.Error
-			if p := ProblemOf(err); p.Status != 400 || errors.As(err, &rejected) && rejected.Code != fsm.CodeInvalid {
+			if p := api.ProblemOf(err); p.Status != 400 || errors.As(err, &rejected) && rejected.Code != fsm.CodeInvalid {
 				t.Errorf("%s: %q: %v", what, after, err)
 			}
 		}

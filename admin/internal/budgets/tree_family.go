@@ -1,20 +1,21 @@
-package admin
+package budgets
 
 import (
 	"context"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *API) familyRoutes() {
+func (a *Handlers) familyRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}"
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/children", ID: "list-children", Tag: "entities",
-		Summary: "List an entity's children by id, with or without budgets; archived entities are included", Reach: OfAccount, Needs: "entity:read", At: "path.id"}, a.listChildren)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/chain", ID: "get-chain", Tag: "entities",
-		Summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", Reach: OfAccount, Needs: "entity:read", At: "path.id"}, a.getChain)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/children", ID: "list-children", Tag: "entities",
+		Summary: "List an entity's children by id, with or without budgets; archived entities are included", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, a.listChildren)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/chain", ID: "get-chain", Tag: "entities",
+		Summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, a.getChain)
 }
 
 type listChildrenInput struct {
@@ -24,15 +25,15 @@ type listChildrenInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listChildren(ctx context.Context, in *listChildrenInput) (*Response[client.List[client.Kin]], error) {
+func (a *Handlers) listChildren(ctx context.Context, in *listChildrenInput) (*api.Response[client.List[client.Kin]], error) {
 	return a.family(ctx, in.Account, in.ID, func() ([]fsm.Kin, string) {
-		return a.Machine().Children(in.Account, in.ID, in.After, in.Limit, Now())
+		return a.Machine().Children(in.Account, in.ID, in.After, in.Limit, api.Now())
 	})
 }
 
-func (a *API) getChain(ctx context.Context, in *ObjectInput) (*Response[client.List[client.Kin]], error) {
+func (a *Handlers) getChain(ctx context.Context, in *api.ObjectInput) (*api.Response[client.List[client.Kin]], error) {
 	out, err := a.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
-		a.Machine().View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, Now()) })
+		a.Machine().View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, api.Now()) })
 		return items, ""
 	})
 	if err == nil {
@@ -42,18 +43,18 @@ func (a *API) getChain(ctx context.Context, in *ObjectInput) (*Response[client.L
 }
 
 // family answers with what read returns about an entity that must be there.
-func (a *API) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*Response[client.List[client.Kin]], error) {
-	out, zone := &Response[client.List[client.Kin]]{}, ""
+func (a *Handlers) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*api.Response[client.List[client.Kin]], error) {
+	out, zone := &api.Response[client.List[client.Kin]]{}, ""
 	err := retryReserved(ctx, func() error {
-		var known Nodes
+		var known api.Nodes
 		var err error
 		out.Index, err = a.View(func(v *fsm.View) error {
-			known = NodesOf(v)
-			if err := MustHaveAccount(v, account); err != nil {
+			known = api.NodesOf(v)
+			if err := api.MustHaveAccount(v, account); err != nil {
 				return err
 			}
 			if v.Entity(account, id) == nil {
-				return NoEntity(account, id)
+				return api.NoEntity(account, id)
 			}
 			zone = v.Account(account).Zone()
 			return nil
@@ -62,7 +63,7 @@ func (a *API) family(ctx context.Context, account, id string, read func() ([]fsm
 			return err
 		}
 		items, next := read()
-		out.Body.Next = OrNull(next)
+		out.Body.Next = api.OrNull(next)
 		out.Body.Items, err = a.wireKin(ctx, items, known)
 		return err
 	})
@@ -70,7 +71,7 @@ func (a *API) family(ctx context.Context, account, id string, read func() ([]fsm
 		err = a.addThisMonth(account, zone, out.Body.Items)
 	}
 	a.Machine().View(func(v *fsm.View) {
-		may := Sees(ctx, v, account, "assignment:read")
+		may := api.Sees(ctx, v, account, "assignment:read")
 		for i := range out.Body.Items {
 			if x := &out.Body.Items[i]; may != nil && !may(x.ID) { // of those above his part, the caller sees their names
 				x.Budgets, x.ThisMonth, x.Children = []client.Balance{}, map[string]int64{}, 0
@@ -82,8 +83,8 @@ func (a *API) family(ctx context.Context, account, id string, read func() ([]fsm
 
 // addThisMonth adds what each entity has used in the present month. It reads one row of sums for
 // each model.
-func (a *API) addThisMonth(account, zone string, items []client.Kin) error {
-	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(Now())
+func (a *Handlers) addThisMonth(account, zone string, items []client.Kin) error {
+	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(api.Now())
 	for i := range items {
 		items[i].ThisMonth = map[string]int64{}
 		rows, _, err := report.Stored(context.Background(), a.Machine(), account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
@@ -100,7 +101,7 @@ func (a *API) addThisMonth(account, zone string, items []client.Kin) error {
 }
 
 // wireKin converts entities for the wire. It asks for the balances of all their budgets at once.
-func (a *API) wireKin(ctx context.Context, items []fsm.Kin, known Nodes) ([]client.Kin, error) {
+func (a *Handlers) wireKin(ctx context.Context, items []fsm.Kin, known api.Nodes) ([]client.Kin, error) {
 	var budgets []budgetRow
 	for i := range items {
 		for _, r := range items[i].Rows {
@@ -115,8 +116,8 @@ func (a *API) wireKin(ctx context.Context, items []fsm.Kin, known Nodes) ([]clie
 	for i := range items {
 		e, n := &items[i].Entity, len(items[i].Rows)
 		out[i] = client.Kin{
-			ID: e.ID, Type: e.Type, Parent: OrNull(e.Parent), Name: e.Name, Archived: e.Archived, Depth: items[i].Depth,
-			Children: items[i].Children, CreatedAt: MomentOrNull(e.CreatedAt), Budgets: balances[:n:n],
+			ID: e.ID, Type: e.Type, Parent: api.OrNull(e.Parent), Name: e.Name, Archived: e.Archived, Depth: items[i].Depth,
+			Children: items[i].Children, CreatedAt: api.MomentOrNull(e.CreatedAt), Budgets: balances[:n:n],
 		}
 		balances = balances[n:]
 	}

@@ -1,15 +1,16 @@
-package admin
+package budgets
 
 import (
 	"context"
 	"net/http"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 )
 
 func TestChainAndChildrenShowEntitiesWithTheirBudgetsAndWhatTheyUsed(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 500)
 	sdk, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
@@ -17,7 +18,7 @@ func TestChainAndChildrenShowEntitiesWithTheirBudgetsAndWhatTheyUsed(t *testing.
 		t.Fatal(err)
 	}
 	defer sdk.Close()
-	children := Collect(t, sdk.Children(context.Background(), "acme", "acme"))
+	children := admintest.Collect(t, sdk.Children(context.Background(), "acme", "acme"))
 	if len(children) != 2 || children[0].ID != "team-a" || children[0].Children != 2 || len(children[0].Budgets) != 1 ||
 		children[0].Budgets[0].Used != 500 || children[0].ThisMonth["tokens"] != 500 || children[1].ThisMonth["tokens"] != 0 {
 		t.Errorf("children of acme: %+v", children)

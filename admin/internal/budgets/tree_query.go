@@ -1,10 +1,11 @@
-package admin
+package budgets
 
 import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/fold"
 )
@@ -12,7 +13,7 @@ import (
 // treeQuery is a request of the tree, parsed.
 type treeQuery struct {
 	types, capabilities map[string]bool // empty: all
-	screen              *Screen         // hides rows before they are paged, because a cursor has the amounts of its row
+	screen              *api.Screen     // hides rows before they are paged, because a cursor has the amounts of its row
 	search              string          // lower case; empty: all
 	minUtilization      ratio
 	filtered            bool // minUtilization is above zero, so rows without a limit are left out
@@ -151,7 +152,7 @@ func (q *treeQuery) continueAfter(cursor string) error {
 	if cursor == "" {
 		return nil
 	}
-	wrong := InvalidField("after", "is not a cursor of this list")
+	wrong := api.InvalidField("after", "is not a cursor of this list")
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err != nil {
 		return wrong
@@ -161,7 +162,7 @@ func (q *treeQuery) continueAfter(cursor string) error {
 		return wrong
 	}
 	if c.SortBy != q.sortBy || c.Descending != q.descending {
-		return InvalidField("after", "is a cursor of another sort_by or order")
+		return api.InvalidField("after", "is a cursor of another sort_by or order")
 	}
 	q.after = &c.At
 	return nil

@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -162,7 +163,7 @@ func TestTreeRefusesForeignCursors(t *testing.T) {
 	for _, after := range []string{in.After, "x", "e30", "bm90IGpzb24"} {
 		in.After = after
 		_, err := in.parse()
-		if p := ProblemOf(err); p.Status != 400 || p.Errors[0].Field != "after" {
+		if p := api.ProblemOf(err); p.Status != 400 || p.Errors[0].Field != "after" {
 			t.Errorf("cursor %q: %+v, want 400 naming after", after, p)
 		}
 	}

@@ -1,4 +1,4 @@
-package admin
+package budgets
 
 import (
 	"math/big"

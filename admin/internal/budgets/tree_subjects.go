@@ -1,10 +1,11 @@
-package admin
+package budgets
 
 import (
 	"cmp"
 	"context"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/request"
@@ -14,7 +15,7 @@ import (
 const maxRankedValues = 20_000
 
 // offerSubjects offers a page the budgets that members and other subjects have at the entities of a query.
-func (a *API) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
+func (a *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
 	pools := map[fsm.Spender]int{} // with the depth of their entity
 	a.Machine().View(func(v *fsm.View) {
 		for _, d := range v.Defaults(in.Account) {
@@ -28,10 +29,10 @@ func (a *API) offerSubjects(ctx context.Context, in *getTreeInput, page *treePag
 			}
 		}
 	})
-	at := Now()
+	at := api.Now()
 	for like, depth := range pools {
 		for after, more := "", true; more; more = after != "" {
-			values, next, err := a.Machine().ListValues(in.Account, like, after, PageMax)
+			values, next, err := a.Machine().ListValues(in.Account, like, after, api.PageMax)
 			if err != nil || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
@@ -56,15 +57,15 @@ func (a *API) offerSubjects(ctx context.Context, in *getTreeInput, page *treePag
 }
 
 // ofEndedHolder reports whether a row is of a key that is revoked or expired, or of a member who was removed.
-func (a *API) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
+func (a *Handlers) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
 	if r.Entity.Type == fsm.TypeKey {
 		a.Machine().View(func(v *fsm.View) {
 			if k := access.Of(v).Key(r.Assignment.Account, r.Entity.ID); k != nil {
-				ended = k.Status(Now()) == access.Revoked || k.Status(Now()) == access.Expired || k.Stopped() && k.OwnerStatus == access.OwnerRemoved
+				ended = k.Status(api.Now()) == access.Revoked || k.Status(api.Now()) == access.Expired || k.Stopped() && k.OwnerStatus == access.OwnerRemoved
 			}
 		})
 	}
-	if !ended && strings.HasPrefix(r.Assignment.Subject, MemberPrefix) {
+	if !ended && strings.HasPrefix(r.Assignment.Subject, api.MemberPrefix) {
 		a.Machine().View(func(v *fsm.View) {
 			m := request.MemberOfSubject(v, r.Assignment.Account, r.Assignment.Subject)
 			ended = m != nil && m.Removed

@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"context"
@@ -9,16 +9,18 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-func (a *API) askRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/check", ID: "ask", Tag: "policies", Reads: true,
+func (a *Handlers) askRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/check", ID: "ask", Tag: "policies", Reads: true,
 		Summary: "Dry-run a check: the data plane's decision, with every budget that applies; nothing is reserved, and no rate limit counts it",
-		Reach:   OfAccount, Needs: "ledger:read", At: "body.entities"}, a.askCheck)
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "body.entities"}, a.askCheck)
 }
 
 type askInput struct {
@@ -26,8 +28,8 @@ type askInput struct {
 	Body    client.Trial
 }
 
-func (a *API) askCheck(ctx context.Context, in *askInput) (*Response[client.CheckResponse], error) {
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+func (a *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[client.CheckResponse], error) {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	call := &enforcer.Call{Account: []byte(in.Account), Model: []byte(in.Body.Model), Member: []byte(in.Body.Member)}
@@ -41,7 +43,7 @@ func (a *API) askCheck(ctx context.Context, in *askInput) (*Response[client.Chec
 	if in.Body.IP != "" {
 		ip, err := netip.ParseAddr(in.Body.IP)
 		if err != nil {
-			return nil, InvalidField("ip", "is %q, which is not an IP address", in.Body.IP)
+			return nil, api.InvalidField("ip", "is %q, which is not an IP address", in.Body.IP)
 		}
 		call.IP = ip.Unmap()
 	}
@@ -51,7 +53,7 @@ func (a *API) askCheck(ctx context.Context, in *askInput) (*Response[client.Chec
 	for _, capability := range slices.Sorted(maps.Keys(in.Body.Usage)) {
 		amount := in.Body.Usage[capability]
 		if amount < 0 || amount > fsm.MaxAmount {
-			return nil, InvalidField("usage."+capability, "is %d; give 0 to %d", amount, int64(fsm.MaxAmount))
+			return nil, api.InvalidField("usage."+capability, "is %d; give 0 to %d", amount, int64(fsm.MaxAmount))
 		}
 		call.Usage = append(call.Usage, enforcer.Usage{Capability: []byte(capability), Amount: amount})
 	}
@@ -60,18 +62,18 @@ func (a *API) askCheck(ctx context.Context, in *askInput) (*Response[client.Chec
 	}
 	d, err := a.ask(ctx, call)
 	if wrong, ok := errors.AsType[*enforcer.RequestError](err); ok {
-		return nil, InvalidField(wrong.Field, "%s", wrong.Message)
+		return nil, api.InvalidField(wrong.Field, "%s", wrong.Message)
 	}
 	if err != nil {
 		return nil, err
 	}
 	out := wireDecision(d)
 	a.Machine().View(func(v *fsm.View) { // of budgets that are not his to read he hears only if one refuses
-		if may := Sees(ctx, v, in.Account, "assignment:read"); may != nil {
+		if may := api.Sees(ctx, v, in.Account, "assignment:read"); may != nil {
 			out.Chain = slices.DeleteFunc(out.Chain, func(r client.ChainRow) bool { return r.Allowed && !may(r.Entity) })
 		}
 	})
-	return &Response[client.CheckResponse]{Index: d.Index, Body: out}, nil
+	return &api.Response[client.CheckResponse]{Index: d.Index, Body: out}, nil
 }
 
 func wireDecision(d *enforcer.Decision) client.CheckResponse {
@@ -87,19 +89,19 @@ func wireDecision(d *enforcer.Decision) client.CheckResponse {
 	}
 	if a := d.Denied.Assignment; a != nil {
 		out.DeniedBy = &client.Denial{
-			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: OrNone(a.Scope), Cadence: WireCadence(a.Cadence),
+			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: api.OrNone(a.Scope), Cadence: api.WireCadence(a.Cadence),
 			Models: a.Models, Subject: a.Subject, Default: a.Default, Unallocated: a.RestOf != 0,
 			Limit: d.Denied.Limit, Used: d.Denied.Used, Reserved: d.Denied.Reserved, Requested: d.Requested, ResetsAt: endOrNull(d.Denied.End),
-			CreditBalance: WireCreditBalance(d.Denied.Credits),
+			CreditBalance: budgets.WireCreditBalance(d.Denied.Credits),
 		}
 	}
 	for i := range d.Chain {
 		r := &d.Chain[i]
 		row := client.ChainRow{
-			Entity: r.Assignment.Entity, Type: r.EntityType, Parent: OrNull(r.Parent), Capability: r.Assignment.Capability, Scope: OrNone(r.Assignment.Scope),
+			Entity: r.Assignment.Entity, Type: r.EntityType, Parent: api.OrNull(r.Parent), Capability: r.Assignment.Capability, Scope: api.OrNone(r.Assignment.Scope),
 			Models: r.Assignment.Models, Subject: r.Assignment.Subject, Default: r.Assignment.Default, Unallocated: r.Assignment.RestOf != 0,
-			Cadence: WireCadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
-			PeriodStart: Moment(r.Start), ResetsAt: endOrNull(r.End), Allowed: r.Allowed,
+			Cadence: api.WireCadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
+			PeriodStart: api.Moment(r.Start), ResetsAt: endOrNull(r.End), Allowed: r.Allowed,
 		}
 		if !r.Assignment.Unlimited {
 			row.Limit, row.Remaining = &r.Limit, &r.Remaining
@@ -114,5 +116,5 @@ func endOrNull(ms int64) *time.Time {
 	if ms == fsm.Forever {
 		return nil
 	}
-	return MomentOrNull(ms)
+	return api.MomentOrNull(ms)
 }

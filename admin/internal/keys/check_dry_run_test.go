@@ -1,15 +1,16 @@
-package admin
+package keys
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAQuestionIsAnsweredAsACheck(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	var asked *enforcer.Call
 	a := p.Assignment("team-a", "tokens")

@@ -1,10 +1,12 @@
-package admin
+package keys
 
 import (
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -12,9 +14,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) refusalRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/refusals", ID: "list-refusals", Tag: "policies",
-		Summary: "The latest refused checks of all live nodes, newest first; nodes keep a few hundred per account, in memory", Reach: OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, a.listRefusals)
+func (a *Handlers) refusalRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/refusals", ID: "list-refusals", Tag: "policies",
+		Summary: "The latest refused checks of all live nodes, newest first; nodes keep a few hundred per account, in memory", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, a.listRefusals)
 }
 
 type listRefusalsInput struct {
@@ -25,34 +27,34 @@ type listRefusalsInput struct {
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 }
 
-func (a *API) listRefusals(ctx context.Context, in *listRefusalsInput) (*Response[client.List[client.RefusedCheck]], error) {
-	var names Nodes
+func (a *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*api.Response[client.List[client.RefusedCheck]], error) {
+	var names api.Nodes
 	index, err := a.View(func(v *fsm.View) error {
-		names = NodesOf(v)
-		return MustHaveAccount(v, in.Account)
+		names = api.NodesOf(v)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
 	}
 	all := a.refusalsSeen(ctx, enforcer.RefusalsRequest{Account: in.Account, Entity: in.Entity, Key: in.Key, Code: enforcer.Code(in.Code), Limit: in.Limit})
-	page := ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(x, names.Name(x.Node)) })
-	return &Response[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
+	page := api.ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(x, names.Name(x.Node)) })
+	return &api.Response[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
 }
 
 // refusalsSeen lists the refusals that the caller may read: of calls by his part of the account, and by his
 // own keys.
-func (a *API) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
+func (a *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
 	limit, whole := q.Limit, false
-	a.Machine().View(func(v *fsm.View) { whole = Sees(ctx, v, q.Account, "ledger:read") == nil })
+	a.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, q.Account, "ledger:read") == nil })
 	if !whole {
-		q.Limit = PageMax // of which some may be his
+		q.Limit = api.PageMax // of which some may be his
 	}
 	all, _ := a.refusals(ctx, q)
 	if whole {
 		return all
 	}
 	a.Machine().View(func(v *fsm.View) {
-		who, see := Caller(ctx), Sees(ctx, v, q.Account, "ledger:read")
+		who, see := api.Caller(ctx), api.Sees(ctx, v, q.Account, "ledger:read")
 		all = slices.DeleteFunc(all, func(x enforcer.NodeRefusal) bool {
 			key := access.Of(v).Key(q.Account, x.Key)
 			return see != nil && (key == nil || !who.Is(key.Member)) && !slices.ContainsFunc(append([]string{x.Key}, x.Entities...), see)
@@ -61,20 +63,21 @@ func (a *API) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest) []en
 	return all[:min(len(all), limit)]
 }
 
+// WireRefusal converts a check that a node has refused.
 func WireRefusal(x *enforcer.NodeRefusal, node string) client.RefusedCheck {
 	out := client.RefusedCheck{
-		At: Moment(x.At), Node: node, Code: string(x.Code), Key: OrNull(x.Key), Entities: OrNone(x.Entities), Model: OrNull(x.Model),
-		Requested: map[string]int64{}, Policy: OrNull(x.Policy), BoundTo: OrNull(x.BoundTo), Detail: OrNull(x.Detail), Observed: x.Observed,
+		At: api.Moment(x.At), Node: node, Code: string(x.Code), Key: api.OrNull(x.Key), Entities: api.OrNone(x.Entities), Model: api.OrNull(x.Model),
+		Requested: map[string]int64{}, Policy: api.OrNull(x.Policy), BoundTo: api.OrNull(x.BoundTo), Detail: api.OrNull(x.Detail), Observed: x.Observed,
 	}
 	for _, q := range x.Requested {
 		out.Requested[q.Capability] = q.Amount
 	}
 	if d := x.DeniedBy; d != nil {
 		out.DeniedBy = &client.RefusedBudget{Assignment: d.Assignment.ConfiguredID(), Denial: client.Denial{
-			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: OrNone(d.Assignment.Scope),
+			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: api.OrNone(d.Assignment.Scope),
 			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default, Unallocated: d.Assignment.RestOf != 0,
-			Cadence: WireCadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
-			ResetsAt: endOrNull(d.ResetsAt), CreditBalance: WireCreditBalance(d.Credits),
+			Cadence: api.WireCadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
+			ResetsAt: endOrNull(d.ResetsAt), CreditBalance: budgets.WireCreditBalance(d.Credits),
 		}}
 	}
 	return out

@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/admin/whatif"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -21,9 +23,9 @@ const (
 	maxSimulatedItems = 1_000
 )
 
-func (a *API) simulationRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/simulations", ID: "simulate", Tag: "policies", Reads: true,
-		Summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", Reach: OfAccount, Needs: "ledger:read"}, a.simulate)
+func (a *Handlers) simulationRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/simulations", ID: "simulate", Tag: "policies", Reads: true,
+		Summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", Reach: api.OfAccount, Needs: "ledger:read"}, a.simulate)
 }
 
 type simulateInput struct {
@@ -31,8 +33,8 @@ type simulateInput struct {
 	Body    client.Simulation
 }
 
-func (a *API) simulate(ctx context.Context, in *simulateInput) (*Response[client.Simulated], error) {
-	release, err := a.BeginReading("simulations")
+func (a *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Response[client.Simulated], error) {
+	release, err := a.ledger.BeginReading("simulations")
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +50,7 @@ func (a *API) simulate(ctx context.Context, in *simulateInput) (*Response[client
 		from = *in.Body.From
 	}
 	if !from.Before(to) {
-		return nil, InvalidField("from", "must be earlier than the field to")
+		return nil, api.InvalidField("from", "must be earlier than the field to")
 	}
 	proposal, warnings, err := a.proposal(in)
 	if err != nil {
@@ -58,7 +60,7 @@ func (a *API) simulate(ctx context.Context, in *simulateInput) (*Response[client
 	filter.From = from.UnixMilli()
 	index := a.Applied()
 	for first, after := true, uint64(0); first || after != 0; first = false {
-		lines, next, err := a.Machine().ListLedger(in.Account, filter, after, PageMax)
+		lines, next, err := a.Machine().ListLedger(in.Account, filter, after, api.PageMax)
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -72,21 +74,21 @@ func (a *API) simulate(ctx context.Context, in *simulateInput) (*Response[client
 			}
 		}
 		if replay.Calls > maxSimulated {
-			return nil, InvalidField("from", "and to have more than %d calls between them; choose a shorter time", maxSimulated)
+			return nil, api.InvalidField("from", "and to have more than %d calls between them; choose a shorter time", maxSimulated)
 		}
 		after = next
 	}
-	out := client.Simulated{Calls: replay.Calls, Refused: replay.Refusals, LowerBound: true, Items: []client.SimulatedRefusal{}, Warnings: OrNone(warnings)}
+	out := client.Simulated{Calls: replay.Calls, Refused: replay.Refusals, LowerBound: true, Items: []client.SimulatedRefusal{}, Warnings: api.OrNone(warnings)}
 	refused := replay.Refused()
 	for i := range refused[:min(len(refused), maxSimulatedItems)] {
 		out.Items = append(out.Items, wireSimulated(&refused[i]))
 	}
-	return &Response[client.Simulated]{Index: index, Body: out}, nil
+	return &api.Response[client.Simulated]{Index: index, Body: out}, nil
 }
 
 // nameKeysMembers gives the lines of a member's own key his email, because policies take them for his.
 // Budgets and policies have names, so the lines get those too.
-func (a *API) nameKeysMembers(account string, lines []fsm.Line) {
+func (a *Handlers) nameKeysMembers(account string, lines []fsm.Line) {
 	names := a.Machine().Names(account)
 	for i := range lines {
 		names.Reveal(&lines[i].Event)
@@ -108,11 +110,11 @@ func wireSimulated(x *whatif.Refused) client.SimulatedRefusal {
 	} else {
 		by.BoundTo = x.BoundTo
 	}
-	return client.SimulatedRefusal{Entity: x.Entity, Refused: x.Calls, By: by, FirstAt: Moment(x.FirstAt), USD: x.USD}
+	return client.SimulatedRefusal{Entity: x.Entity, Refused: x.Calls, By: by, FirstAt: api.Moment(x.FirstAt), USD: x.USD}
 }
 
 // proposal reads what a simulation proposes, as strictly as if it were written.
-func (a *API) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
+func (a *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
 	p = new(whatif.Proposal)
 	if p.Book, err = a.BookAt(0); err != nil {
 		return nil, nil, err
@@ -132,11 +134,11 @@ func (a *API) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string
 		}
 	}
 	_, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		for i := range in.Body.Assignments {
-			d := DomainAssignment(in.Account, "", &in.Body.Assignments[i])
+			d := budgets.DomainAssignment(in.Account, "", &in.Body.Assignments[i])
 			if err := checkProposed(v, fmt.Sprintf("assignments[%d]", i), &d); err != nil {
 				return err
 			}
@@ -148,7 +150,7 @@ func (a *API) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string
 			}
 			for _, id := range x.Entities {
 				if v.Entity(in.Account, id) == nil {
-					return InvalidField(fmt.Sprintf("policies[%d].bindings", i), "names %q, which is not an entity of account %q", id, in.Account)
+					return api.InvalidField(fmt.Sprintf("policies[%d].bindings", i), "names %q, which is not an entity of account %q", id, in.Account)
 				}
 			}
 		}
@@ -160,9 +162,9 @@ func (a *API) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string
 func checkProposed(v *fsm.View, field string, d *fsm.Assignment) error {
 	switch {
 	case v.Entity(d.Account, d.Entity) == nil:
-		return InvalidField(field+".entity", "is %q, which is not an entity of account %q", d.Entity, d.Account)
+		return api.InvalidField(field+".entity", "is %q, which is not an entity of account %q", d.Entity, d.Account)
 	case v.Capability(d.Capability) == nil:
-		return InvalidField(field+".capability", "is %q, which is not a capability", d.Capability)
+		return api.InvalidField(field+".capability", "is %q, which is not a capability", d.Capability)
 	}
 	return fsm.ValidateCadence(field+".cadence", d.Cadence)
 }

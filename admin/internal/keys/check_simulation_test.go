@@ -1,9 +1,13 @@
-package admin
+package keys
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+)
 
 func TestASimulationSaysWhoWouldHaveBeenRefused(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, id := range []string{"e1", "e2", "e3"} {
 		p.Settle(id, p.Assignment("bob", "usd"), 4)

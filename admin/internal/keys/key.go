@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"context"
@@ -8,6 +8,9 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -15,26 +18,26 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-func (a *API) keyRoutes() {
+func (a *Handlers) keyRoutes() {
 	const path, one = "/v1/accounts/{account}/keys", "/v1/accounts/{account}/keys/{id}"
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "create-key", Tag: "keys",
-		Summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", Reach: OfAccount, Needs: "key:write", At: "body.entity", Own: people.KeyOwn}, a.createKey)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-keys", Tag: "keys",
-		Summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", Reach: OfAccount, Needs: "key:read", At: "query.entity", Parts: true, Own: people.KeyOwn}, a.listKeys)
-	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-key", Tag: "keys",
-		Summary: "Get an API key, without its secret", Reach: OfAccount, Needs: "key:read", At: "path.id", Own: people.KeyOwn}, a.getKey)
-	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-key", Tag: "keys",
-		Summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.putKey)
-	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "revoke-key", Tag: "keys",
-		Summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", Reach: OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.RevokeKey)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-key", Tag: "keys",
-		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.rotateKey)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/disable", ID: "disable-key", Tag: "keys",
-		Summary: "Disable a key until it is enabled again", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(true))
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/enable", ID: "enable-key", Tag: "keys",
-		Summary: "Enable a disabled key", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(false))
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/hand-over", ID: "hand-over-key", Tag: "keys",
-		Summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", Reach: OfAccount, Needs: "key:write", At: "path.id"}, a.handOverKey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-key", Tag: "keys",
+		Summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", Reach: api.OfAccount, Needs: "key:write", At: "body.entity", Own: people.KeyOwn}, a.createKey)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-keys", Tag: "keys",
+		Summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", Reach: api.OfAccount, Needs: "key:read", At: "query.entity", Parts: true, Own: people.KeyOwn}, a.listKeys)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-key", Tag: "keys",
+		Summary: "Get an API key, without its secret", Reach: api.OfAccount, Needs: "key:read", At: "path.id", Own: people.KeyOwn}, a.getKey)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-key", Tag: "keys",
+		Summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.putKey)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "revoke-key", Tag: "keys",
+		Summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.RevokeKey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-key", Tag: "keys",
+		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.rotateKey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/disable", ID: "disable-key", Tag: "keys",
+		Summary: "Disable a key until it is enabled again", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(true))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/enable", ID: "enable-key", Tag: "keys",
+		Summary: "Enable a disabled key", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(false))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/hand-over", ID: "hand-over-key", Tag: "keys",
+		Summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.handOverKey)
 }
 
 type createKeyInput struct {
@@ -42,17 +45,17 @@ type createKeyInput struct {
 	Body    client.Key
 }
 
-func (a *API) createKey(ctx context.Context, in *createKeyInput) (*Response[client.Key], error) {
+func (a *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Response[client.Key], error) {
 	x := &in.Body
 	switch {
 	case x.Name == "":
-		return nil, InvalidField("name", "is required: say what the key is for")
+		return nil, api.InvalidField("name", "is required: say what the key is for")
 	case x.Entity == "":
-		return nil, InvalidField("entity", "is required: the id of the entity that the key is for")
+		return nil, api.InvalidField("entity", "is required: the id of the entity that the key is for")
 	}
-	secret, digest := NewKeySecret()
-	make := access.MakeKey{Seed: NewKeySeed(), Budgets: DomainBudgets(x.Budgets), Key: access.Key{
-		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: Caller(ctx).Actor().ID,
+	secret, digest := api.NewKeySecret()
+	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: budgets.DomainBudgets(x.Budgets), Key: access.Key{
+		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
 	}}
 	var err error
@@ -71,7 +74,7 @@ func (a *API) createKey(ctx context.Context, in *createKeyInput) (*Response[clie
 		return nil, err
 	}
 	if make.Policies = x.Policies; x.ExpiresAt != nil {
-		make.Key.ExpiresAt = ExpiryOf(*x.ExpiresAt)
+		make.Key.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
 	if err := a.Propose(ctx, access.Body(make)); err != nil {
 		return nil, err
@@ -90,31 +93,31 @@ type listKeysInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listKeys(ctx context.Context, in *listKeysInput) (*Response[client.List[client.Key]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Response[client.List[client.Key]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	who := Caller(ctx)
-	keys, next, err := ListPart(ctx, a, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.Is(k.Member) || may(k.ID) },
+	who := api.Caller(ctx)
+	keys, next, err := api.ListPart(ctx, a.API, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.Is(k.Member) || may(k.ID) },
 		func(after string, limit int) ([]access.Key, string, error) {
-			return access.List(a.Machine(), in.Account, in.Entity, after, limit, Now())
+			return access.List(a.Machine(), in.Account, in.Entity, after, limit, api.Now())
 		})
 	if err != nil {
 		return nil, err
 	}
 	var failed error
-	page := ListOf(keys, next, func(k *access.Key) client.Key {
+	page := api.ListOf(keys, next, func(k *access.Key) client.Key {
 		x, err := a.WireKey(k)
 		if failed == nil {
 			failed = err
 		}
 		return x
 	})
-	return &Response[client.List[client.Key]]{Index: index, Body: page}, failed
+	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, failed
 }
 
-func (a *API) getKey(_ context.Context, in *ObjectInput) (*Response[client.Key], error) {
+func (a *Handlers) getKey(_ context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
 	return a.readKey(in.Account, in.ID)
 }
 
@@ -125,16 +128,16 @@ type putKeyInput struct {
 	Body    client.Key
 }
 
-func (a *API) putKey(ctx context.Context, in *putKeyInput) (*Response[client.Key], error) {
+func (a *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[client.Key], error) {
 	now, err := a.readKey(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	x := &in.Body
 	if x.Entity != "" && x.Entity != now.Body.Entity {
-		return nil, Conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
+		return nil, api.Conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
 	}
-	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: DomainBudgets(x.Budgets), Seed: NewKeySeed()}
+	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: budgets.DomainBudgets(x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {
 		change.Name = &x.Name
 	}
@@ -145,7 +148,7 @@ func (a *API) putKey(ctx context.Context, in *putKeyInput) (*Response[client.Key
 	if _, ok := given["expires_at"]; ok {
 		change.ExpiresAt = new(int64)
 		if x.ExpiresAt != nil {
-			*change.ExpiresAt = ExpiryOf(*x.ExpiresAt)
+			*change.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 		}
 	}
 	if _, ok := given["policies"]; ok {
@@ -165,8 +168,8 @@ func (a *API) putKey(ctx context.Context, in *putKeyInput) (*Response[client.Key
 	return a.writeKey(ctx, in.Account, in.ID, change)
 }
 
-func (a *API) disableKey(disabled bool) func(context.Context, *ObjectInput) (*Response[client.Key], error) {
-	return func(ctx context.Context, in *ObjectInput) (*Response[client.Key], error) {
+func (a *Handlers) disableKey(disabled bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Key], error) {
+	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
 		return a.writeKey(ctx, in.Account, in.ID, access.ChangeKey{Account: in.Account, ID: in.ID, Disabled: &disabled})
 	}
 }
@@ -177,8 +180,8 @@ type rotateKeyInput struct {
 	Body    client.Rotation
 }
 
-func (a *API) rotateKey(ctx context.Context, in *rotateKeyInput) (*Response[client.Key], error) {
-	secret, digest := NewKeySecret()
+func (a *Handlers) rotateKey(ctx context.Context, in *rotateKeyInput) (*api.Response[client.Key], error) {
+	secret, digest := api.NewKeySecret()
 	out, err := a.writeKey(ctx, in.Account, in.ID, access.RotateKey{
 		Account: in.Account, ID: in.ID, Digest: digest, Hint: access.Hint(secret), OverlapMS: in.Body.OverlapMS,
 	})
@@ -188,7 +191,8 @@ func (a *API) rotateKey(ctx context.Context, in *rotateKeyInput) (*Response[clie
 	return out, err
 }
 
-func (a *API) RevokeKey(ctx context.Context, in *ObjectInput) (*Done, error) {
+// RevokeKey revokes an API key. The caller's right to the key must have been judged.
+func (a *Handlers) RevokeKey(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	var key *access.Key
 	a.Machine().View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
 	// The member's next token would get a new one, without what admins have set on this.
@@ -200,24 +204,24 @@ func (a *API) RevokeKey(ctx context.Context, in *ObjectInput) (*Done, error) {
 	if err := a.Propose(ctx, access.Body(access.RevokeKey{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) writeKey(ctx context.Context, account, id string, c access.Command) (*Response[client.Key], error) {
+func (a *Handlers) writeKey(ctx context.Context, account, id string, c access.Command) (*api.Response[client.Key], error) {
 	if err := a.Propose(ctx, access.Body(c)); err != nil {
 		return nil, err
 	}
 	return a.readKey(account, id)
 }
 
-func (a *API) readKey(account, id string) (*Response[client.Key], error) {
+func (a *Handlers) readKey(account, id string) (*api.Response[client.Key], error) {
 	var key *access.Key
 	index, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		if key = access.Of(v).Key(account, id); key == nil {
-			return NotFound("no key %q in account %q", id, account)
+			return api.NotFound("no key %q in account %q", id, account)
 		}
 		return nil
 	})
@@ -225,28 +229,28 @@ func (a *API) readKey(account, id string) (*Response[client.Key], error) {
 		return nil, err
 	}
 	x, err := a.WireKey(key)
-	return &Response[client.Key]{Index: index, Body: x}, err
+	return &api.Response[client.Key]{Index: index, Body: x}, err
 }
 
 // WireKey converts a key for the wire, with its budgets. The ledger knows when it was last used.
-func (a *API) WireKey(k *access.Key) (client.Key, error) {
+func (a *Handlers) WireKey(k *access.Key) (client.Key, error) {
 	x := client.Key{
-		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: OrNull(k.Member), ExpiresAt: MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
-		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: MomentOrNull(k.RotatedAt),
-		CreatedAt: MomentOrNull(k.CreatedAt), UpdatedAt: MomentOrNull(k.UpdatedAt),
+		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: api.OrNull(k.Member), ExpiresAt: api.MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
+		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: api.MomentOrNull(k.RotatedAt),
+		CreatedAt: api.MomentOrNull(k.CreatedAt), UpdatedAt: api.MomentOrNull(k.UpdatedAt),
 	}
-	if until := k.OldUntil(); until > Now() {
-		x.OldUntil = MomentOrNull(until)
+	if until := k.OldUntil(); until > api.Now() {
+		x.OldUntil = api.MomentOrNull(until)
 	}
 	a.Machine().View(func(v *fsm.View) {
-		x.Status, x.Owner = string(access.Of(v).Standing(k, Now())), WireOwner(v, k.Account, k.Member)
+		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
 		x.Misplaced, x.OwnerStatus = misplaced(v, k), ownerStatus(v, k)
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {
 			x.Policies = append(x.Policies, b.Policy)
 		}
 		for _, b := range v.Assignments(k.Account, k.ID) {
 			if b.Policy == "" && len(b.Scope) == 0 && b.Mode == fsm.Cap { // all others are shown among the assignments
-				x.Budgets = append(x.Budgets, WireBudget(b))
+				x.Budgets = append(x.Budgets, budgets.WireBudget(b))
 			}
 		}
 	})
@@ -256,14 +260,14 @@ func (a *API) WireKey(k *access.Key) (client.Key, error) {
 	}
 	lines.SkipWrittenOff = true
 	last, next, err := a.Machine().ListLedger(k.Account, lines, 0, 1)
-	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < MaxLedgerReads; reads++ {
+	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < ledger.MaxLedgerReads; reads++ {
 		last, next, err = a.Machine().ListLedger(k.Account, lines, next, 1)
 	}
 	if _, sealed := errors.AsType[*segment.UnavailableError](err); sealed {
 		return x, nil // a key can be managed while the archive is down
 	}
 	if len(last) > 0 {
-		x.LastUsedAt = MomentOrNull(last[0].Event.At)
+		x.LastUsedAt = api.MomentOrNull(last[0].Event.At)
 	}
 	return x, err
 }

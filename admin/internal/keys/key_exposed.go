@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -19,7 +20,7 @@ Bursar masked it, so it did not reach the provider. It is probably still in the 
 
 // MailExposed returns what tells a key's owner, or else the member who made it, of the alert key.exposed.
 // Members have no channels of their own, so the alert alone might never reach them.
-func MailExposed(m *fsm.Machine, o Outside, log *slog.Logger) func(account, key string) {
+func MailExposed(m *fsm.Machine, o api.Outside, log *slog.Logger) func(account, key string) {
 	return func(account, key string) {
 		var message mail.Message
 		m.View(func(v *fsm.View) {

@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -17,22 +19,22 @@ import (
 // A secret selects its account, and a digest does not prove that the caller has the secret. A tenant that
 // could import one would get the requests, and so the prompts, of the secret's real owner. So both routes
 // are for those who run the cluster.
-func (a *API) importedKeyRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/keys/import", ID: "import-key", Tag: "keys",
-		Summary: "Create an API key from the SHA-256 of a secret that another gateway issued", Reach: OfAll}, a.importKey)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/keys/lookup", ID: "look-up-keys", Tag: "keys",
-		Summary: "Find the keys of secrets by their SHA-256, in all accounts", Reach: OfAll, Reads: true}, a.lookUpKeys)
+func (a *Handlers) importedKeyRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/keys/import", ID: "import-key", Tag: "keys",
+		Summary: "Create an API key from the SHA-256 of a secret that another gateway issued", Reach: api.OfAll}, a.importKey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/keys/lookup", ID: "look-up-keys", Tag: "keys",
+		Summary: "Find the keys of secrets by their SHA-256, in all accounts", Reach: api.OfAll, Reads: true}, a.lookUpKeys)
 }
 
 func digestOf(field, text string) ([sha256.Size]byte, error) {
 	digest, err := hex.DecodeString(text)
 	if err != nil || len(digest) != sha256.Size {
-		return [sha256.Size]byte{}, InvalidField(field, "must be a SHA-256: 64 hex digits")
+		return [sha256.Size]byte{}, api.InvalidField(field, "must be a SHA-256: 64 hex digits")
 	}
 	return [sha256.Size]byte(digest), nil
 }
 
-func (a *API) importKey(ctx context.Context, in *struct{ Body client.KeyImport }) (*Response[client.Key], error) {
+func (a *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImport }) (*api.Response[client.Key], error) {
 	x := &in.Body
 	digest, err := digestOf("sha256", x.SHA256)
 	if err != nil {
@@ -40,23 +42,23 @@ func (a *API) importKey(ctx context.Context, in *struct{ Body client.KeyImport }
 	}
 	if _, err := a.View(func(v *fsm.View) error {
 		if id, taken := access.Of(v).ByDigest(digest); taken {
-			return Conflict("this secret belongs to key %q of account %q already", id.ID, id.Account)
+			return api.Conflict("this secret belongs to key %q of account %q already", id.ID, id.Account)
 		}
 		return nil
 	}); err != nil {
 		return nil, err
 	}
-	c := access.MakeKey{Seed: NewKeySeed(), Budgets: DomainBudgets(x.Budgets), Policies: x.Policies, Key: access.Key{
-		ID: access.IDPrefix + ulid.Make().String(), Account: x.Account, Name: x.Name, Entity: x.Entity, By: Caller(ctx).Actor().ID,
+	c := access.MakeKey{Seed: api.NewKeySeed(), Budgets: budgets.DomainBudgets(x.Budgets), Policies: x.Policies, Key: access.Key{
+		ID: access.IDPrefix + ulid.Make().String(), Account: x.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.ImportedHint(x.EndsWith), Secrets: []access.Secret{{Digest: digest}}, Disabled: x.Disabled,
 	}}
 	if x.ExpiresAt != nil {
-		c.Key.ExpiresAt = ExpiryOf(*x.ExpiresAt)
+		c.Key.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
 	return a.writeKey(ctx, x.Account, c.Key.ID, c)
 }
 
-func (a *API) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*Response[client.List[client.KeyMatch]], error) {
+func (a *Handlers) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*api.Response[client.List[client.KeyMatch]], error) {
 	found := []client.KeyMatch{}
 	index, err := a.View(func(v *fsm.View) error {
 		for i, text := range in.Body.SHA256 {
@@ -70,5 +72,5 @@ func (a *API) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup })
 		}
 		return nil
 	})
-	return &Response[client.List[client.KeyMatch]]{Index: index, Body: client.List[client.KeyMatch]{Items: found}}, err
+	return &api.Response[client.List[client.KeyMatch]]{Index: index, Body: client.List[client.KeyMatch]{Items: found}}, err
 }

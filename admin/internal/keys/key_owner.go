@@ -1,10 +1,11 @@
-package admin
+package keys
 
 import (
 	"context"
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -13,21 +14,21 @@ import (
 
 // ownerOfNew returns the member whose own a key will be, or "". It refuses a key with which a member
 // would spend a colleague's budget.
-func (a *API) ownerOfNew(ctx context.Context, account string, x *client.Key) (member string, err error) {
-	who := Caller(ctx)
+func (a *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key) (member string, err error) {
+	who := api.Caller(ctx)
 	if a.Allow(ctx, account, "key:write", x.Entity) == nil {
 		switch {
 		case !x.Own:
 			return "", nil
 		case who.Token() != nil || !who.Is(who.Actor().ID):
-			return "", InvalidField("own", "is for members, and this token belongs to no member; sign in, or use a personal token")
+			return "", api.InvalidField("own", "is for members, and this token belongs to no member; sign in, or use a personal token")
 		}
 		return who.Actor().ID, nil
 	}
 	a.Machine().View(func(v *fsm.View) {
 		if s, rights := people.Of(v), who.In(account); !s.MayOwnKeyAt(v, rights, x.Entity) {
-			err = Forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
-				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), Shown(x.Entity))
+			err = api.Forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
+				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), api.Shown(x.Entity))
 		}
 	})
 	return who.Actor().ID, err
@@ -48,7 +49,7 @@ func misplaced(v *fsm.View, k *access.Key) bool {
 
 // allowBudgetsOfNew refuses a budget with which a key would have more than a default for keys gives it,
 // unless the caller may write budgets there. A key's own budget replaces the default of the same kind.
-func (a *API) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
+func (a *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
 	if len(budgets) == 0 || a.AllowBelow(ctx, account, "assignment:write", entity) == nil {
 		return nil
 	}
@@ -56,7 +57,7 @@ func (a *API) allowBudgetsOfNew(ctx context.Context, account, entity string, bud
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = Forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or request more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
+				err = api.Forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or request more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
 			}
 		}
 	})
@@ -81,8 +82,8 @@ func replacedDefault(v *fsm.View, account, entity string, x *fsm.Assignment) (*f
 	return nil, nil
 }
 
-func (a *API) handOverKey(ctx context.Context, in *ObjectInput) (*Response[client.Key], error) {
-	return a.writeKey(ctx, in.Account, in.ID, access.HandOverKey{Account: in.Account, ID: in.ID, By: Caller(ctx).Actor().ID})
+func (a *Handlers) handOverKey(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
+	return a.writeKey(ctx, in.Account, in.ID, access.HandOverKey{Account: in.Account, ID: in.ID, By: api.Caller(ctx).Actor().ID})
 }
 
 // ownerStatus says how the owner of a key has left, or returns "".

@@ -1,10 +1,12 @@
-package admin
+package keys
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -12,7 +14,7 @@ import (
 )
 
 func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ada := w.Ada(people.Ordinary, "search")
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ada@acme.test","type":"user","parent":"search"},
 		{"id":"u-7","type":"user","parent":"search","metadata":{"email":"Ada@acme.test"}},{"id":"intern","type":"user","parent":"u-7"},
@@ -29,7 +31,7 @@ func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
 }
 
 func TestAnAdminSaysWhetherAKeyIsTheirOwn(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ada := w.Ada(people.ProjectAdmin, "search")
 	for own, want := range map[bool]any{true: "mem_test", false: nil} {
 		if r := w.Call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"k","entity":"alice","own":%v}`, own)); r.Status != 200 || r.JSON["member"] != want {
@@ -42,23 +44,23 @@ func TestAnAdminSaysWhetherAKeyIsTheirOwn(t *testing.T) {
 }
 
 func TestExplainKnowsPersonalTokens(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	token := ada.Must(0, "POST", "/v1/me/tokens", `{"name":"x","account":"acme","permissions":["key:read"]}`).JSON["id"].(string)
 	for action, want := range map[string]string{"key:read": "true role", "ledger:read": "false token"} {
 		question := fmt.Sprintf(`{"token":%q,"action":%q,"entity":"acme"}`, token, action)
-		for _, r := range []Reply{f.Must("POST", "/v1/accounts/acme/explain", question), ada.Must(0, "POST", "/v1/accounts/acme/explain", question)} {
+		for _, r := range []admintest.Reply{f.Must("POST", "/v1/accounts/acme/explain", question), ada.Must(0, "POST", "/v1/accounts/acme/explain", question)} {
 			if got := fmt.Sprint(r.JSON["allowed"], " ", r.JSON["decided_by"]); got != want || !strings.Contains(string(r.Body), "ada@acme.test") {
 				t.Errorf("%s: %s, want %s and its owner", action, r.Body, want)
 			}
 		}
 	}
 	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
-	WantStatus(t, "in another account", f.Call(f.Root, "POST", "/v1/accounts/other/explain", fmt.Sprintf(`{"token":%q,"action":"key:read","entity":"other"}`, token)), 404)
+	admintest.WantStatus(t, "in another account", f.Call(f.Root, "POST", "/v1/accounts/other/explain", fmt.Sprintf(`{"token":%q,"action":"key:read","entity":"other"}`, token)), 404)
 }
 
 func TestAnOlderKeyOnAColleaguesEntityIsPointedOut(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Join("boss@acme.test")
 	f.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"},{"id":"person"}]}`)
 	f.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"},{"id":"bo","type":"person","parent":"search"},
@@ -70,7 +72,7 @@ func TestAnOlderKeyOnAColleaguesEntityIsPointedOut(t *testing.T) {
 	for role, want := range map[string]string{people.ProjectAdmin: "", people.Ordinary: "bo"} {
 		f.Must("PUT", "/v1/accounts/acme/members/"+ada+"/roles", `{"roles":[{"role":"`+role+`","entity":"search"}]}`)
 		got := ""
-		for _, k := range Decoded[client.List[client.Key]](t, f.Must("GET", "/v1/accounts/acme/keys", "").Body).Items {
+		for _, k := range admintest.Decoded[client.List[client.Key]](t, f.Must("GET", "/v1/accounts/acme/keys", "").Body).Items {
 			if k.Misplaced {
 				got += k.Entity
 			}
@@ -82,17 +84,17 @@ func TestAnOlderKeyOnAColleaguesEntityIsPointedOut(t *testing.T) {
 }
 
 func TestAKeyStopsWhenSCIMDeactivatesItsOwnerAndCanBeHandedOver(t *testing.T) {
-	d := NewDirectory(t, "")
+	d := admintest.NewDirectory(t, "")
 	ada := d.Create("ada@acme.test")
 	d.Activate(ada)
-	secret, digest := NewKeySecret()
+	secret, digest := api.NewKeySecret()
 	d.Apply(access.Body(access.MakeKey{Key: access.Key{ID: "key_ada", Account: "acme", Entity: "alice", Member: ada, Secrets: []access.Secret{{Digest: digest}}}}))
 	want := func(when, want string) {
 		t.Helper()
-		k := Decoded[client.Key](t, d.Must("GET", "/v1/accounts/acme/keys/key_ada", "").Body)
-		m := Decoded[client.Member](t, d.Must("GET", "/v1/accounts/acme/members/"+ada, "").Body)
+		k := admintest.Decoded[client.Key](t, d.Must("GET", "/v1/accounts/acme/keys/key_ada", "").Body)
+		m := admintest.Decoded[client.Member](t, d.Must("GET", "/v1/accounts/acme/members/"+ada, "").Body)
 		opens := false
-		d.Machine.View(func(v *fsm.View) { _, opens = KeyCaller(v, secret) })
+		d.Machine.View(func(v *fsm.View) { _, opens = api.KeyCaller(v, secret) })
 		if got := fmt.Sprintf("%s, owned %t %q, opens %t, she has %d", k.Status, k.Owner != nil, k.OwnerStatus, opens, m.ActiveKeys); got != want {
 			t.Errorf("%s: %s, want %s", when, got, want)
 		}

@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"fmt"
@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 func TestKeyLifecycle(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	made := p.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice","expires_at":null,"budgets":[{"capability":"usd","limit":5000000000,"cadence":"month"}]}`)
 	id, secret := made.JSON["id"].(string), made.JSON["secret"].(string)
@@ -64,7 +65,7 @@ func TestKeyLifecycle(t *testing.T) {
 	if r := p.Call(p.Root, "POST", one+"/enable", ""); r.Status != 200 && r.Status != 409 || r.JSON["status"] == "active" {
 		t.Errorf("enabled again: %s", r.Body)
 	}
-	for _, r := range []Reply{p.Must("GET", "/v1/accounts/acme/keys", ""), p.Must("GET", "/v1/audit", "")} {
+	for _, r := range []admintest.Reply{p.Must("GET", "/v1/accounts/acme/keys", ""), p.Must("GET", "/v1/audit", "")} {
 		for _, s := range []string{secret, turned.JSON["secret"].(string)} {
 			if digest, _ := access.Digest([]byte(s)); strings.Contains(string(r.Body), s) || strings.Contains(string(r.Body), fmt.Sprintf("%x", digest)) {
 				t.Errorf("a list has a secret or its digest: %s", r.Body)
@@ -74,7 +75,7 @@ func TestKeyLifecycle(t *testing.T) {
 }
 
 func TestWrongKeysAreRefusedByField(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, tc := range []struct{ body, field string }{
 		{`{"entity":"alice"}`, "name"},

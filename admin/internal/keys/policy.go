@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -14,22 +16,22 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-func (a *API) policyRoutes() {
+func (a *Handlers) policyRoutes() {
 	const path, one = "/v1/accounts/{account}/policies", "/v1/accounts/{account}/policies/{id}"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-policies", Tag: "policies",
-		Summary: "List an account's policies by id", Reach: OfAccount, Needs: "policy:read", At: Anywhere}, a.listPolicies)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/effective", ID: "effective-policies", Tag: "policies",
-		Summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", Reach: OfAccount, Needs: "policy:read", At: "query.entity,key"}, a.effective)
-	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-policy", Tag: "policies",
-		Summary: "Create a policy or replace one; its bindings stay", Reach: OfAccount, Needs: "policy:write", At: InHandler}, a.putPolicy)
-	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-policy", Tag: "policies",
-		Summary: "Get a policy", Reach: OfAccount, Needs: "policy:read", At: InHandler}, a.getPolicy)
-	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "delete-policy", Tag: "policies",
-		Summary: "Delete a policy with its bindings and the budgets that it created", Reach: OfAccount, Needs: "policy:write", At: InHandler}, a.deletePolicy)
-	Handle(a, Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies",
-		Summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", Reach: OfAccount, Needs: "policy:write", At: InHandler}, a.putBindings)
-	Handle(a, Route{Method: http.MethodGet, Path: one + "/bindings", ID: "get-policy-bindings", Tag: "policies",
-		Summary: "List a policy's bindings", Reach: OfAccount, Needs: "policy:read", At: InHandler}, a.getBindings)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-policies", Tag: "policies",
+		Summary: "List an account's policies by id", Reach: api.OfAccount, Needs: "policy:read", At: api.Anywhere}, a.listPolicies)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/effective", ID: "effective-policies", Tag: "policies",
+		Summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", Reach: api.OfAccount, Needs: "policy:read", At: "query.entity,key"}, a.effective)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-policy", Tag: "policies",
+		Summary: "Create a policy or replace one; its bindings stay", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, a.putPolicy)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-policy", Tag: "policies",
+		Summary: "Get a policy", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, a.getPolicy)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-policy", Tag: "policies",
+		Summary: "Delete a policy with its bindings and the budgets that it created", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, a.deletePolicy)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies",
+		Summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, a.putBindings)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one + "/bindings", ID: "get-policy-bindings", Tag: "policies",
+		Summary: "List a policy's bindings", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, a.getBindings)
 }
 
 type listPoliciesInput struct {
@@ -38,13 +40,13 @@ type listPoliciesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listPolicies(ctx context.Context, in *listPoliciesInput) (*Response[client.List[client.Policy]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) listPolicies(ctx context.Context, in *listPoliciesInput) (*api.Response[client.List[client.Policy]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	who := Caller(ctx)
-	items, next, err := ListPart(ctx, a, in.Account, "policy:read", in.After, in.Limit, func(v *fsm.View, p *access.Policy, _ func(string) bool) bool {
+	who := api.Caller(ctx)
+	items, next, err := api.ListPart(ctx, a.API, in.Account, "policy:read", in.After, in.Limit, func(v *fsm.View, p *access.Policy, _ func(string) bool) bool {
 		return policyMet(v, who.In(in.Account), p)
 	}, func(after string, limit int) ([]access.Policy, string, error) {
 		return access.ListPolicies(a.Machine(), in.Account, after, limit)
@@ -52,7 +54,7 @@ func (a *API) listPolicies(ctx context.Context, in *listPoliciesInput) (*Respons
 	if err != nil {
 		return nil, err
 	}
-	page := ListOf(items, next, wirePolicy)
+	page := api.ListOf(items, next, wirePolicy)
 	for i := range page.Items {
 		page.Items[i].ReadOnly = a.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
 	}
@@ -61,7 +63,7 @@ func (a *API) listPolicies(ctx context.Context, in *listPoliciesInput) (*Respons
 			page.Items[i].Unbound = !p.Default && !access.Of(v).IsBound(in.Account, p.ID)
 		}
 	})
-	return &Response[client.List[client.Policy]]{Index: index, Body: page}, nil
+	return &api.Response[client.List[client.Policy]]{Index: index, Body: page}, nil
 }
 
 type policyInput struct {
@@ -69,12 +71,12 @@ type policyInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *API) getPolicy(ctx context.Context, in *policyInput) (*Response[client.Policy], error) {
+func (a *Handlers) getPolicy(ctx context.Context, in *policyInput) (*api.Response[client.Policy], error) {
 	out, err := a.readPolicy(in.Account, in.ID)
-	if who := Caller(ctx); who.Token() == nil {
+	if who := api.Caller(ctx); who.Token() == nil {
 		a.Machine().View(func(v *fsm.View) {
 			if p := access.Of(v).Policy(in.Account, in.ID); p == nil || !policyMet(v, who.In(in.Account), p) {
-				err = MayNot("policy:read", in.ID)
+				err = api.MayNot("policy:read", in.ID)
 			}
 		})
 	}
@@ -87,11 +89,11 @@ type putPolicyInput struct {
 	Body    client.Policy
 }
 
-func (a *API) putPolicy(ctx context.Context, in *putPolicyInput) (*Response[client.Policy], error) {
+func (a *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Response[client.Policy], error) {
 	if in.ID == "effective" {
-		return nil, InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
+		return nil, api.InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
 	}
-	if s := Caller(ctx).Screen(); s != nil {
+	if s := api.Caller(ctx).Screen(); s != nil {
 		if stored, err := a.readPolicy(in.Account, in.ID); err == nil {
 			s.KeepHidden(&in.Body, &stored.Body)
 		}
@@ -105,7 +107,7 @@ func (a *API) putPolicy(ctx context.Context, in *putPolicyInput) (*Response[clie
 	}
 	var before *access.Policy
 	a.Machine().View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
-	if err := a.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: NewKeySeed()})); err != nil {
+	if err := a.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
 	}
 	a.showDeferred(ctx, in.Account, in.ID)
@@ -123,26 +125,26 @@ func (a *API) putPolicy(ctx context.Context, in *putPolicyInput) (*Response[clie
 	return out, err
 }
 
-func (a *API) deletePolicy(ctx context.Context, in *policyInput) (*Done, error) {
+func (a *Handlers) deletePolicy(ctx context.Context, in *policyInput) (*api.Done, error) {
 	if err := a.allowPolicy(ctx, in.Account, in.ID, false); err != nil {
 		return nil, err
 	}
 	if err := a.Propose(ctx, access.Body(access.DeletePolicy{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) readPolicy(account, id string) (*Response[client.Policy], error) {
-	var out Response[client.Policy]
+func (a *Handlers) readPolicy(account, id string) (*api.Response[client.Policy], error) {
+	var out api.Response[client.Policy]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		p := access.Of(v).Policy(account, id)
 		if p == nil {
-			return NotFound("no policy %q in account %q", id, account)
+			return api.NotFound("no policy %q in account %q", id, account)
 		}
 		out.Body = wirePolicy(p)
 		return nil
@@ -156,17 +158,17 @@ type putBindingsInput struct {
 	Body    client.Bindings
 }
 
-func (a *API) putBindings(ctx context.Context, in *putBindingsInput) (*Response[client.Bindings], error) {
-	who := Caller(ctx)
+func (a *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.Response[client.Bindings], error) {
+	who := api.Caller(ctx)
 	var changed []string // bound or unbound
 	a.Machine().View(func(v *fsm.View) {
 		before := access.Of(v).Bindings(in.Account, in.ID)
 		// A caller sends back the bindings that they can read. The others stay.
-		if p, may := access.Of(v).Policy(in.Account, in.ID), Sees(ctx, v, in.Account, "policy:read"); p != nil && may != nil && policyMet(v, who.In(in.Account), p) {
+		if p, may := access.Of(v).Policy(in.Account, in.ID), api.Sees(ctx, v, in.Account, "policy:read"); p != nil && may != nil && policyMet(v, who.In(in.Account), p) {
 			in.Body.Entities = append(in.Body.Entities, slices.DeleteFunc(slices.Clone(before), may)...)
 		}
 		after := slices.Concat(in.Body.Keys, in.Body.Entities)
-		was, stays := SetOf(before), SetOf(after)
+		was, stays := api.SetOf(before), api.SetOf(after)
 		for _, id := range slices.Concat(before, after) {
 			if was[id] != stays[id] || id == "" {
 				changed = append(changed, id)
@@ -180,7 +182,7 @@ func (a *API) putBindings(ctx context.Context, in *putBindingsInput) (*Response[
 	if err != nil {
 		return nil, err
 	}
-	err = a.Propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: NewKeySeed()}))
+	err = a.Propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: api.NewKeySeed()}))
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +190,7 @@ func (a *API) putBindings(ctx context.Context, in *putBindingsInput) (*Response[
 	return a.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
 }
 
-func (a *API) getBindings(ctx context.Context, in *policyInput) (*Response[client.Bindings], error) {
+func (a *Handlers) getBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
 	if _, err := a.getPolicy(ctx, in); err != nil {
 		return nil, err
 	}
@@ -196,10 +198,10 @@ func (a *API) getBindings(ctx context.Context, in *policyInput) (*Response[clien
 }
 
 // readBindings returns those of a policy's bindings that the caller may read.
-func (a *API) readBindings(ctx context.Context, in *policyInput) (*Response[client.Bindings], error) {
-	out := Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
+func (a *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
+	out := api.Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
 	out.Index, _ = a.View(func(v *fsm.View) error {
-		s, may := access.Of(v), Sees(ctx, v, in.Account, "policy:read")
+		s, may := access.Of(v), api.Sees(ctx, v, in.Account, "policy:read")
 		for _, id := range s.Bindings(in.Account, in.ID) {
 			if may != nil && !may(id) {
 				continue
@@ -220,14 +222,14 @@ const observe = "observe"
 func wirePolicy(p *access.Policy) client.Policy {
 	x := client.Policy{
 		ID: p.ID, Name: p.Name, Mode: "enforce", Default: p.Default, AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
-		Models:     client.ModelLists{Allow: OrNone(p.Models.Allow), Block: OrNone(p.Models.Block)},
-		IPs:        client.IPLists{Allow: OrNone(p.IPs.Allow), Block: OrNone(p.IPs.Block)},
-		Members:    client.MemberLists{Allow: OrNone(p.Members.Allow), Deny: OrNone(p.Members.Block)},
+		Models:     client.ModelLists{Allow: api.OrNone(p.Models.Allow), Block: api.OrNone(p.Models.Block)},
+		IPs:        client.IPLists{Allow: api.OrNone(p.IPs.Allow), Block: api.OrNone(p.IPs.Block)},
+		Members:    client.MemberLists{Allow: api.OrNone(p.Members.Allow), Deny: api.OrNone(p.Members.Block)},
 		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval,
-		CreatedAt: MomentOrNull(p.CreatedAt), UpdatedAt: MomentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
+		CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
 	}
 	if p.Tools != nil {
-		x.Tools = &client.ToolLists{Allow: OrNone(p.Tools.Allow), Block: OrNone(p.Tools.Block)}
+		x.Tools = &client.ToolLists{Allow: api.OrNone(p.Tools.Allow), Block: api.OrNone(p.Tools.Block)}
 	}
 	if p.Observe {
 		x.Mode = observe
@@ -245,7 +247,7 @@ func wirePolicy(p *access.Policy) client.Policy {
 		x.RateLimits = append(x.RateLimits, wireRateLimit(&p.RateLimits[i]))
 	}
 	for i := range p.Budgets {
-		x.Budgets = append(x.Budgets, WireBudget(&p.Budgets[i]))
+		x.Budgets = append(x.Budgets, budgets.WireBudget(&p.Budgets[i]))
 	}
 	return x
 }
@@ -261,7 +263,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		ID: id, Account: account, Name: x.Name, Observe: x.Mode == observe, Default: x.Default, FullHold: x.Holds == client.HoldsFull,
 		AllowUnpriced: x.AllowUnpriced, RefuseUnpriced: x.RefuseUnpriced, RefuseUnpricedTools: x.RefuseUnpricedTools, ForbidChildKeys: x.ForbidChildKeys,
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
-		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: DomainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
+		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: budgets.DomainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
 		WaitForApproval: x.WaitForApprovalMS, Guardrails: x.Guardrails, Strict: x.Strict,
 	}
 	if t := x.Tools; t != nil && len(t.Allow)+len(t.Block) > 0 {
@@ -303,7 +305,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 	}
 	wrong = slices.Concat(wrong, ledgerNames("tools.allow", p.ToolLists().Allow), ledgerNames("tools.block", p.ToolLists().Block))
 	if len(wrong) > 0 {
-		return nil, InvalidFields(wrong)
+		return nil, api.InvalidFields(wrong)
 	}
 	return p, nil
 }

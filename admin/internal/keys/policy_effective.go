@@ -1,10 +1,11 @@
-package admin
+package keys
 
 import (
 	"context"
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -23,18 +24,18 @@ type met struct {
 	boundTo string
 }
 
-func (a *API) effective(_ context.Context, in *effectiveInput) (*Response[client.Effective], error) {
+func (a *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
 	id := in.Key + in.Entity
 	if in.Key != "" && in.Entity != "" || id == "" {
-		return nil, InvalidField("entity", "or key: name one of the two, and not both")
+		return nil, api.InvalidField("entity", "or key: name one of the two, and not both")
 	}
 	var all []met
 	index, err := a.View(func(v *fsm.View) (err error) {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if in.Key != "" && access.Of(v).Key(in.Account, in.Key) == nil {
-			return NotFound("no key %q in account %q", in.Key, in.Account)
+			return api.NotFound("no key %q in account %q", in.Key, in.Account)
 		}
 		all, err = policiesMet(v, in.Account, id)
 		return err
@@ -75,7 +76,7 @@ func (a *API) effective(_ context.Context, in *effectiveInput) (*Response[client
 	onlyTightest(out.RateLimits)
 	onlyTightest(out.Budgets)
 	onlyTightest(out.Concurrent)
-	return &Response[client.Effective]{Index: index, Body: out}, nil
+	return &api.Response[client.Effective]{Index: index, Body: out}, nil
 }
 
 // policiesMet returns the policies that apply to a call of an entity, in the order in which they
@@ -83,7 +84,7 @@ func (a *API) effective(_ context.Context, in *effectiveInput) (*Response[client
 func policiesMet(v *fsm.View, account, entity string) (all []met, err error) {
 	s := access.Of(v)
 	if v.Entity(account, entity) == nil {
-		return nil, NoEntity(account, entity)
+		return nil, api.NoEntity(account, entity)
 	}
 	for id := entity; id != ""; id = v.Entity(account, id).Parent {
 		for _, b := range s.Bound(account, id) {

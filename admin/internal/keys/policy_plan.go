@@ -1,22 +1,23 @@
-package admin
+package keys
 
 import (
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-func (a *API) planRoutes() {
+func (a *Handlers) planRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}/policies"
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
 		Summary: "Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage",
-		Reach:   OfAccount, Needs: "policy:write", At: "path.id"}, a.putEntityPolicies)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",
-		Summary: "List the policies that are bound to an entity itself", Reach: OfAccount, Needs: "policy:read", At: "path.id"}, a.getEntityPolicies)
+		Reach:   api.OfAccount, Needs: "policy:write", At: "path.id"}, a.putEntityPolicies)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",
+		Summary: "List the policies that are bound to an entity itself", Reach: api.OfAccount, Needs: "policy:read", At: "path.id"}, a.getEntityPolicies)
 }
 
 type entityPoliciesInput struct {
@@ -30,7 +31,7 @@ type putEntityPoliciesInput struct {
 	Body    client.EntityPolicies
 }
 
-func (a *API) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput) (*Response[client.EntityPolicies], error) {
+func (a *Handlers) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
 	entity := &entityPoliciesInput{in.Account, in.ID}
 	before, err := a.getEntityPolicies(ctx, entity)
 	if err != nil {
@@ -41,21 +42,21 @@ func (a *API) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Seed: NewKeySeed()})); err != nil {
+	if err := a.Propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
 	}
 	return a.getEntityPolicies(ctx, entity)
 }
 
-func (a *API) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*Response[client.EntityPolicies], error) {
-	var out Response[client.EntityPolicies]
+func (a *Handlers) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
+	var out api.Response[client.EntityPolicies]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if v.Entity(in.Account, in.ID) == nil {
-			return NoEntity(in.Account, in.ID)
+			return api.NoEntity(in.Account, in.ID)
 		}
 		out.Body.Policies = access.Of(v).BoundPolicies(in.Account, in.ID)
 		return nil
@@ -64,13 +65,13 @@ func (a *API) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*Re
 }
 
 // showDeferred waits a little until lists show a write that has left a policy's entities behind. Calls follow it at once.
-func (a *API) showDeferred(ctx context.Context, account, policy string) {
+func (a *Handlers) showDeferred(ctx context.Context, account, policy string) {
 	deferred := false
 	a.Machine().View(func(v *fsm.View) {
 		p := access.Of(v).Policy(account, policy)
 		deferred = p != nil && p.Deferred
 	})
 	if deferred {
-		a.TidyDefaults(ctx, account)
+		a.budgets.TidyDefaults(ctx, account)
 	}
 }

@@ -1,15 +1,16 @@
-package admin
+package keys
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestACustomerChangesPlansAndKeepsTheUsage(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for plan, limit := range map[string]int{"free": 100, "pro": 500} {
 		p.Must("PUT", "/v1/accounts/acme/policies/"+plan, fmt.Sprintf(`{"budgets":[{"capability":"requests","limit":%d,"cadence":{"every":"day","count":300}}]}`, limit))
@@ -18,7 +19,7 @@ func TestACustomerChangesPlansAndKeepsTheUsage(t *testing.T) {
 	p.Must("PUT", path, `{"policies":["free"]}`)
 	budget := p.Assignment("carol", "requests")
 	p.Settle("e1", budget, 80)
-	SameJSON(t, p.Must("PUT", path, `{"policies":["pro"]}`), `{"policies":["pro"]}`)
+	admintest.SameJSON(t, p.Must("PUT", path, `{"policies":["pro"]}`), `{"policies":["pro"]}`)
 	r := p.Must("GET", "/v1/accounts/acme/balances?entity=carol", "")
 	got := fmt.Sprint(r.Items("assignment"), r.Items("policy"), r.Items("used"), r.Items("available"), r.Items("cadence"))
 	if want := "[" + budget.ID + "] [pro] [80] [420] [map[count:300 every:day timezone:UTC]]"; got != want {
@@ -32,11 +33,11 @@ func TestACustomerChangesPlansAndKeepsTheUsage(t *testing.T) {
 			t.Errorf("%s: %d %s", body, r.Status, r.Body)
 		}
 	}
-	SameJSON(t, p.Must("GET", path, ""), `{"policies":["pro"]}`)
+	admintest.SameJSON(t, p.Must("GET", path, ""), `{"policies":["pro"]}`)
 }
 
 func TestAMoveTakesTheRightsOfABinding(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/policies/shared", `{}`)
 	w.Must("PUT", "/v1/accounts/acme/policies/lenient", `{"allow_unpriced":true}`)
 	admin := w.Holding(people.ProjectAdmin, "search")
@@ -54,9 +55,9 @@ func TestAMoveTakesTheRightsOfABinding(t *testing.T) {
 }
 
 func TestACountIsCheckedAndOneIsNone(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
-	put := func(cadence string) Reply {
+	put := func(cadence string) admintest.Reply {
 		return p.Call(p.Root, "PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"team-a","capability":"tokens","limit":1,"cadence":`+cadence+`}]}`)
 	}
 	for _, wrong := range []string{`"hour","count":0`, `"hour","count":1001`, `"hour","count":1.5`, `"year","count":11`, `"never","count":2`} {

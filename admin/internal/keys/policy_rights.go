@@ -1,9 +1,10 @@
-package admin
+package keys
 
 import (
 	"context"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -15,7 +16,7 @@ import (
 
 // policyHome returns the home of a policy that the caller makes.
 func policyHome(ctx context.Context, v *fsm.View, account string) []string {
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	if who.Token() != nil {
 		return nil
 	}
@@ -43,8 +44,8 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.AllowUnpriced) }
 
 // allowPolicy judges a write of a policy, which concerns every place that it belongs to or counts for.
-func (a *API) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
-	if Caller(ctx).Token() != nil { // it covers every binding, of which a plan may have very many
+func (a *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
+	if api.Caller(ctx).Token() != nil { // it covers every binding, of which a plan may have very many
 		return a.Allow(ctx, account, "policy:write")
 	}
 	var bound, home []string
@@ -69,8 +70,8 @@ func (a *API) allowPolicy(ctx context.Context, account, id string, wholeAccount 
 // borrowed returns those of some policies that the caller may bind but not change. It refuses a policy of
 // another project: a binding would show it to him, and keep that project from changing it. It also refuses
 // one that allows unpriced calls, which would take the caller past the budgets above.
-func (a *API) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
-	who := Caller(ctx)
+func (a *Handlers) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
+	who := api.Caller(ctx)
 	for _, id := range policies[:min(len(policies), access.MaxBound)] { // the command refuses more
 		if a.allowPolicy(ctx, account, id, false) == nil {
 			continue
@@ -78,7 +79,7 @@ func (a *API) borrowed(ctx context.Context, account string, policies ...string) 
 		borrowed = append(borrowed, id)
 		a.Machine().View(func(v *fsm.View) {
 			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !policyMeets(v, who.In(account), "policy:write", p)) {
-				err = MayNot("policy:write", id)
+				err = api.MayNot("policy:write", id)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package admin
+package keys
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -14,7 +15,7 @@ import (
 )
 
 func TestAPolicyIsAnsweredAsStoredAndCanBeSentBack(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	const path = "/v1/accounts/acme/policies/strict"
 	r := p.Must("PUT", path, `{"name":"Strict","mode":"enforce","models":{"allow":["openai/*"],"block":["gpt-4o"]},"ips":{"allow":["10.0.0.0/8"]},
@@ -23,10 +24,10 @@ func TestAPolicyIsAnsweredAsStoredAndCanBeSentBack(t *testing.T) {
 	want := `{"name":"Strict","mode":"enforce","models":{"allow":["openai/*"],"block":["gpt-4o"]},"ips":{"allow":["10.0.0.0/8"],"block":[]},"members":{"allow":[],"deny":[]},
 		"rate_limits":[{"capability":"requests","limit":60,"every":"minute","burst":60}],"concurrent":8,
 		"budgets":[{"capability":"usd","limit":5000000000,"cadence":{"every":"month","timezone":"UTC"},"enforcement":"hard","alert_thresholds":[]}],"default":false}`
-	SameJSON(t, r, want)
-	SameJSON(t, p.Must("PUT", path, string(p.Must("GET", path, "").Body)), want)
+	admintest.SameJSON(t, r, want)
+	admintest.SameJSON(t, p.Must("PUT", path, string(p.Must("GET", path, "").Body)), want)
 
-	SameJSON(t, p.Must("PUT", path+"/bindings", `{"entities":["team-a","alice"]}`), `{"keys":[],"entities":["alice","team-a"]}`)
+	admintest.SameJSON(t, p.Must("PUT", path+"/bindings", `{"entities":["team-a","alice"]}`), `{"keys":[],"entities":["alice","team-a"]}`)
 	if got := p.Must("GET", "/v1/accounts/acme/assignments?entity=alice&capability=usd", "").Items("policy"); len(got) != 1 || got[0] != "strict" {
 		t.Errorf("its budget: %v", got)
 	}
@@ -37,7 +38,7 @@ func TestAPolicyIsAnsweredAsStoredAndCanBeSentBack(t *testing.T) {
 }
 
 func TestEffectiveNamesEveryContributorAndTheTightest(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/policies/a", `{"models":{"block":["gpt-4o"]},"rate_limits":[{"capability":"requests","limit":60,"every":"minute"}]}`)
 	p.Must("PUT", "/v1/accounts/acme/policies/b", `{"rate_limits":[{"capability":"requests","limit":30,"every":"minute"},{"capability":"requests","limit":90,"every":"hour"}]}`)
@@ -49,7 +50,7 @@ func TestEffectiveNamesEveryContributorAndTheTightest(t *testing.T) {
 	limit := func(n, every string) string {
 		return `{"capability":"requests","limit":` + n + `,"every":"` + every + `","burst":` + n + `}`
 	}
-	SameJSON(t, r, `{"models":[{"policy":"a","bound_to":"alice","value":{"allow":[],"block":["gpt-4o"]},"decides":true}],"ips":[],"members":[],"concurrent":[],"budgets":[],
+	admintest.SameJSON(t, r, `{"models":[{"policy":"a","bound_to":"alice","value":{"allow":[],"block":["gpt-4o"]},"decides":true}],"ips":[],"members":[],"concurrent":[],"budgets":[],
 		"warnings":[],
 		"rate_limits":[{"policy":"a","bound_to":"alice","value":`+limit("60", "minute")+`,"decides":false},{"policy":"b","bound_to":"team-a","value":`+limit("30", "minute")+`,"decides":true},
 		{"policy":"b","bound_to":"team-a","value":`+limit("90", "hour")+`,"decides":true},{"policy":"c","bound_to":"acme","value":`+limit("1", "minute")+`,"decides":false}]}`)
@@ -61,7 +62,7 @@ func TestEffectiveNamesEveryContributorAndTheTightest(t *testing.T) {
 }
 
 func TestAPolicyThatIsMetTwiceWarnsOnce(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/policies/shut", `{"models":{"allow":["gpt-4o"],"block":["gpt-4o"]}}`)
 	p.Must("PUT", "/v1/accounts/acme/policies/shut/bindings", `{"entities":["alice","team-a"]}`)
@@ -72,7 +73,7 @@ func TestAPolicyThatIsMetTwiceWarnsOnce(t *testing.T) {
 }
 
 func TestWrongPoliciesAreRefusedByField(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, tc := range []struct{ body, field string }{
 		{`{"models":{"allow":["a"," b"]}}`, "models.allow[1]"},
 		{`{"models":{"block":["` + strings.Repeat("*x\",\"", 65) + `z"]}}`, "models.block"},
@@ -93,7 +94,7 @@ func TestWrongPoliciesAreRefusedByField(t *testing.T) {
 }
 
 func TestRefusalsShowWhyAndWhere(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Refusals = []enforcer.NodeRefusal{
 		{Node: 2, Refusal: enforcer.Refusal{At: 1795341600000, Code: enforcer.CodeModelBlocked, Key: "key_1", Entities: []string{"alice"}, Model: "m",
@@ -115,7 +116,7 @@ func TestRefusalsShowWhyAndWhere(t *testing.T) {
 }
 
 func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	search, zebra := w.Holding(people.ProjectAdmin, "search"), w.Holding(people.ProjectAdmin, "zebra")
 	key := "keys/" + w.Must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).JSON["id"].(string)
 	for i, c := range []struct {
@@ -151,12 +152,12 @@ func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
 		{search, "PUT", key, `{"policies":["lax"]}`, 403},
 		{w.Root, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 200},
 	} {
-		WantStatus(t, fmt.Sprint(i, " ", c.method, " ", c.path), w.Call(c.who, c.method, "/v1/accounts/acme/"+c.path, c.body), c.want)
+		admintest.WantStatus(t, fmt.Sprint(i, " ", c.method, " ", c.path), w.Call(c.who, c.method, "/v1/accounts/acme/"+c.path, c.body), c.want)
 	}
 }
 
 func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	admin := w.Ada(people.ProjectAdmin, "search")
 	w.Must("PUT", "/v1/accounts/acme/policies/all", `{"default":true}`)
 	w.Call(admin, "PUT", "/v1/accounts/acme/policies/own", `{}`)
@@ -164,8 +165,8 @@ func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
 	w.Must("POST", "/v1/accounts/acme/members", `{"email":"two@acme.test","roles":[{"role":"member","entity":"search"},{"role":"member","entity":"zebra"}]}`)
 	var policies client.List[client.Policy]
 	var members client.List[client.Member]
-	Decode(t, w.Call(admin, "GET", "/v1/accounts/acme/policies", ""), &policies)
-	Decode(t, w.Call(admin, "GET", "/v1/accounts/acme/members", ""), &members)
+	admintest.Decode(t, w.Call(admin, "GET", "/v1/accounts/acme/policies", ""), &policies)
+	admintest.Decode(t, w.Call(admin, "GET", "/v1/accounts/acme/members", ""), &members)
 	got := map[string]bool{}
 	for _, p := range policies.Items {
 		got[p.ID] = p.ReadOnly
@@ -179,16 +180,16 @@ func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
 }
 
 func TestBindingsThatTheCallerCannotReadStay(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	const path = "/v1/accounts/acme/policies/common/bindings"
 	w.Must("PUT", "/v1/accounts/acme/policies/common", `{}`)
 	w.Must("PUT", path, fmt.Sprintf(`{"entities":["eng","alice"],"keys":[%q]}`, w.Victims["keys"]))
-	SameJSON(t, w.Call(w.Holding(people.ProjectAdmin, "search"), "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
-	SameJSON(t, w.Must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.Victims["keys"]))
+	admintest.SameJSON(t, w.Call(w.Holding(people.ProjectAdmin, "search"), "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
+	admintest.SameJSON(t, w.Must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.Victims["keys"]))
 }
 
 func TestWrongFallbacksAreRefusedByTheirField(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for list, field := range map[string]string{
 		`{"from":"","to":"b"}`:                        "fallbacks[0].from",

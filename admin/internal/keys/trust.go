@@ -1,10 +1,11 @@
-package admin
+package keys
 
 import (
 	"context"
 	"encoding/json"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -12,41 +13,41 @@ import (
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
 
-func (a *API) trustRoutes() {
+func (a *Handlers) trustRoutes() {
 	const path = "/v1/accounts/{account}/trusts"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-trusts", Tag: "keys",
-		Summary: "List the issuers whose tokens an account accepts in place of API keys", Reach: OfAccount, Needs: "token:read"}, a.listTrusts)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-trust", Tag: "keys",
-		Summary: "Get a trust", Reach: OfAccount, Needs: "token:read"},
-		func(_ context.Context, in *ObjectInput) (*Response[client.Trust], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-trusts", Tag: "keys",
+		Summary: "List the issuers whose tokens an account accepts in place of API keys", Reach: api.OfAccount, Needs: "token:read"}, a.listTrusts)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-trust", Tag: "keys",
+		Summary: "Get a trust", Reach: api.OfAccount, Needs: "token:read"},
+		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Trust], error) {
 			return a.readTrust(in.Account, in.ID)
 		})
-	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-trust", Tag: "keys",
-		Summary: "Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim", Reach: OfAccount, Needs: "token:write"}, a.putTrust)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-trust", Tag: "keys",
-		Summary: "Delete a trust; every node refuses its tokens when the call returns", Reach: OfAccount, Needs: "token:write"}, a.deleteTrust)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-trust", Tag: "keys",
+		Summary: "Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim", Reach: api.OfAccount, Needs: "token:write"}, a.putTrust)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-trust", Tag: "keys",
+		Summary: "Delete a trust; every node refuses its tokens when the call returns", Reach: api.OfAccount, Needs: "token:write"}, a.deleteTrust)
 }
 
-func (a *API) listTrusts(_ context.Context, in *AccountInput) (out *Response[client.List[client.Trust]], err error) {
-	out = &Response[client.List[client.Trust]]{Body: client.List[client.Trust]{Items: []client.Trust{}}}
+func (a *Handlers) listTrusts(_ context.Context, in *api.AccountInput) (out *api.Response[client.List[client.Trust]], err error) {
+	out = &api.Response[client.List[client.Trust]]{Body: client.List[client.Trust]{Items: []client.Trust{}}}
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, x := range trust.Of(v).Trusts(in.Account) {
 			out.Body.Items = append(out.Body.Items, wireTrust(v, x))
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	return out, err
 }
 
-func (a *API) readTrust(account, id string) (out *Response[client.Trust], err error) {
-	out = new(Response[client.Trust])
+func (a *Handlers) readTrust(account, id string) (out *api.Response[client.Trust], err error) {
+	out = new(api.Response[client.Trust])
 	out.Index, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		x := trust.Of(v).Trust(account, id)
 		if x == nil {
-			return NotFound("no trust %q in account %q", id, account)
+			return api.NotFound("no trust %q in account %q", id, account)
 		}
 		out.Body = wireTrust(v, x)
 		return nil
@@ -60,7 +61,7 @@ type putTrustInput struct {
 	Body    client.Trust
 }
 
-func (a *API) putTrust(ctx context.Context, in *putTrustInput) (*Response[client.Trust], error) {
+func (a *Handlers) putTrust(ctx context.Context, in *putTrustInput) (*api.Response[client.Trust], error) {
 	b := &in.Body
 	x := &trust.Trust{
 		Account: in.Account, ID: in.ID, Issuer: b.Issuer, Audience: b.Audience, Claims: trust.Pairs(b.Claims),
@@ -91,52 +92,52 @@ func (a *API) putTrust(ctx context.Context, in *putTrustInput) (*Response[client
 }
 
 // allowTrust refuses a caller who could not otherwise spend as a trust's tokens will.
-func (a *API) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
+func (a *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 	if x.MemberClaim == "" {
 		return a.Allow(ctx, x.Account, "key:write", x.Key)
 	}
 	if a.AllowOwner(ctx, x.Account) != nil {
-		return Forbidden("with member_claim, the issuer can spend as any member, so this needs an owner's permissions")
+		return api.Forbidden("with member_claim, the issuer can spend as any member, so this needs an owner's permissions")
 	}
 	return nil
 }
 
 // keysOfTrust gives a trust the keys that were sent, or returns those that its issuer publishes. An issuer
 // that is down is no error, so that a configuration can be applied meanwhile.
-func (a *API) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client.KeySet) (*trust.PublishedKeys, error) {
+func (a *Handlers) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client.KeySet) (*trust.PublishedKeys, error) {
 	if sent != nil {
 		text, _ := json.Marshal(sent) // it was read from JSON
 		keys, err := jwt.ParseKeys(text)
 		if err != nil {
-			return nil, InvalidField("jwks", "%v", err)
+			return nil, api.InvalidField("jwks", "%v", err)
 		}
 		x.JWKS = keys.JSON()
 		return nil, nil
 	}
 	if err := jwt.CheckURL(x.Issuer); err != nil {
-		return nil, InvalidField("issuer", "%v, so its keys cannot be fetched; correct it, or give them in jwks", err)
+		return nil, api.InvalidField("issuer", "%v, so its keys cannot be fetched; correct it, or give them in jwks", err)
 	}
 	if a.Tokens() == nil {
 		return nil, nil
 	}
 	published, err := a.Tokens().Fetch(ctx, x.Account, x.Issuer)
 	if trusted.IsProhibited(err) {
-		return nil, InvalidField("issuer", "is not a public https address; give its keys in jwks, or have the operator add it to --outbound-allow")
+		return nil, api.InvalidField("issuer", "is not a public https address; give its keys in jwks, or have the operator add it to --outbound-allow")
 	}
 	return published, nil
 }
 
-func (a *API) deleteTrust(ctx context.Context, in *ObjectInput) (*Done, error) {
+func (a *Handlers) deleteTrust(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	if err := a.Propose(ctx, trust.Body(trust.Command{Delete: &trust.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 func wireTrust(v *fsm.View, x *trust.Trust) client.Trust {
 	out := client.Trust{
 		ID: x.ID, Issuer: x.Issuer, Audience: x.Audience, Claims: trust.Map(x.Claims), Key: x.Key, MemberClaim: x.MemberClaim, Entity: x.Entity,
-		Subjects: trust.Map(x.Subjects), CreatedAt: MomentOrNull(x.CreatedAt), UpdatedAt: MomentOrNull(x.UpdatedAt),
+		Subjects: trust.Map(x.Subjects), CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
 	if why := x.Unsafe(); why != "" {
 		out.Unsafe = "claims " + why

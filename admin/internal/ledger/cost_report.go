@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
@@ -18,25 +19,25 @@ import (
 // defaultTolerance allows for requests that the two sides count on different sides of midnight.
 const defaultTolerance = "1.00"
 
-func (a *API) costReportRoutes() {
+func (a *Handlers) costReportRoutes() {
 	const all, own = "/v1/cost-reports", "/v1/accounts/{account}/cost-reports"
 	// both returns a route for the cluster's reports and its twin for an account's.
-	both := func(method, path, verb, noun string, needs people.Permission, summary string) (cluster, account Route) {
-		return Route{Method: method, Path: all + path, ID: verb + "-" + noun, Tag: "providers", Summary: summary + "; for the cluster's providers", Reach: OfAll},
-			Route{Method: method, Path: own + path, ID: verb + "-account-" + noun, Tag: "providers", Summary: summary, Reach: OfAccount, Needs: needs}
+	both := func(method, path, verb, noun string, needs people.Permission, summary string) (cluster, account api.Route) {
+		return api.Route{Method: method, Path: all + path, ID: verb + "-" + noun, Tag: "providers", Summary: summary + "; for the cluster's providers", Reach: api.OfAll},
+			api.Route{Method: method, Path: own + path, ID: verb + "-account-" + noun, Tag: "providers", Summary: summary, Reach: api.OfAccount, Needs: needs}
 	}
 	cluster, account := both(http.MethodGet, "", "list", "cost-reports", "provider:read", "List the cost reports that are reconciled daily")
-	Handle(a, cluster, func(context.Context, *Nothing) (*Response[client.List[client.CostReport]], error) {
+	api.Handle(a.API, cluster, func(context.Context, *api.Nothing) (*api.Response[client.List[client.CostReport]], error) {
 		return a.listCostReports("")
 	})
-	Handle(a, account, func(_ context.Context, in *AccountInput) (*Response[client.List[client.CostReport]], error) {
+	api.Handle(a.API, account, func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.CostReport]], error) {
 		return a.listCostReports(in.Account)
 	})
 	cluster, account = both(http.MethodPut, "/{id}", "put", "cost-report", "provider:write", "Reconcile the ledger daily with a provider's cost report, starting now")
-	Handle(a, cluster, func(ctx context.Context, in *putCostReportInput) (*Response[client.CostReport], error) {
+	api.Handle(a.API, cluster, func(ctx context.Context, in *putCostReportInput) (*api.Response[client.CostReport], error) {
 		return a.putCostReport(ctx, costreport.Name{ID: in.ID}, &in.Body)
 	})
-	Handle(a, account, func(ctx context.Context, in *putAccountCostReportInput) (*Response[client.CostReport], error) {
+	api.Handle(a.API, account, func(ctx context.Context, in *putAccountCostReportInput) (*api.Response[client.CostReport], error) {
 		return a.putCostReport(ctx, costreport.Name{Account: in.Account, ID: in.ID}, &in.Body)
 	})
 	cluster, account = both(http.MethodGet, "/{id}", "get", "cost-report", "provider:read", "Get a cost report, without its admin key")
@@ -50,9 +51,9 @@ func (a *API) costReportRoutes() {
 }
 
 // handleCostReport registers two routes whose only input is a report's name.
-func handleCostReport[O any](a *API, cluster, account Route, f func(context.Context, costreport.Name) (*O, error)) {
-	Handle(a, cluster, func(ctx context.Context, in *IDInput) (*O, error) { return f(ctx, costreport.Name{ID: in.ID}) })
-	Handle(a, account, func(ctx context.Context, in *ObjectInput) (*O, error) {
+func handleCostReport[O any](a *Handlers, cluster, account api.Route, f func(context.Context, costreport.Name) (*O, error)) {
+	api.Handle(a.API, cluster, func(ctx context.Context, in *api.IDInput) (*O, error) { return f(ctx, costreport.Name{ID: in.ID}) })
+	api.Handle(a.API, account, func(ctx context.Context, in *api.ObjectInput) (*O, error) {
 		return f(ctx, costreport.Name{Account: in.Account, ID: in.ID})
 	})
 }
@@ -68,24 +69,24 @@ type putAccountCostReportInput struct {
 	Body    client.CostReport
 }
 
-func (a *API) listCostReports(account string) (*Response[client.List[client.CostReport]], error) {
-	out := &Response[client.List[client.CostReport]]{Body: client.List[client.CostReport]{Items: []client.CostReport{}}}
+func (a *Handlers) listCostReports(account string) (*api.Response[client.List[client.CostReport]], error) {
+	out := &api.Response[client.List[client.CostReport]]{Body: client.List[client.CostReport]{Items: []client.CostReport{}}}
 	index, err := a.View(func(v *fsm.View) error {
 		for _, r := range costreport.Of(v).Reports(account) {
 			out.Body.Items = append(out.Body.Items, wireCostReport(r))
 		}
-		return MustHaveAccountOrNone(v, account)
+		return api.MustHaveAccountOrNone(v, account)
 	})
 	out.Index = index
 	return out, err
 }
 
-func (a *API) getCostReport(_ context.Context, n costreport.Name) (*Response[client.CostReport], error) {
-	out := new(Response[client.CostReport])
+func (a *Handlers) getCostReport(_ context.Context, n costreport.Name) (*api.Response[client.CostReport], error) {
+	out := new(api.Response[client.CostReport])
 	index, err := a.View(func(v *fsm.View) error {
 		r := costreport.Of(v).Report(n)
 		if r == nil {
-			return NotFound("no cost report %q", n.ID)
+			return api.NotFound("no cost report %q", n.ID)
 		}
 		out.Body = wireCostReport(r)
 		return nil
@@ -94,25 +95,25 @@ func (a *API) getCostReport(_ context.Context, n costreport.Name) (*Response[cli
 	return out, err
 }
 
-func (a *API) putCostReport(ctx context.Context, n costreport.Name, x *client.CostReport) (*Response[client.CostReport], error) {
+func (a *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *client.CostReport) (*api.Response[client.CostReport], error) {
 	s := &costreport.Settings{
 		Account: n.Account, ID: n.ID, Kind: x.Kind, BaseURL: cmp.Or(strings.TrimRight(x.BaseURL, "/"), costAPIs[x.Kind].baseURL),
 		Providers: x.Providers, Models: x.Models, Tolerance: cmp.Or(x.Tolerance, defaultTolerance),
 	}
 	if u, err := url.Parse(s.BaseURL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.ContainsAny(s.BaseURL, "@?#") {
-		return nil, InvalidField("base_url", "must be a URL without a password or query, such as %s", costAPIs[x.Kind].baseURL)
+		return nil, api.InvalidField("base_url", "must be a URL without a password or query, such as %s", costAPIs[x.Kind].baseURL)
 	}
 	if tolerance, err := bill.ParseAmount(s.Tolerance, 0); err != nil || tolerance.Sign() < 0 {
-		return nil, InvalidField("tolerance", "must be a number of dollars, such as 1.00")
+		return nil, api.InvalidField("tolerance", "must be a number of dollars, such as 1.00")
 	}
 	if strings.ContainsFunc(x.AdminKey, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return nil, InvalidField("admin_key", "has a space or a character that is not ASCII: give the key alone")
+		return nil, api.InvalidField("admin_key", "has a space or a character that is not ASCII: give the key alone")
 	}
 	if len(s.Providers)+len(s.Models) == 0 {
 		var namesake *stored.Provider
 		a.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
 		if namesake == nil {
-			return nil, InvalidField("providers", "or models are required, because there is no provider %q: name what the report bills", n.ID)
+			return nil, api.InvalidField("providers", "or models are required, because there is no provider %q: name what the report bills", n.ID)
 		}
 		s.Providers = []string{n.ID}
 	}
@@ -128,21 +129,21 @@ func (a *API) putCostReport(ctx context.Context, n costreport.Name, x *client.Co
 	return a.getCostReport(ctx, n)
 }
 
-func (a *API) deleteCostReport(ctx context.Context, n costreport.Name) (*Done, error) {
+func (a *Handlers) deleteCostReport(ctx context.Context, n costreport.Name) (*api.Done, error) {
 	if err := a.Propose(ctx, costreport.Command{Delete: &n}.Body()); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) runCostReport(ctx context.Context, n costreport.Name) (*Response[client.CostReport], error) {
+func (a *Handlers) runCostReport(ctx context.Context, n costreport.Name) (*api.Response[client.CostReport], error) {
 	if err := a.Propose(ctx, costreport.Command{Request: &n}.Body()); err != nil {
 		return nil, err
 	}
 	return a.getCostReport(ctx, n)
 }
 
-func (a *API) listCostReportRuns(ctx context.Context, n costreport.Name) (*Response[client.List[client.CostReportRun]], error) {
+func (a *Handlers) listCostReportRuns(ctx context.Context, n costreport.Name) (*api.Response[client.List[client.CostReportRun]], error) {
 	report, err := a.getCostReport(ctx, n)
 	if err != nil {
 		return nil, err
@@ -152,14 +153,14 @@ func (a *API) listCostReportRuns(ctx context.Context, n costreport.Name) (*Respo
 	for i := range runs {
 		items[i] = wireCostReportRun(&runs[i])
 	}
-	return &Response[client.List[client.CostReportRun]]{Index: report.Index, Body: client.List[client.CostReportRun]{Items: items}}, err
+	return &api.Response[client.List[client.CostReportRun]]{Index: report.Index, Body: client.List[client.CostReportRun]{Items: items}}, err
 }
 
 func wireCostReport(r *costreport.Report) client.CostReport {
 	s := &r.Settings
 	x := client.CostReport{
 		ID: s.ID, Kind: s.Kind, BaseURL: s.BaseURL, Providers: s.Providers, Models: s.Models, Tolerance: s.Tolerance,
-		Status: r.Outcome, LastRunAt: MomentOrNull(r.RanAt),
+		Status: r.Outcome, LastRunAt: api.MomentOrNull(r.RanAt),
 	}
 	if r.Requested {
 		x.Status = "pending"
@@ -171,7 +172,7 @@ func wireCostReportRun(r *costreport.Run) client.CostReportRun {
 	amounts := func(c costreport.Cost) client.BillAmounts {
 		return client.BillAmounts{Capability: bill.Cost, Ours: c.Ours, Theirs: c.Theirs, Difference: c.Difference}
 	}
-	x := client.CostReportRun{Number: r.Number, At: Moment(r.At), Status: r.Outcome(), Error: r.Error}
+	x := client.CostReportRun{Number: r.Number, At: api.Moment(r.At), Status: r.Outcome(), Error: r.Error}
 	var unrecorded bill.Amount
 	for _, d := range r.Days {
 		day := client.CostReportDay{Day: d.Date, Status: d.Outcome, Amounts: amounts(d.Cost)}

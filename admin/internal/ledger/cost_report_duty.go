@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/internal/modelname"
@@ -21,8 +22,8 @@ const costReportsPoll = time.Second
 // no state: the replicated state says what is due, so the next leader goes on where this one stopped.
 type CostReports struct {
 	Machine *fsm.Machine
-	Vault   *Vault
-	Outside Outside
+	Vault   *api.Vault
+	Outside api.Outside
 	Log     *slog.Logger
 }
 

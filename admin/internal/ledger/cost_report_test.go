@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
@@ -24,7 +26,7 @@ const testAdminKey = "sk-admin-invented"
 
 // costRig is a cluster with a leader's duty, and a provider that serves both cost APIs, one day a page.
 type costRig struct {
-	*Front
+	*admintest.Front
 	sdk   *client.Admin
 	duty  CostReports
 	url   string
@@ -36,8 +38,8 @@ type costRig struct {
 }
 
 func newCostRig(t *testing.T) *costRig {
-	r := &costRig{Front: NewFront(t), today: time.Now().UTC().Truncate(24 * time.Hour), billed: map[int]string{}}
-	r.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+	r := &costRig{Front: admintest.NewFront(t), today: time.Now().UTC().Truncate(24 * time.Hour), billed: map[int]string{}}
+	r.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
 	r.Apply(fsm.PutAccount{ID: "globex"})
 	provider := httptest.NewServer(http.HandlerFunc(r.serve))
 	t.Cleanup(provider.Close)
@@ -87,8 +89,8 @@ func (r *costRig) spend(account string, daysAgo int, via, model string, dollars 
 	r.events++
 	id := fmt.Sprint("e", r.events)
 	e := fsm.Event{
-		Account: account, ID: id, Hash: TokenDigest(id), Entities: []string{account}, Chain: []string{account}, Model: model, Node: 1,
-		Usage: []fsm.Quantity{{Capability: "usd", Amount: dollars * 1e9}}, At: r.today.AddDate(0, 0, -daysAgo).UnixMilli(), ReceivedAt: Now(),
+		Account: account, ID: id, Hash: api.TokenDigest(id), Entities: []string{account}, Chain: []string{account}, Model: model, Node: 1,
+		Usage: []fsm.Quantity{{Capability: "usd", Amount: dollars * 1e9}}, At: r.today.AddDate(0, 0, -daysAgo).UnixMilli(), ReceivedAt: api.Now(),
 	}
 	if scope, provider, ok := strings.Cut(via, "/"); ok {
 		e.Metadata = map[string]string{"provider": provider, "provider_scope": scope}
@@ -188,7 +190,7 @@ func TestAnAccountsCostReportIsInCentsAndSeesNoOtherAccount(t *testing.T) {
 	r.wantDays(r.run("acme")[0], "0.345", "2 days ago: 12.00 12.345 differs, Web Search Usage -0.345")
 	r.wantAlerts("differs", 1, 0)
 	for _, path := range []string{"/v1/cost-reports/bill/runs", "/v1/accounts/globex/cost-reports/bill/runs"} {
-		WantStatus(t, path, r.Call(r.Root, "GET", path, ""), 404)
+		admintest.WantStatus(t, path, r.Call(r.Root, "GET", path, ""), 404)
 	}
 }
 

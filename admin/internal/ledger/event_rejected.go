@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -15,18 +16,18 @@ import (
 // rejectedWait is how long the nodes have to answer.
 const rejectedWait = time.Second
 
-func (a *API) rejectedRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/rejected", ID: "list-rejected", Tag: "ledger",
-		Summary: "List the account's latest rejected events from every live node; nodes keep a few in memory", Reach: OfAccount, Needs: "ledger:read"},
-		func(ctx context.Context, in *listRejectedInput) (*Response[client.RejectedEvents], error) {
-			if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+func (a *Handlers) rejectedRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/rejected", ID: "list-rejected", Tag: "ledger",
+		Summary: "List the account's latest rejected events from every live node; nodes keep a few in memory", Reach: api.OfAccount, Needs: "ledger:read"},
+		func(ctx context.Context, in *listRejectedInput) (*api.Response[client.RejectedEvents], error) {
+			if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
 			return a.listRejected(ctx, in.Account, in.Code, in.Limit), nil
 		})
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/rejected", ID: "list-rejected-without-account", Tag: "ledger",
-		Summary: "List the latest rejected events that name an unknown account, from every live node", Reach: OfAll},
-		func(ctx context.Context, in *listUnclaimedInput) (*Response[client.RejectedEvents], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/rejected", ID: "list-rejected-without-account", Tag: "ledger",
+		Summary: "List the latest rejected events that name an unknown account, from every live node", Reach: api.OfAll},
+		func(ctx context.Context, in *listUnclaimedInput) (*api.Response[client.RejectedEvents], error) {
 			return a.listRejected(ctx, "", in.Code, in.Limit), nil
 		})
 }
@@ -43,10 +44,10 @@ type listUnclaimedInput struct {
 }
 
 // listRejected merges the answers of the nodes. only selects a code; "": all.
-func (a *API) listRejected(ctx context.Context, account, only string, limit int) *Response[client.RejectedEvents] {
-	var names Nodes
+func (a *Handlers) listRejected(ctx context.Context, account, only string, limit int) *api.Response[client.RejectedEvents] {
+	var names api.Nodes
 	index, _ := a.View(func(v *fsm.View) error {
-		names = NodesOf(v)
+		names = api.NodesOf(v)
 		return nil
 	})
 	ctx, cancel := context.WithTimeout(ctx, rejectedWait)
@@ -55,7 +56,7 @@ func (a *API) listRejected(ctx context.Context, account, only string, limit int)
 	for _, n := range a.rejected(ctx, account) {
 		node := client.RejectingNode{Node: names.Name(n.Node)}
 		if !n.Silent {
-			since := Moment(n.Since)
+			since := api.Moment(n.Since)
 			node.Since = &since
 		}
 		out.Nodes = append(out.Nodes, node)
@@ -74,9 +75,9 @@ func (a *API) listRejected(ctx context.Context, account, only string, limit int)
 		return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.Node, y.Node))
 	})
 	out.Items = out.Items[:min(len(out.Items), limit)]
-	return &Response[client.RejectedEvents]{Index: index, Body: out}
+	return &api.Response[client.RejectedEvents]{Index: index, Body: out}
 }
 
 func wireRejected(x *enforcer.Rejected, node string) client.RejectedEvent {
-	return client.RejectedEvent{At: Moment(x.At), Node: node, Account: x.Account, EventID: x.ID, Code: x.Code, Detail: x.Detail, Token: x.Token}
+	return client.RejectedEvent{At: api.Moment(x.At), Node: node, Account: x.Account, EventID: x.ID, Code: x.Code, Detail: x.Detail, Token: x.Token}
 }

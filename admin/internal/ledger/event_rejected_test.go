@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -8,13 +8,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestRejectedEventsOfAllNodesAreMerged(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Apply(fsm.PutAccount{ID: "other", Name: "Other"})
 	first := time.Date(2026, 11, 22, 10, 0, 0, 0, time.UTC)
 	at := func(seconds int) int64 { return first.Add(time.Duration(seconds) * time.Second).UnixMilli() }

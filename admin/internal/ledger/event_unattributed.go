@@ -1,17 +1,18 @@
-package admin
+package ledger
 
 import (
 	"context"
 	"net/http"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) unattributedRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/unattributed", ID: "sum-unattributed", Tag: "ledger",
-		Summary: "Count and sum unattributed events, by the unknown entities that they named", Reach: OfAccount, Needs: "ledger:read"}, a.sumUnattributed)
+func (a *Handlers) unattributedRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/unattributed", ID: "sum-unattributed", Tag: "ledger",
+		Summary: "Count and sum unattributed events, by the unknown entities that they named", Reach: api.OfAccount, Needs: "ledger:read"}, a.sumUnattributed)
 }
 
 type sumUnattributedInput struct {
@@ -21,16 +22,16 @@ type sumUnattributedInput struct {
 	After   string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
 }
 
-func (a *API) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*Response[client.Unattributed], error) {
-	from, to, err := TimeRange(in.From, in.To)
+func (a *Handlers) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*api.Response[client.Unattributed], error) {
+	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
-	after, err := SeqAfter(in.After)
+	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -38,14 +39,14 @@ func (a *API) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*Res
 	if err != nil {
 		return nil, err
 	}
-	total, list := wireUnattributed(&page.Total), ListOf(page.Entities, SeqCursor(page.Next), wireUnattributed)
-	return &Response[client.Unattributed]{Index: index, Body: client.Unattributed{
+	total, list := wireUnattributed(&page.Total), api.ListOf(page.Entities, api.SeqCursor(page.Next), wireUnattributed)
+	return &api.Response[client.Unattributed]{Index: index, Body: client.Unattributed{
 		Items: list.Items, Next: list.Next, Events: total.Events, Usage: total.Usage,
 	}}, nil
 }
 
 func wireUnattributed(s *fsm.UnattributedSum) client.UnattributedSum {
-	out := client.UnattributedSum{Entity: OrNull(s.Entity), Events: s.Events, Usage: map[string]int64{}}
+	out := client.UnattributedSum{Entity: api.OrNull(s.Entity), Events: s.Events, Usage: map[string]int64{}}
 	for _, q := range s.Usage {
 		out.Usage[q.Capability] = q.Amount
 	}

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/json"
@@ -9,12 +9,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // unattributed settles n events that name entities which are not provisioned, and one line for each of the account's.
-func (p *Plane) unattributed(prefix string, n int, at time.Time, entities ...string) {
+func unattributed(p *admintest.Plane, prefix string, n int, at time.Time, entities ...string) {
 	p.T.Helper()
 	var events []fsm.Event
 	for i := range n {
@@ -22,21 +24,21 @@ func (p *Plane) unattributed(prefix string, n int, at time.Time, entities ...str
 			Account: "acme", ID: fmt.Sprintf("%s-%d", prefix, i), Entities: entities, Chain: append(append([]string{}, entities...), "acme"), Unattributed: true,
 			Usage: []fsm.Quantity{{Capability: "requests", Amount: 1}, {Capability: "tokens", Amount: int64(i)}}, At: at.UnixMilli(), ReceivedAt: at.UnixMilli(), Node: 1,
 		}
-		e.Hash = TokenDigest(e.ID)
+		e.Hash = api.TokenDigest(e.ID)
 		events = append(events, e)
 	}
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
 }
 
 func TestUnattributedEventsAreAddedUp(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 1000)
 	now := time.Now()
-	p.unattributed("both", 2, now, "ghost", "stray", "ghost") // in the sum of each, and in the total once
-	p.unattributed("ghost", 4, now, "ghost")
-	p.unattributed("none", 3, now)
-	p.unattributed("old", 5, now.Add(-48*time.Hour), "ghost")
+	unattributed(p, "both", 2, now, "ghost", "stray", "ghost") // in the sum of each, and in the total once
+	unattributed(p, "ghost", 4, now, "ghost")
+	unattributed(p, "none", 3, now)
+	unattributed(p, "old", 5, now.Add(-48*time.Hour), "ghost")
 	a, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
 		t.Fatal(err)
@@ -83,15 +85,15 @@ func TestUnattributedEventsAreAddedUp(t *testing.T) {
 
 // Pages add up to what the ledger's lines do.
 func TestPagesOfUnattributedEventsAddUp(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	now := time.Now()
 	const n = 2300 // more entities than a page has
 	for i := 0; i < n; i += 100 {
 		for j := i; j < i+100; j++ {
-			p.unattributed(fmt.Sprint("e-", j), 1, now, fmt.Sprint("ghost-", j))
+			unattributed(p, fmt.Sprint("e-", j), 1, now, fmt.Sprint("ghost-", j))
 		}
-		p.unattributed(fmt.Sprint("all-", i), 1, now, "everywhere")
+		unattributed(p, fmt.Sprint("all-", i), 1, now, "everywhere")
 	}
 	pages := 0
 	for next := ""; next != "" || pages == 0; pages++ {

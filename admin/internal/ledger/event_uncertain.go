@@ -1,10 +1,11 @@
-package admin
+package ledger
 
 import (
 	"context"
 	"net/http"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -15,11 +16,11 @@ const (
 	maxUncertainPages = 10                 // of accounts, in the summary of the cluster
 )
 
-func (a *API) uncertainRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/uncertain", ID: "sum-uncertain", Tag: "ledger",
-		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: OfAccount, Needs: "ledger:read"}, a.sumUncertain)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/uncertain", ID: "sum-all-uncertain", Tag: "ledger",
-		Summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", Reach: OfAll}, a.sumAllUncertain)
+func (a *Handlers) uncertainRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/uncertain", ID: "sum-uncertain", Tag: "ledger",
+		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: api.OfAccount, Needs: "ledger:read"}, a.sumUncertain)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/uncertain", ID: "sum-all-uncertain", Tag: "ledger",
+		Summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", Reach: api.OfAll}, a.sumAllUncertain)
 }
 
 type sumUncertainInput struct {
@@ -31,8 +32,8 @@ type sumAllUncertainInput struct {
 	From time.Time `query:"from" doc:"only events at or after this time; default: 7 days ago"`
 }
 
-func (a *API) sumUncertain(_ context.Context, in *sumUncertainInput) (*Response[client.Uncertain], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) sumUncertain(_ context.Context, in *sumUncertainInput) (*api.Response[client.Uncertain], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -41,10 +42,10 @@ func (a *API) sumUncertain(_ context.Context, in *sumUncertainInput) (*Response[
 	if err := a.Machine().AddDoubts(&d, in.Account, from); err != nil {
 		return nil, err
 	}
-	return &Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
+	return &api.Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
 }
 
-func (a *API) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*Response[client.Uncertain], error) {
+func (a *Handlers) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*api.Response[client.Uncertain], error) {
 	var d fsm.Doubts
 	index, from, after := a.Applied(), uncertainSince(in.From), ""
 	for page := 0; page < maxUncertainPages && !d.Truncated && (page == 0 || after != ""); page++ {
@@ -59,7 +60,7 @@ func (a *API) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*R
 		}
 	}
 	d.Truncated = d.Truncated || after != ""
-	return &Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
+	return &api.Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
 }
 
 func uncertainSince(from time.Time) int64 {
@@ -70,12 +71,12 @@ func uncertainSince(from time.Time) int64 {
 }
 
 func wireDoubts(d *fsm.Doubts, from int64) client.Uncertain {
-	out := client.Uncertain{From: Moment(from), Events: d.Events, USD: d.USD, Truncated: d.Truncated}
+	out := client.Uncertain{From: api.Moment(from), Events: d.Events, USD: d.USD, Truncated: d.Truncated}
 	rows := func(sums []*fsm.DoubtSum) []client.UncertainSum {
 		out.Truncated = out.Truncated || len(sums) > maxUncertainRows
 		all := []client.UncertainSum{}
 		for _, s := range sums[:min(len(sums), maxUncertainRows)] {
-			all = append(all, client.UncertainSum{Model: s.Model, Reason: s.Reason, Events: s.Events, USD: s.USD, LastAt: Moment(s.LastAt), Account: s.Account})
+			all = append(all, client.UncertainSum{Model: s.Model, Reason: s.Reason, Events: s.Events, USD: s.USD, LastAt: api.Moment(s.LastAt), Account: s.Account})
 		}
 		return all
 	}

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -21,20 +22,20 @@ import (
 // lines, and a narrow filter may match none of them.
 const MaxLedgerReads = 16
 
-func (a *API) ledgerRoutes() {
-	rt := Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger", ID: "list-ledger", Tag: "ledger",
+func (a *Handlers) ledgerRoutes() {
+	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger", ID: "list-ledger", Tag: "ledger",
 		Summary: "The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match",
-		Reach:   OfAccount, Needs: "ledger:read", At: "query.entity,key", Own: people.KeyOwn}
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Own: people.KeyOwn}
 	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content: map[string]*huma.MediaType{
-			TypeJSON:   {Schema: SchemaOf[client.List[client.LedgerLine]](a)},
-			TypeNDJSON: {Schema: SchemaOf[client.LedgerLine](a)},
-			TypeCSV:    {Schema: &huma.Schema{Type: huma.TypeString}},
+			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.LedgerLine]](a.API)},
+			api.TypeNDJSON: {Schema: api.SchemaOf[client.LedgerLine](a.API)},
+			api.TypeCSV:    {Schema: &huma.Schema{Type: huma.TypeString}},
 		},
 	}
-	Register(a, &rt, op, a.listLedger)
+	api.Register(a.API, &rt, op, a.listLedger)
 	a.segmentRoutes()
 	a.writeOffRoutes()
 }
@@ -72,24 +73,24 @@ func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 		return f, err
 	}
 	var err error
-	f.From, f.To, err = TimeRange(in.From, in.To)
+	f.From, f.To, err = api.TimeRange(in.From, in.To)
 	return f, err
 }
 
-func (a *API) listLedger(ctx context.Context, in *listLedgerInput) (*Stream, error) {
+func (a *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.Stream, error) {
 	filter, err := in.filter()
 	if err != nil {
 		return nil, err
 	}
-	after, err := SeqAfter(in.After)
+	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
 	var names lineNames
 	var writtenOff []fsm.WriteOff
 	index, err := a.View(func(v *fsm.View) error {
-		names, writtenOff = lineNames{Nodes: NodesOf(v)}, v.WriteOffs(in.Account, &filter)
-		return MustHaveAccount(v, in.Account)
+		names, writtenOff = lineNames{Nodes: api.NodesOf(v)}, v.WriteOffs(in.Account, &filter)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
@@ -117,10 +118,10 @@ func (a *API) listLedger(ctx context.Context, in *listLedgerInput) (*Stream, err
 			break
 		}
 	}
-	list.Next = OrNull(SeqCursor(after))
-	return statingWriteOffs(NewStream(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", TypeJSON)
-		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
+	list.Next = api.OrNull(api.SeqCursor(after))
+	return statingWriteOffs(api.NewStream(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", api.TypeJSON)
+		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))
 		json.NewEncoder(w).Encode(list) // fails only if the caller has gone
 	}), writtenOff), nil
 }
@@ -131,11 +132,11 @@ func streamType(accept string) string {
 	for part := range strings.SplitSeq(accept, ",") {
 		name, _, _ := strings.Cut(part, ";")
 		switch strings.ToLower(strings.TrimSpace(name)) {
-		case TypeCSV:
-			return TypeCSV
-		case TypeNDJSON:
-			return TypeNDJSON
-		case TypeJSON, "application/*", "*/*":
+		case api.TypeCSV:
+			return api.TypeCSV
+		case api.TypeNDJSON:
+			return api.TypeNDJSON
+		case api.TypeJSON, "application/*", "*/*":
 			return ""
 		}
 	}
@@ -144,7 +145,7 @@ func streamType(accept string) string {
 
 // lineNames has names for the numbers in ledger lines.
 type lineNames struct {
-	Nodes
+	api.Nodes
 	assignments map[uint64]string // ids by number; a deleted assignment has none
 	people      *fsm.Names
 }
@@ -175,7 +176,7 @@ func (n *lineNames) charges(lines []fsm.Charge) []client.LedgerCharge {
 	out := make([]client.LedgerCharge, len(lines))
 	for i, l := range lines {
 		out[i] = client.LedgerCharge{
-			Assignment: OrNull(n.assignments[l.Budget.Assignment]), AssignmentNumber: l.Budget.Assignment, PeriodStart: Moment(l.Budget.Start),
+			Assignment: api.OrNull(n.assignments[l.Budget.Assignment]), AssignmentNumber: l.Budget.Assignment, PeriodStart: api.Moment(l.Budget.Start),
 			Amount: l.Amount, Drawn: l.Drawn, DrawnOn: int(l.On),
 		}
 	}
@@ -190,12 +191,12 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 		metadata = map[string]string{}
 	}
 	w := client.LedgerLine{
-		Seq: l.Seq, EventID: e.ID, Kind: l.Kind, Account: e.Account, Entities: OrNone(e.Entities), Chain: OrNone(e.Chain),
-		Key: OrNull(e.Key), Member: OrNull(e.Member), Model: OrNull(e.Model), Usage: AmountsOf(e.Usage),
+		Seq: l.Seq, EventID: e.ID, Kind: l.Kind, Account: e.Account, Entities: api.OrNone(e.Entities), Chain: api.OrNone(e.Chain),
+		Key: api.OrNull(e.Key), Member: api.OrNull(e.Member), Model: api.OrNull(e.Model), Usage: api.AmountsOf(e.Usage),
 		ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
-		At: Moment(e.At), ReceivedAt: Moment(e.ReceivedAt), SettledAt: Moment(l.Settled), Node: names.Name(e.Node), NodeNumber: int(e.Node), Index: l.Index,
-		Reservation: OrNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
-		Correction: OrNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfEvent(e),
+		At: api.Moment(e.At), ReceivedAt: api.Moment(e.ReceivedAt), SettledAt: api.Moment(l.Settled), Node: names.Name(e.Node), NodeNumber: int(e.Node), Index: l.Index,
+		Reservation: api.OrNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
+		Correction: api.OrNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfEvent(e),
 		Charges: names.charges(e.Charges), BodyHash: hex.EncodeToString(e.Hash[:]),
 	}
 	if l.Hash != ([32]byte{}) {

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -11,16 +11,17 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) adjustmentRoutes() {
+func (a *Handlers) adjustmentRoutes() {
 	const path = "/v1/accounts/{account}/adjustments"
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "adjust-event", Tag: "ledger",
-		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: OfAccount, Needs: "ledger:correct"}, a.adjust)
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
-		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: OfAccount, Needs: "ledger:correct"}, a.repriceEvents)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "adjust-event", Tag: "ledger",
+		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: api.OfAccount, Needs: "ledger:correct"}, a.adjust)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
+		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: api.OfAccount, Needs: "ledger:correct"}, a.repriceEvents)
 }
 
 type adjustInput struct {
@@ -28,12 +29,12 @@ type adjustInput struct {
 	Body    client.Adjustment
 }
 
-func (a *API) adjust(ctx context.Context, in *adjustInput) (*Response[client.Adjustment], error) {
+func (a *Handlers) adjust(ctx context.Context, in *adjustInput) (*api.Response[client.Adjustment], error) {
 	x := &in.Body
 	if x.ID == "" {
 		x.ID = "adj_" + ulid.Make().String()
 	}
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	if a.repeated(in.Account, x) {
@@ -70,7 +71,7 @@ func withoutPrefix(err error, prefix string) error {
 // repeated reports whether an adjustment is a repricing that was made before. The state machine
 // recognizes other repeats by their content, but that of a repricing depends on when it is
 // computed.
-func (a *API) repeated(account string, x *client.Adjustment) bool {
+func (a *Handlers) repeated(account string, x *client.Adjustment) bool {
 	if x.Kind != fsm.KindReprice || x.DryRun {
 		return false
 	}
@@ -79,11 +80,11 @@ func (a *API) repeated(account string, x *client.Adjustment) bool {
 }
 
 // correction converts an adjustment for the state machine.
-func (a *API) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
+func (a *Handlers) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
-			return c, InvalidField("price_version", "is allowed only with reprice")
+			return c, api.InvalidField("price_version", "is allowed only with reprice")
 		}
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})
@@ -92,7 +93,7 @@ func (a *API) correction(account string, x *client.Adjustment) (fsm.Correction, 
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
-		return c, InvalidField("usage", "is not allowed with reprice, which computes usd")
+		return c, api.InvalidField("usage", "is not allowed with reprice, which computes usd")
 	}
 	r, err := a.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {
@@ -105,8 +106,8 @@ func (a *API) correction(account string, x *client.Adjustment) (fsm.Correction, 
 }
 
 // adjusted answers with what the event counts as. In a dry run, that includes the correction.
-func (a *API) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*Response[client.Adjustment], error) {
-	out := &Response[client.Adjustment]{Index: a.Applied(), Body: *x}
+func (a *Handlers) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*api.Response[client.Adjustment], error) {
+	out := &api.Response[client.Adjustment]{Index: a.Applied(), Body: *x}
 	_, counts, void, err := a.Machine().CorrectedLine(account, x.EventID, x.EventSeq)
 	if err != nil {
 		return nil, err
@@ -148,7 +149,7 @@ type repriceInput struct {
 
 // repriceEvents reprices one page of the ledger, oldest first. It proposes all changes of the page
 // as one command, all or none.
-func (a *API) repriceEvents(ctx context.Context, in *repriceInput) (*Response[client.Repriced], error) {
+func (a *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Response[client.Repriced], error) {
 	q := &in.Body
 	var from, to time.Time
 	if q.From != nil {
@@ -159,21 +160,21 @@ func (a *API) repriceEvents(ctx context.Context, in *repriceInput) (*Response[cl
 	}
 	filter := fsm.LedgerFilter{Model: q.Model, OldestFirst: true}
 	var err error
-	if filter.From, filter.To, err = TimeRange(from, to); err != nil {
+	if filter.From, filter.To, err = api.TimeRange(from, to); err != nil {
 		return nil, err
 	}
-	after, err := SeqAfter(q.After)
+	after, err := api.SeqAfter(q.After)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	lines, next, err := a.Machine().ListLedger(in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.Repriced]{Body: client.Repriced{Items: []client.RepricedEvent{}, DryRun: q.DryRun, Next: OrNull(SeqCursor(next))}}
+	out := &api.Response[client.Repriced]{Body: client.Repriced{Items: []client.RepricedEvent{}, DryRun: q.DryRun, Next: api.OrNull(api.SeqCursor(next))}}
 	var todo []fsm.Correction
 	job := ulid.Make().String()
 	for i := range lines {
@@ -189,7 +190,7 @@ func (a *API) repriceEvents(ctx context.Context, in *repriceInput) (*Response[cl
 			continue
 		}
 		out.Body.Items = append(out.Body.Items, client.RepricedEvent{EventID: r.Event, From: r.From, To: r.To})
-		todo = append(todo, r.Correction("rpr_"+job+"_"+SeqCursor(lines[i].Seq), q.Reason))
+		todo = append(todo, r.Correction("rpr_"+job+"_"+api.SeqCursor(lines[i].Seq), q.Reason))
 	}
 	if len(todo) > 0 && !q.DryRun {
 		if err := a.Propose(ctx, fsm.Correct{Account: in.Account, Items: todo}); err != nil {
@@ -202,7 +203,7 @@ func (a *API) repriceEvents(ctx context.Context, in *repriceInput) (*Response[cl
 
 // repriceLine names the line, because its ID may have been used again. Below cluster version 6 a correction cannot, so
 // there only a line that the ID does not lead to is named, and the cluster then asks for the upgrade.
-func (a *API) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
+func (a *Handlers) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
 	e, seq := &l.Event, l.Seq
 	if a.Machine().Version() < fsm.Version6 {
 		byID, err := a.Machine().EventLine(ctx, e.Account, e.ID)

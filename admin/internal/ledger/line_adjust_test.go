@@ -1,14 +1,16 @@
-package admin
+package ledger
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 )
 
 func TestAnEventIsVoidedAdjustedAndPricedAnew(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/prices", `{"gpt":{"input_cost_per_token":0.000003}}`)
 	p.Priced("evt-1", "gpt", 1000, 9_000_000, 1)
@@ -24,7 +26,7 @@ func TestAnEventIsVoidedAdjustedAndPricedAnew(t *testing.T) {
 	const adjust = `{"id":"adj-1","event_id":"evt-1","kind":"reprice","reason":"the map was wrong"}`
 	first := p.Must("POST", path, adjust)
 	again := p.Must("POST", path, adjust)
-	for _, r := range []Reply{first, again} {
+	for _, r := range []admintest.Reply{first, again} {
 		want := map[string]any{
 			"id": "adj-1", "event_id": "evt-1", "kind": "reprice", "reason": "the map was wrong", "dry_run": false, "seq": 2.0,
 			"counts_as": map[string]any{"input_tokens": 1000.0, "tokens": 1000.0, "usd": 3_000_000.0},
@@ -72,7 +74,7 @@ func TestAnEventIsVoidedAdjustedAndPricedAnew(t *testing.T) {
 }
 
 func TestAModelIsPricedAnewPageByPage(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for i := range 5 {
 		p.Priced(fmt.Sprint("evt-", i), "gpt", int64(i), 0, 0)

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/hex"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -52,14 +54,14 @@ func TestHashOfALineFollowsFromWhatIsShown(t *testing.T) {
 }
 
 func TestExportedLinesAreAChain(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, id := range []string{"evt-1", "evt-2", "evt-3"} {
 		p.Settle(id, p.Assignment("team-a", "tokens"), 5)
 	}
 	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-2","kind":"void"}`)
 	prev, lines := "", 0
-	for text := range strings.Lines(string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": TypeNDJSON}).Body)) {
+	for text := range strings.Lines(string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": api.TypeNDJSON}).Body)) {
 		var line client.LedgerLine
 		if err := json.Unmarshal([]byte(text), &line); err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/csv"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -20,15 +21,15 @@ type lineWriter interface {
 }
 
 // streamLedger answers with every matching line.
-func (a *API) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*Stream, error) {
+func (a *Handlers) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
 	return a.StreamPages(contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
-		if contentType == TypeCSV {
+		if contentType == api.TypeCSV {
 			c := newCSVWriter(w, names.people.Used())
 			c.inert, out = in.Spreadsheet, c
 		}
 		return func() (bool, error) {
-			lines, next, err := a.Machine().ListLedger(in.Account, filter, after, StreamPage)
+			lines, next, err := a.Machine().ListLedger(in.Account, filter, after, api.StreamPage)
 			names.nameCharged(a.Machine(), lines)
 			for i := range lines {
 				if err == nil {
@@ -79,7 +80,7 @@ func newCSVWriter(w io.Writer, names bool) *csvWriter {
 
 func (c *csvWriter) write(l *client.LedgerLine) error {
 	c.row = append(c.row[:0], strconv.FormatUint(l.Seq, 10), l.EventID, l.Kind, l.Account,
-		strings.Join(l.Entities, " "), strings.Join(l.Chain, " "), OrEmpty(l.Key), OrEmpty(l.Member), OrEmpty(l.Model))
+		strings.Join(l.Entities, " "), strings.Join(l.Chain, " "), api.OrEmpty(l.Key), api.OrEmpty(l.Member), api.OrEmpty(l.Model))
 	for _, capability := range csvUsage {
 		amount := ""
 		if n, ok := l.Usage[capability]; ok {
@@ -111,10 +112,10 @@ func (c *csvWriter) write(l *client.LedgerLine) error {
 	if err != nil {
 		return err
 	}
-	c.row = append(c.row, string(usage), version, OrEmpty(l.PriceModel), string(terms), l.ServiceTier, l.Basis, strconv.FormatBool(l.Unpriced),
-		l.At.Format(time.RFC3339Nano), l.ReceivedAt.Format(time.RFC3339Nano), l.SettledAt.Format(time.RFC3339Nano), l.Node, strconv.FormatUint(l.Index, 10), OrEmpty(l.Reservation),
+	c.row = append(c.row, string(usage), version, api.OrEmpty(l.PriceModel), string(terms), l.ServiceTier, l.Basis, strconv.FormatBool(l.Unpriced),
+		l.At.Format(time.RFC3339Nano), l.ReceivedAt.Format(time.RFC3339Nano), l.SettledAt.Format(time.RFC3339Nano), l.Node, strconv.FormatUint(l.Index, 10), api.OrEmpty(l.Reservation),
 		strconv.FormatBool(l.Overage), strconv.FormatBool(l.Late), strconv.FormatBool(l.Unattributed), string(metadata),
-		corrects, OrEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, OrEmpty(l.Hash))
+		corrects, api.OrEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, api.OrEmpty(l.Hash))
 	c.row = append(c.row, l.PriceSource, strconv.FormatUint(l.PriceRevision, 10), l.RequestedModel, csvJSON(l.Conditions), strconv.FormatBool(l.CostStated),
 		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage), csvJSON(l.Subjects))
 	if c.names {

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"bufio"
@@ -10,18 +10,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
+// maxStreams is how many long lists a node sends at once.
+const maxStreams = 16
+
 // record settles n events of acme, of about a kilobyte each in an export.
-func (p *Plane) record(n int) {
+func record(p *admintest.Plane, n int) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
 	part := fsm.Part{Node: 1, Boot: 1}
 	for i := range n {
 		id := fmt.Sprint("evt-", n, "-", i)
 		part.Events = append(part.Events, fsm.Event{
-			Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"acme"}, Chain: []string{"acme"}, At: at, ReceivedAt: at, Node: 1,
+			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"acme"}, Chain: []string{"acme"}, At: at, ReceivedAt: at, Node: 1,
 			Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}}, Metadata: map[string]string{"note": strings.Repeat("x", 300)},
 		})
 	}
@@ -50,8 +55,8 @@ func (w *stalled) Write(p []byte) (int, error) {
 	if w.set < 2 {
 		return len(p), nil
 	}
-	if left := time.Until(w.deadline); left <= 0 || left > WriteTimeout {
-		w.t.Errorf("the write to a caller who does not read ends in %v, want at most %v", left, WriteTimeout)
+	if left := time.Until(w.deadline); left <= 0 || left > api.WriteTimeout {
+		w.t.Errorf("the write to a caller who does not read ends in %v, want at most %v", left, api.WriteTimeout)
 	}
 	return 0, os.ErrDeadlineExceeded
 }
@@ -59,9 +64,9 @@ func (w *stalled) Write(p []byte) (int, error) {
 // A stream to a caller who has stopped reading ends with the deadline of one piece, and what it held is free:
 // its place, and the store's version that it read from.
 func TestAnExportIsCutOffWhenItsCallerStopsReading(t *testing.T) {
-	p := NewPlane(t)
-	p.record(2*StreamPage + 1)
-	for _, accept := range []string{TypeNDJSON, TypeCSV} {
+	p := admintest.NewPlane(t)
+	record(p, 2*api.StreamPage+1)
+	for _, accept := range []string{api.TypeNDJSON, api.TypeCSV} {
 		for range maxStreams/2 + 1 {
 			w := &stalled{t: t, header: http.Header{}}
 			req, err := http.NewRequest(http.MethodGet, "/v1/accounts/acme/ledger", nil)
@@ -83,15 +88,15 @@ func TestAnExportIsCutOffWhenItsCallerStopsReading(t *testing.T) {
 			}
 		}
 	}
-	if r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": TypeNDJSON}); r.Status != 200 || strings.Count(string(r.Body), "\n") != 2*StreamPage+1 {
+	if r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": api.TypeNDJSON}); r.Status != 200 || strings.Count(string(r.Body), "\n") != 2*api.StreamPage+1 {
 		t.Errorf("afterwards: %d", r.Status)
 	}
 }
 
 // Callers who have stopped reading take the places of streams, and of nothing else; what is read of the ledger meanwhile is a page each.
 func TestStalledExportsKeepNobodyElseWaiting(t *testing.T) {
-	p := NewPlane(t)
-	p.record(2 * StreamPage)
+	p := admintest.NewPlane(t)
+	record(p, 2*api.StreamPage)
 	before := liveHeap()
 	var conns []net.Conn
 	for range maxStreams {
@@ -109,14 +114,14 @@ func TestStalledExportsKeepNobodyElseWaiting(t *testing.T) {
 		}
 	}
 	export := func() int {
-		return p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": TypeCSV}).Status
+		return p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": api.TypeCSV}).Status
 	}
 	if got := export(); got != http.StatusTooManyRequests {
 		t.Errorf("one more export is answered %d, want 429", got)
 	}
 	p.Must("GET", "/v1/accounts/acme/ledger?limit=1000", "")
 	p.Must("GET", "/v1/accounts/acme/usage?bucket=month", "")
-	p.record(1)
+	record(p, 1)
 	if grown := int64(liveHeap()) - int64(before); grown > maxStreams*8<<20 {
 		t.Errorf("%d stalled exports hold %d MiB", maxStreams, grown>>20)
 	}

@@ -1,8 +1,9 @@
-package admin
+package ledger
 
 import (
 	"encoding/json"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -28,7 +29,7 @@ func wireBill(w *client.LedgerLine, e *fsm.Event) {
 	for i := range b.Parts {
 		p := &b.Parts[i]
 		part := wirePricing(p.Pricing)
-		part.Model, part.ServiceTier, part.Conditions, part.Usage = p.Model, p.Tier.String(), wireConditions(&p.Conditions), AmountsOf(p.Usage)
+		part.Model, part.ServiceTier, part.Conditions, part.Usage = p.Model, p.Tier.String(), wireConditions(&p.Conditions), api.AmountsOf(p.Usage)
 		w.Parts = append(w.Parts, part)
 	}
 }
@@ -38,7 +39,7 @@ func wirePricing(p *fsm.Pricing) client.LedgerPart {
 	if p == nil {
 		return client.LedgerPart{PriceTerms: []client.PriceTerm{}}
 	}
-	w := client.LedgerPart{PriceModel: OrNull(p.Model), PriceTerms: wireTerms(p.Terms), Unpriced: p.Unpriced}
+	w := client.LedgerPart{PriceModel: api.OrNull(p.Model), PriceTerms: wireTerms(p.Terms), Unpriced: p.Unpriced}
 	if p.Version != 0 {
 		version := int64(p.Version)
 		w.PriceVersion = &version

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"bytes"
@@ -12,18 +12,20 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 const partPrices = `{"small":{"input_cost_per_token":%[1]de-9},"large":{"input_cost_per_token":%[1]de-8}}`
 
-// bill records a call of bob with 10 tokens of a model, priced as a node prices it.
-func (p *Plane) bill(id, model string, b fsm.Billing) {
+// recordBilling records a call of bob with 10 tokens of a model, priced as a node prices it.
+func recordBilling(p *admintest.Plane, id, model string, b fsm.Billing) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
 	e := fsm.Event{
-		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"bob"}, Chain: []string{"bob", "acme"}, At: at, ReceivedAt: at, Node: 1,
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"bob"}, Chain: []string{"bob", "acme"}, At: at, ReceivedAt: at, Node: 1,
 		Model: model, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 10}, {Capability: fsm.CapRequests, Amount: 1}}, Billing: &b,
 	}
 	var edition fsm.PriceEdition
@@ -36,20 +38,20 @@ func (p *Plane) bill(id, model string, b fsm.Billing) {
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
 }
 
-func planeWithParts(t *testing.T) *Plane {
-	p := NewPlane(t)
+func planeWithParts(t *testing.T) *admintest.Plane {
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 1))
-	p.bill("plain", "small", fsm.Billing{})
-	p.bill("named", "own", fsm.Billing{Conditions: fsm.Conditions{PriceAs: []string{"large"}}})
-	p.bill("advised", "small", fsm.Billing{Parts: []fsm.CallPart{{
+	recordBilling(p, "plain", "small", fsm.Billing{})
+	recordBilling(p, "named", "own", fsm.Billing{Conditions: fsm.Conditions{PriceAs: []string{"large"}}})
+	recordBilling(p, "advised", "small", fsm.Billing{Parts: []fsm.CallPart{{
 		Model: "large", Conditions: fsm.Conditions{Region: "global"}, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 3}},
 	}}})
-	p.bill("odd", "new", fsm.Billing{Uncertain: []string{"usage.foo"}, Reported: []fsm.ReportedNumber{{Name: "foo", Value: "1.50"}}})
+	recordBilling(p, "odd", "new", fsm.Billing{Uncertain: []string{"usage.foo"}, Reported: []fsm.ReportedNumber{{Name: "foo", Value: "1.50"}}})
 	return p
 }
 
-func (p *Plane) ledgerLines() []client.LedgerLine {
+func ledgerLines(p *admintest.Plane) []client.LedgerLine {
 	var list client.List[client.LedgerLine]
 	if err := json.Unmarshal(p.Must("GET", "/v1/accounts/acme/ledger?order=asc", "").Body, &list); err != nil {
 		p.T.Fatal(err)
@@ -61,7 +63,7 @@ func TestPartsAndDoubtsAreShownAndHashed(t *testing.T) {
 	p := planeWithParts(t)
 	p.Must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 2))
 	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"advised","kind":"reprice","price_version":2}`)
-	lines, prev := p.ledgerLines(), ""
+	lines, prev := ledgerLines(p), ""
 	for i := range lines {
 		if hash, err := lines[i].ChainHash(prev); err != nil || hash != *lines[i].Hash {
 			t.Fatalf("a client computes %s for %+v: %v", hash, lines[i], err)
@@ -84,13 +86,13 @@ func TestPartsAndDoubtsAreShownAndHashed(t *testing.T) {
 		"doubts":              func(l []client.LedgerLine) int { l[3].Uncertain, l[3].ProviderUsage = nil, nil; return 3 },
 		"a reported number":   func(l []client.LedgerLine) int { l[3].ProviderUsage["foo"] = "1"; return 3 },
 	} {
-		lines := p.ledgerLines()
+		lines := ledgerLines(p)
 		i := change(lines)
 		if hash, _ := lines[i].ChainHash(*lines[i-1].Hash); hash == *lines[i].Hash {
 			t.Errorf("%s can be changed under the same hash", name)
 		}
 	}
-	records, err := csv.NewReader(bytes.NewReader(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": TypeCSV}).Body)).ReadAll()
+	records, err := csv.NewReader(bytes.NewReader(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": api.TypeCSV}).Body)).ReadAll()
 	if err != nil {
 		t.Fatal(err)
 	}

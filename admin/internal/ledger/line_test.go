@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"bufio"
@@ -10,13 +10,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 func TestLedgerLineIsTheContractsShape(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 12000)
 	r := p.Must("GET", "/v1/accounts/acme/ledger", "")
@@ -37,7 +39,7 @@ func TestLedgerLineIsTheContractsShape(t *testing.T) {
 }
 
 func TestLedgerFilters(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Settle("evt-1", p.Assignment("team-a", "tokens"), 5)
 	p.Settle("evt-2", p.Assignment("bob", "usd"), 6)
@@ -70,10 +72,10 @@ func TestLedgerFilters(t *testing.T) {
 
 // More lines than a stream holds at once: it must still send each once.
 func TestLedgerStreamsEveryLineOnce(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	a := p.Assignment("team-a", "tokens")
-	const n = 2*StreamPage + 7
+	const n = 2*api.StreamPage + 7
 	for i := range n {
 		p.Settle(fmt.Sprintf("evt-%04d", i), a, int64(i))
 	}
@@ -116,8 +118,8 @@ func TestLedgerStreamsEveryLineOnce(t *testing.T) {
 
 func TestStreamTypeFollowsAccept(t *testing.T) {
 	for accept, want := range map[string]string{
-		"": "", "*/*": "", "application/json": "", "text/html": "", "text/csv": TypeCSV, "TEXT/CSV; charset=utf-8": TypeCSV,
-		"application/x-ndjson": TypeNDJSON, "text/html, application/x-ndjson;q=0.9, */*": TypeNDJSON, "application/json, text/csv": "",
+		"": "", "*/*": "", "application/json": "", "text/html": "", "text/csv": api.TypeCSV, "TEXT/CSV; charset=utf-8": api.TypeCSV,
+		"application/x-ndjson": api.TypeNDJSON, "text/html, application/x-ndjson;q=0.9, */*": api.TypeNDJSON, "application/json, text/csv": "",
 	} {
 		if got := streamType(accept); got != want {
 			t.Errorf("streamType(%q) = %q, want %q", accept, got, want)
@@ -130,7 +132,7 @@ func TestLineSaysWhatItsCostIsMadeOf(t *testing.T) {
 		Version: 3, Model: "gpt-*", Unpriced: true,
 		Terms: []price.Term{{Usage: price.CachedTokens, Field: 2, Quantity: 800, Price: price.Decimal{Coef: 125, Scale: 8}}},
 	}}}, &lineNames{})
-	got := MustJSON(t, []any{line.PriceVersion, line.PriceModel, line.PriceTerms, line.ServiceTier, line.Unpriced, line.SettledAt})
+	got := admintest.MustJSON(t, []any{line.PriceVersion, line.PriceModel, line.PriceTerms, line.ServiceTier, line.Unpriced, line.SettledAt})
 	const want = `[3,"gpt-*",[{"usage":"cached_tokens","field":"cache_read_input_token_cost","quantity":800,"decimals":0,"price":"0.00000125"}],"batch",true,"1970-01-01T00:00:00.007Z"]`
 	if string(got) != want {
 		t.Errorf("%s, want\n%s", got, want)

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/csv"
@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
@@ -25,7 +27,7 @@ import (
 // days: the calls of bench/testdata in turn, every hundredth with its context fifty times as long, so that the prices above 200k tokens are met.
 // A quarter of the calls read part of their context from a cache. Every model of the map is called, the more popular ones more often (Zipf).
 type longLedger struct {
-	*Plane
+	*admintest.Plane
 	dir   string // of the state machine
 	api   *client.Admin
 	calls [][2]int64 // input and output tokens
@@ -60,7 +62,7 @@ func newLongLedger(t testing.TB, n int) *longLedger {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { m.Close() })
-	l := &longLedger{Plane: PlaneOver(t, m, func(l net.Listener) net.Listener { return l }), dir: dir, random: rand.New(rand.NewPCG(2023, 11))}
+	l := &longLedger{Plane: admintest.PlaneOver(t, m, func(l net.Listener) net.Listener { return l }), dir: dir, random: rand.New(rand.NewPCG(2023, 11))}
 	if l.api, err = client.NewAdmin([]string{l.Server.URL}, l.Root); err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +90,7 @@ func newLongLedger(t testing.TB, n int) *longLedger {
 
 func (l *longLedger) readTrace() {
 	l.T.Helper()
-	f, err := os.Open("../bench/testdata/azure_code_2000.csv")
+	f, err := os.Open("../../../bench/testdata/azure_code_2000.csv")
 	if err != nil {
 		l.T.Fatal(err)
 	}
@@ -109,7 +111,7 @@ func (l *longLedger) readTrace() {
 
 func (l *longLedger) readPrices() {
 	l.T.Helper()
-	data, err := os.ReadFile("../fsm/price/testdata/model_prices.json")
+	data, err := os.ReadFile("../../../fsm/price/testdata/model_prices.json")
 	if err != nil {
 		l.T.Fatal(err)
 	}
@@ -189,7 +191,7 @@ func (l *longLedger) event(i int, at time.Time) fsm.Event {
 		Model: l.names[l.popular.Uint64()], At: at.UnixMilli(), ReceivedAt: at.UnixMilli() + 40, Node: 1,
 		Metadata: map[string]string{"trace": strconv.FormatUint(l.random.Uint64(), 16)},
 	}
-	e.Hash = TokenDigest(e.ID)
+	e.Hash = api.TokenDigest(e.ID)
 	if who%3 == 0 {
 		e.Member = fmt.Sprintf("member-%d@trace.test", who%30)
 	}

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -267,7 +268,7 @@ func (l *longLedger) checkBalances(got *recomputed) {
 }
 
 // checkStatement compares a month's statement by model.
-func (l *longLedger) checkStatement(month string, got *recomputed, r Reply) {
+func (l *longLedger) checkStatement(month string, got *recomputed, r admintest.Reply) {
 	l.T.Helper()
 	var st client.Statement
 	if err := json.Unmarshal(r.Body, &st); err != nil {

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
@@ -22,9 +23,9 @@ const maxBillDifferences = 1_000
 // maxBillBytes bounds what an uploaded bill unpacks to.
 const maxBillBytes = 32 << 20
 
-func (a *API) reconciliationRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/reconciliations", ID: "reconcile", Tag: "ledger", Reads: true,
-		Summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", Reach: OfAccount, Needs: "ledger:read"}, a.reconcile)
+func (a *Handlers) reconciliationRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/reconciliations", ID: "reconcile", Tag: "ledger", Reads: true,
+		Summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", Reach: api.OfAccount, Needs: "ledger:read"}, a.reconcile)
 }
 
 type reconcileInput struct {
@@ -40,7 +41,7 @@ type billComparison struct {
 	decimals map[string]int // of the capabilities that the bill has
 }
 
-func (a *API) reconcile(ctx context.Context, in *reconcileInput) (*Response[client.Reconciliation], error) {
+func (a *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Response[client.Reconciliation], error) {
 	release, err := a.BeginReading("reconciliations")
 	if err != nil {
 		return nil, err
@@ -67,18 +68,18 @@ func (a *API) reconcile(ctx context.Context, in *reconcileInput) (*Response[clie
 	field, file := "csv", io.Reader(strings.NewReader(in.Body.CSV))
 	if in.Body.File != "" {
 		if in.Body.CSV != "" {
-			return nil, InvalidField("file", "cannot be given together with csv")
+			return nil, api.InvalidField("file", "cannot be given together with csv")
 		}
 		field, file = "file", base64.NewDecoder(base64.StdEncoding, strings.NewReader(in.Body.File))
 	}
 	read, err := bill.Read(file, &c.read, c.sheet.Bill)
 	if err != nil {
-		return nil, InvalidField(field, "cannot be read: %v", err)
+		return nil, api.InvalidField(field, "cannot be read: %v", err)
 	}
 	if err := a.addLedger(ctx, c, in.Account, zone); err != nil {
 		return nil, err
 	}
-	return &Response[client.Reconciliation]{Index: index, Body: c.wire(read)}, nil
+	return &api.Response[client.Reconciliation]{Index: index, Body: c.wire(read)}, nil
 }
 
 // newBillComparison reads everything of a request but the file.
@@ -86,7 +87,7 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	name := cmp.Or(b.Timezone, "UTC")
 	zone, err := period.Location(name)
 	if err != nil {
-		return nil, InvalidField("timezone", "is invalid: %v", err)
+		return nil, api.InvalidField("timezone", "is invalid: %v", err)
 	}
 	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
 	c := &billComparison{
@@ -96,26 +97,26 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	}
 	if len(b.Map) > 0 {
 		if c.read.Map, err = bill.ParseMapping(b.Map); err != nil {
-			return nil, InvalidField("map", "is invalid: %v", err)
+			return nil, api.InvalidField("map", "is invalid: %v", err)
 		}
 	}
 	if b.DateFormat != "" {
 		if c.read.Layout, err = bill.DateLayout(b.DateFormat); err != nil {
-			return nil, InvalidField("date_format", "is invalid: %v", err)
+			return nil, api.InvalidField("date_format", "is invalid: %v", err)
 		}
 	}
 	if c.read.Rates, err = bill.ParseRates(b.ExchangeRates); err != nil {
-		return nil, InvalidField("exchange_rates", "are invalid: %v", err)
+		return nil, api.InvalidField("exchange_rates", "are invalid: %v", err)
 	}
 	for _, text := range b.Aliases {
 		alias, err := bill.ParseAlias(text)
 		if err != nil {
-			return nil, InvalidField("aliases", "are invalid: %v", err)
+			return nil, api.InvalidField("aliases", "are invalid: %v", err)
 		}
 		c.sheet.Names.Aliases = append(c.sheet.Names.Aliases, alias)
 	}
 	if c.allowed.Cost, err = bill.ParseAmount(cmp.Or(b.Tolerance, "0"), 0); err != nil || c.allowed.Cost.Sign() < 0 {
-		return nil, InvalidField("tolerance", "must be a number of dollars, such as 0.01")
+		return nil, api.InvalidField("tolerance", "must be a number of dollars, such as 0.01")
 	}
 	return c, nil
 }
@@ -125,10 +126,10 @@ const maxSplitHours = 40
 
 // addLedger adds our side, hour by hour. If a day of the provider begins within an hour of the
 // account, that hour is added minute by minute.
-func (a *API) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
+func (a *Handlers) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
 	from, to, ok := c.sheet.Span()
 	if !ok {
-		return InvalidField("csv", "has no rows")
+		return api.InvalidField("csv", "has no rows")
 	}
 	hours := fsm.Cadence{Every: fsm.EveryHour, Timezone: zone}
 	from, _ = hours.Period(from)
@@ -143,7 +144,7 @@ func (a *API) addLedger(ctx context.Context, c *billComparison, account, zone st
 			return nil
 		}
 		if split, splits = start, splits+1; splits > maxSplitHours {
-			return InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
+			return api.InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
 		}
 		minutes := UsageSource(a.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
 		return minutes.Each(ctx, []UsageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
@@ -153,7 +154,7 @@ func (a *API) addLedger(ctx context.Context, c *billComparison, account, zone st
 func (c *billComparison) add(row *fsm.UsageRow) error {
 	for _, u := range row.Usage {
 		if err := c.sheet.Ours(row.Bucket, row.Model, u.Capability, u.Amount, c.decimals[u.Capability]); err != nil {
-			return InvalidField("csv", "is too large: %v", err)
+			return api.InvalidField("csv", "is too large: %v", err)
 		}
 	}
 	return nil
@@ -176,7 +177,7 @@ func (c *billComparison) wire(read *bill.Summary) client.Reconciliation {
 			continue
 		}
 		item := client.BillDifference{
-			Day: c.sheet.Days.Label(l.Day), From: Moment(l.Day), To: Moment(l.End), Model: l.Model, OurModels: OrNone(l.OurNames),
+			Day: c.sheet.Days.Label(l.Day), From: api.Moment(l.Day), To: api.Moment(l.End), Model: l.Model, OurModels: api.OrNone(l.OurNames),
 			Amounts: amounts(l.Capability, &l.Ours, &l.Theirs, &l.Difference),
 		}
 		if l.OnlyOurs {

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"fmt"
@@ -8,21 +8,22 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 )
 
 func TestABillIsComparedByTheProvidersDays(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	begins := pastMidnight().Add(-330 * time.Minute) // midnight in India lies within an hour of the account
-	p.usedAt(begins.Add(-time.Second), "a", 1)
-	p.usedAt(begins, "a", 20)
-	p.usedAt(begins.Add(5*time.Hour), "a", 300)
-	p.usedAt(begins, "b", 7)
+	usedAt(p, begins.Add(-time.Second), "a", 1)
+	usedAt(p, begins, "a", 20)
+	usedAt(p, begins.Add(5*time.Hour), "a", 300)
+	usedAt(p, begins, "b", 7)
 	day := pastMidnight().Format(time.DateOnly)
 	csv := fmt.Sprintf("Day;Model;N\n%[1]s;a-2026;320\n%[1]s;b;9\n%[1]s;c;5\n", day)
 	var got client.Reconciliation
-	Decode(t, p.Must("POST", "/v1/accounts/acme/reconciliations",
+	admintest.Decode(t, p.Must("POST", "/v1/accounts/acme/reconciliations",
 		fmt.Sprintf(`{"csv":%q,"delimiter":"semicolon","map":["date=Day","model=Model","tokens=N"],"aliases":["a-*=a"],"timezone":"Asia/Kolkata"}`, csv)), &got)
 	tokens := func(ours, theirs, difference string) client.BillAmounts {
 		return client.BillAmounts{Capability: "tokens", Ours: ours, Theirs: theirs, Difference: difference}
@@ -38,7 +39,7 @@ func TestABillIsComparedByTheProvidersDays(t *testing.T) {
 }
 
 func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for body, want := range map[string]string{
 		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:                                          "line 2",
 		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`:                                         "not a capability",

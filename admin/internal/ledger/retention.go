@@ -1,29 +1,30 @@
-package admin
+package ledger
 
 import (
 	"context"
 	"encoding/hex"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) retentionRoutes() {
+func (a *Handlers) retentionRoutes() {
 	const path = "/v1/accounts/{account}/retention"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-retention", Tag: "ledger",
-		Summary: "Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk", Reach: OfAccount, Needs: "ledger:read"}, a.getRetention)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-retention", Tag: "ledger",
-		Summary: "Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement", Reach: OfAccount, Needs: "ledger:write"}, a.putRetention)
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/exported", ID: "mark-exported", Tag: "ledger",
-		Summary: "Acknowledge that all lines up to one have been copied elsewhere", Reach: OfAccount, Needs: "ledger:write"}, a.markExported)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-retention", Tag: "ledger",
+		Summary: "Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk", Reach: api.OfAccount, Needs: "ledger:read"}, a.getRetention)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-retention", Tag: "ledger",
+		Summary: "Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement", Reach: api.OfAccount, Needs: "ledger:write"}, a.putRetention)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/exported", ID: "mark-exported", Tag: "ledger",
+		Summary: "Acknowledge that all lines up to one have been copied elsewhere", Reach: api.OfAccount, Needs: "ledger:write"}, a.markExported)
 }
 
 type retentionInput struct {
 	Account string `path:"account"`
 }
 
-func (a *API) getRetention(_ context.Context, in *retentionInput) (*Response[client.Retention], error) {
+func (a *Handlers) getRetention(_ context.Context, in *retentionInput) (*api.Response[client.Retention], error) {
 	return a.retention(in.Account)
 }
 
@@ -32,11 +33,11 @@ type putRetentionInput struct {
 	Body    client.Retention
 }
 
-func (a *API) putRetention(ctx context.Context, in *putRetentionInput) (*Response[client.Retention], error) {
+func (a *Handlers) putRetention(ctx context.Context, in *putRetentionInput) (*api.Response[client.Retention], error) {
 	r := fsm.Retention{RequireExport: in.Body.RequireExport}
 	if in.Body.Days != nil {
 		if r.Days = *in.Body.Days; r.Days == 0 {
-			return nil, InvalidField("days", "must be null to keep lines forever, or %d to %d", fsm.MinRetentionDays, fsm.MaxRetentionDays)
+			return nil, api.InvalidField("days", "must be null to keep lines forever, or %d to %d", fsm.MinRetentionDays, fsm.MaxRetentionDays)
 		}
 	}
 	if err := a.Propose(ctx, fsm.SetRetention{Account: in.Account, Retention: r}); err != nil {
@@ -50,12 +51,12 @@ type markExportedInput struct {
 	Body    client.ExportMark
 }
 
-func (a *API) markExported(ctx context.Context, in *markExportedInput) (*Response[client.Retention], error) {
+func (a *Handlers) markExported(ctx context.Context, in *markExportedInput) (*api.Response[client.Retention], error) {
 	c := fsm.MarkExported{Account: in.Account, Through: in.Body.ThroughSeq}
 	if in.Body.Hash != nil {
 		hash, err := hex.DecodeString(*in.Body.Hash)
 		if err != nil || len(hash) != len(c.Hash) {
-			return nil, InvalidField("hash", "must be the %d hex digits of the line's hash", 2*len(c.Hash))
+			return nil, api.InvalidField("hash", "must be the %d hex digits of the line's hash", 2*len(c.Hash))
 		}
 		copy(c.Hash[:], hash)
 	}
@@ -66,7 +67,7 @@ func (a *API) markExported(ctx context.Context, in *markExportedInput) (*Respons
 }
 
 // retention reads the present state.
-func (a *API) retention(account string) (*Response[client.Retention], error) {
+func (a *Handlers) retention(account string) (*api.Response[client.Retention], error) {
 	var s fsm.RetentionState
 	index, err := a.View(func(v *fsm.View) (err error) {
 		s, err = v.Retention(account)
@@ -87,8 +88,8 @@ func (a *API) retention(account string) (*Response[client.Retention], error) {
 		r.Days = &s.Days
 	}
 	if s.Dropped != 0 {
-		until := Moment(s.DroppedUntil)
+		until := api.Moment(s.DroppedUntil)
 		r.DroppedUntil = &until
 	}
-	return &Response[client.Retention]{Index: index, Body: r}, nil
+	return &api.Response[client.Retention]{Index: index, Body: r}, nil
 }

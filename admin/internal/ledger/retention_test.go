@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/json"
@@ -6,17 +6,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 )
 
 func TestRetentionIsSetAndExportsAreAcknowledged(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for i := range 3 {
 		p.Settle(fmt.Sprint("evt-", i), p.Assignment("team-a", "tokens"), 5)
 	}
 	const path = "/v1/accounts/acme/retention"
-	read := func(r Reply) (out client.Retention) {
+	read := func(r admintest.Reply) (out client.Retention) {
 		t.Helper()
 		if err := json.Unmarshal(r.Body, &out); err != nil {
 			t.Fatal(err)

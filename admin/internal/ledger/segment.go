@@ -1,17 +1,18 @@
-package admin
+package ledger
 
 import (
 	"context"
 	"encoding/hex"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) segmentRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/segments", ID: "list-ledger-segments", Tag: "ledger",
-		Summary: "The files that hold the account's sealed ledger lines, oldest first", Reach: OfAccount, Needs: "ledger:read"}, a.listSegments)
+func (a *Handlers) segmentRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/segments", ID: "list-ledger-segments", Tag: "ledger",
+		Summary: "The files that hold the account's sealed ledger lines, oldest first", Reach: api.OfAccount, Needs: "ledger:read"}, a.listSegments)
 }
 
 type listSegmentsInput struct {
@@ -20,24 +21,24 @@ type listSegmentsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listSegments(_ context.Context, in *listSegmentsInput) (*Response[client.List[client.LedgerSegment]], error) {
-	after, err := SeqAfter(in.After)
+func (a *Handlers) listSegments(_ context.Context, in *listSegmentsInput) (*api.Response[client.List[client.LedgerSegment]], error) {
+	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	segments, next, err := a.Machine().ListSegments(in.Account, after, in.Limit)
-	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: OrNull(SeqCursor(next))}
+	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: api.OrNull(api.SeqCursor(next))}
 	mark := a.Cluster().Status().Segments.Mark
 	for i := range segments {
 		s := &segments[i]
 		list.Items = append(list.Items, client.LedgerSegment{
 			From: s.File.From, Through: s.File.Through, Bytes: s.File.Bytes, Hash: hex.EncodeToString(s.File.Hash[:]), Archived: s.Archive != "" && s.Archive == mark,
-			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: Moment(s.FirstAt), LastAt: Moment(s.LastAt), WrittenOff: s.WrittenOff,
+			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: api.Moment(s.FirstAt), LastAt: api.Moment(s.LastAt), WrittenOff: s.WrittenOff,
 		})
 	}
-	return &Response[client.List[client.LedgerSegment]]{Index: index, Body: list}, err
+	return &api.Response[client.List[client.LedgerSegment]]{Index: index, Body: list}, err
 }

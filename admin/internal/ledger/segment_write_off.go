@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -18,15 +19,15 @@ const (
 	maxHeaderRanges  = 64 // more end in ",..."
 )
 
-func (a *API) writeOffRoutes() {
+func (a *Handlers) writeOffRoutes() {
 	const path = "/v1/accounts/{account}/ledger/write-offs"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-write-offs", Tag: "ledger",
-		Summary: "The account's lost ledger lines that were written off, oldest first", Reach: OfAccount, Needs: "ledger:read"}, a.listWriteOffs)
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "write-off-segment", Tag: "ledger",
-		Summary: "Accept that a segment is permanently lost; needs an owner's permissions", Reach: OfAccount, Needs: "ledger:write"}, a.writeOffSegment)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/write-offs", ID: "write-off-cluster-segment", Tag: "cluster",
-		Summary: "Accept that a file of old sums or audit entries is permanently lost", Reach: OfAll},
-		func(ctx context.Context, in *struct{ Body client.WriteOffRequest }) (*Done, error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-write-offs", Tag: "ledger",
+		Summary: "The account's lost ledger lines that were written off, oldest first", Reach: api.OfAccount, Needs: "ledger:read"}, a.listWriteOffs)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "write-off-segment", Tag: "ledger",
+		Summary: "Accept that a segment is permanently lost; needs an owner's permissions", Reach: api.OfAccount, Needs: "ledger:write"}, a.writeOffSegment)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/write-offs", ID: "write-off-cluster-segment", Tag: "cluster",
+		Summary: "Accept that a file of old sums or audit entries is permanently lost", Reach: api.OfAll},
+		func(ctx context.Context, in *struct{ Body client.WriteOffRequest }) (*api.Done, error) {
 			return a.writeOff(ctx, segment.Rows, &in.Body)
 		})
 }
@@ -35,13 +36,13 @@ type listWriteOffsInput struct {
 	Account string `path:"account"`
 }
 
-func (a *API) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*Response[client.List[client.WriteOff]], error) {
+func (a *Handlers) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*api.Response[client.List[client.WriteOff]], error) {
 	list := client.List[client.WriteOff]{Items: []client.WriteOff{}}
 	index, err := a.View(func(v *fsm.View) error {
 		list.Items = append(list.Items, wireWriteOffs(v.WriteOffs(in.Account, &fsm.LedgerFilter{}))...)
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
-	return &Response[client.List[client.WriteOff]]{Index: index, Body: list}, err
+	return &api.Response[client.List[client.WriteOff]]{Index: index, Body: list}, err
 }
 
 type writeOffInput struct {
@@ -49,12 +50,12 @@ type writeOffInput struct {
 	Body    client.WriteOffRequest
 }
 
-func (a *API) writeOffSegment(ctx context.Context, in *writeOffInput) (*Done, error) {
+func (a *Handlers) writeOffSegment(ctx context.Context, in *writeOffInput) (*api.Done, error) {
 	_, err := a.View(func(v *fsm.View) error {
-		if who := Caller(ctx); who.Token() == nil && !people.Of(v).Rules(v, who.In(in.Account)) { // the guard has judged a token's role
-			return Forbidden("a write-off cannot be undone, so it needs an owner's permissions")
+		if who := api.Caller(ctx); who.Token() == nil && !people.Of(v).Rules(v, who.In(in.Account)) { // the guard has judged a token's role
+			return api.Forbidden("a write-off cannot be undone, so it needs an owner's permissions")
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func (a *API) writeOffSegment(ctx context.Context, in *writeOffInput) (*Done, er
 }
 
 // writeOff first asks every node and the archive for the file, so that no line that exists is written off.
-func (a *API) writeOff(ctx context.Context, account string, r *client.WriteOffRequest) (*Done, error) {
+func (a *Handlers) writeOff(ctx context.Context, account string, r *client.WriteOffRequest) (*api.Done, error) {
 	s, err := a.Machine().SegmentNamed(account, r.Segment)
 	if err == nil && !s.WrittenOff {
 		err = a.confirmLost(ctx, &s.File)
@@ -74,10 +75,10 @@ func (a *API) writeOff(ctx context.Context, account string, r *client.WriteOffRe
 	if err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) confirmLost(ctx context.Context, f *segment.File) error {
+func (a *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
 	if err := a.Machine().ConfirmLost(ctx, f); err != nil {
 		return err
 	}
@@ -94,13 +95,13 @@ func (a *API) confirmLost(ctx context.Context, f *segment.File) error {
 
 func wireWriteOffs(all []fsm.WriteOff) (out []client.WriteOff) {
 	for _, w := range all {
-		out = append(out, client.WriteOff{FromSeq: w.From, ThroughSeq: w.Through, FirstAt: Moment(w.FirstAt), LastAt: Moment(w.LastAt)})
+		out = append(out, client.WriteOff{FromSeq: w.From, ThroughSeq: w.Through, FirstAt: api.Moment(w.FirstAt), LastAt: api.Moment(w.LastAt)})
 	}
 	return out
 }
 
 // statingWriteOffs adds headerWrittenOff to a response.
-func statingWriteOffs(s *Stream, all []fsm.WriteOff) *Stream {
+func statingWriteOffs(s *api.Stream, all []fsm.WriteOff) *api.Stream {
 	if s == nil || len(all) == 0 {
 		return s
 	}
@@ -111,7 +112,7 @@ func statingWriteOffs(s *Stream, all []fsm.WriteOff) *Stream {
 	if len(all) > maxHeaderRanges {
 		ranges = append(ranges, "...")
 	}
-	return NewStream(func(w http.ResponseWriter, r *http.Request) {
+	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerWrittenOff, strings.Join(ranges, ","))
 		s.ServeHTTP(w, r)
 	})

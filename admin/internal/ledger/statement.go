@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"bufio"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -38,26 +39,26 @@ const (
 	statementBuffer = 64 << 10
 )
 
-func (a *API) statementRoutes() {
+func (a *Handlers) statementRoutes() {
 	const path = "/v1/accounts/{account}/statements"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-statements", Tag: "statements",
-		Summary: "The account's finalized statements, latest first, without their rows", Reach: OfAccount, Needs: "statement:read"}, a.listStatements)
-	handleStatement(a, Route{Method: http.MethodPost, Path: path, ID: "finalize-statement", Tag: "statements",
-		Summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", Reach: OfAccount, Needs: "statement:finalize"}, a.drafts, a.finalizeStatement)
-	handleStatement(a, Route{Method: http.MethodGet, Path: path + "/preview", ID: "preview-statement", Tag: "statements",
-		Summary: "Preview a statement for a month or any range, without finalizing it", Reach: OfAccount, Needs: "statement:read", At: "query.entity"}, a.drafts, a.previewStatement)
-	handleStatement(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-statement", Tag: "statements",
-		Summary: "A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF", Reach: OfAccount, Needs: "statement:read", At: "query.entity"}, nil, a.getStatement)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-statements", Tag: "statements",
+		Summary: "The account's finalized statements, latest first, without their rows", Reach: api.OfAccount, Needs: "statement:read"}, a.listStatements)
+	handleStatement(a, api.Route{Method: http.MethodPost, Path: path, ID: "finalize-statement", Tag: "statements",
+		Summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", Reach: api.OfAccount, Needs: "statement:finalize"}, a.drafts, a.finalizeStatement)
+	handleStatement(a, api.Route{Method: http.MethodGet, Path: path + "/preview", ID: "preview-statement", Tag: "statements",
+		Summary: "Preview a statement for a month or any range, without finalizing it", Reach: api.OfAccount, Needs: "statement:read", At: "query.entity"}, a.drafts, a.previewStatement)
+	handleStatement(a, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-statement", Tag: "statements",
+		Summary: "A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF", Reach: api.OfAccount, Needs: "statement:read", At: "query.entity"}, nil, a.getStatement)
 	a.buyerRoutes()
 }
 
 // statementFormats has the formats by their names in ?format=.
 var statementFormats = map[string]statementFormat{
-	"json":      {TypeJSON, func(w io.Writer, s *client.Statement, _ *time.Location) error { return json.NewEncoder(w).Encode(s) }},
-	"csv":       {TypeCSV + "; charset=utf-8", statement.CSV},
+	"json":      {api.TypeJSON, func(w io.Writer, s *client.Statement, _ *time.Location) error { return json.NewEncoder(w).Encode(s) }},
+	"csv":       {api.TypeCSV + "; charset=utf-8", statement.CSV},
 	"html":      {"text/html; charset=utf-8", statement.HTML},
 	"pdf":       {"application/pdf", statement.PDF},
-	formatFOCUS: {contentType: TypeCSV + "; charset=utf-8"}, // it needs the days, too; see state
+	formatFOCUS: {contentType: api.TypeCSV + "; charset=utf-8"}, // it needs the days, too; see state
 }
 
 type statementFormat struct {
@@ -70,7 +71,7 @@ func formatOf(name, accept string) string {
 	if name != "" {
 		return name
 	}
-	types := map[string]string{TypeJSON: "json", TypeCSV: "csv", "text/html": "html", "application/pdf": "pdf", client.FOCUS: formatFOCUS, "application/*": "json", "*/*": "json"}
+	types := map[string]string{api.TypeJSON: "json", api.TypeCSV: "csv", "text/html": "html", "application/pdf": "pdf", client.FOCUS: formatFOCUS, "application/*": "json", "*/*": "json"}
 	for part := range strings.SplitSeq(accept, ",") {
 		kind, _, _ := strings.Cut(part, ";")
 		if format := types[strings.ToLower(strings.TrimSpace(kind))]; format != "" {
@@ -90,23 +91,23 @@ type stated struct {
 
 // handleStatement registers a route that answers with a statement. It may take longer than other
 // answers. If places is not nil, it takes one of them while the statement is made.
-func handleStatement[I any](a *API, rt Route, places chan struct{}, f func(context.Context, *I) (*stated, error)) {
+func handleStatement[I any](a *Handlers, rt api.Route, places chan struct{}, f func(context.Context, *I) (*stated, error)) {
 	op := a.Operation(&rt)
-	ok := &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{TypeJSON: {Schema: SchemaOf[client.Statement](a)}}}
+	ok := &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{api.TypeJSON: {Schema: api.SchemaOf[client.Statement](a.API)}}}
 	if !rt.Writes() {
-		for _, kind := range []string{TypeCSV, "text/html", "application/pdf"} {
+		for _, kind := range []string{api.TypeCSV, "text/html", "application/pdf"} {
 			ok.Content[kind] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
 		}
 		for _, status := range []int{http.StatusConflict, http.StatusRequestEntityTooLarge} {
 			op.Responses[strconv.Itoa(status)] = &huma.Response{
 				Description: http.StatusText(status),
-				Content:     map[string]*huma.MediaType{ProblemContentType: {Schema: SchemaOf[client.Problem](a)}},
+				Content:     map[string]*huma.MediaType{api.ProblemContentType: {Schema: api.SchemaOf[client.Problem](a.API)}},
 			}
 		}
 	}
 	op.Responses["200"] = ok
-	Register(a, &rt, op, func(ctx context.Context, in *I) (*Stream, error) {
-		return NewStream(func(w http.ResponseWriter, r *http.Request) {
+	api.Register(a.API, &rt, op, func(ctx context.Context, in *I) (*api.Stream, error) {
+		return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 			if err := a.state(ctx, w, places, func(ctx context.Context) (*stated, error) { return f(ctx, in) }); err != nil {
 				a.Refuse(w, r, err)
 			}
@@ -116,12 +117,12 @@ func handleStatement[I any](a *API, rt Route, places chan struct{}, f func(conte
 
 // state makes a statement and sends it. It returns an error only before the first byte. After that,
 // a broken answer is cut off, so that its reader does not take the part for the whole.
-func (a *API) state(ctx context.Context, w http.ResponseWriter, places chan struct{}, f func(context.Context) (*stated, error)) error {
+func (a *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan struct{}, f func(context.Context) (*stated, error)) error {
 	select {
 	case a.statements <- struct{}{}:
 		defer func() { <-a.statements }()
 	default:
-		return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already generating or sending %d statements", maxStatements)
+		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already generating or sending %d statements", maxStatements)
 	}
 	rc := http.NewResponseController(w)
 	s, err := a.made(ctx, rc, places, f)
@@ -140,9 +141,9 @@ func (a *API) state(ctx context.Context, w http.ResponseWriter, places chan stru
 	h.Set("Content-Type", format.contentType)
 	h.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+extension(s.format)+`"`)
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
-	h.Set(HeaderIndex, strconv.FormatUint(s.index, 10))
+	h.Set(api.HeaderIndex, strconv.FormatUint(s.index, 10))
 	wire := a.wireStatement(s.Statement)
-	paced := NewPacedWriter(w)
+	paced := api.NewPacedWriter(w)
 	out := bufio.NewWriterSize(paced, statementBuffer)
 	if err = format.write(out, &wire, zone); err == nil {
 		err = out.Flush()
@@ -154,20 +155,20 @@ func (a *API) state(ctx context.Context, w http.ResponseWriter, places chan stru
 		h.Del("Content-Disposition")
 		return err
 	}
-	a.Log().Info("statement cut off", "request", h.Get(HeaderRequestID), "err", err)
+	a.Log().Info("statement cut off", "request", h.Get(api.HeaderRequestID), "err", err)
 	panic(http.ErrAbortHandler)
 }
 
 // made makes a statement. It holds one of the places meanwhile.
-func (a *API) made(ctx context.Context, rc *http.ResponseController, places chan struct{}, f func(context.Context) (*stated, error)) (*stated, error) {
+func (a *Handlers) made(ctx context.Context, rc *http.ResponseController, places chan struct{}, f func(context.Context) (*stated, error)) (*stated, error) {
 	release, err := takePlace(places)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	deadline := time.Now().Add(draftTimeout)
-	rc.SetReadDeadline(deadline)                    // only recorders in tests do not support these two
-	rc.SetWriteDeadline(deadline.Add(WriteTimeout)) // leaves time to answer that it took too long
+	rc.SetReadDeadline(deadline)                        // only recorders in tests do not support these two
+	rc.SetWriteDeadline(deadline.Add(api.WriteTimeout)) // leaves time to answer that it took too long
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	return f(ctx)
@@ -190,8 +191,8 @@ type listStatementsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listStatements(_ context.Context, in *listStatementsInput) (*Response[client.List[client.StatementHead]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) listStatements(_ context.Context, in *listStatementsInput) (*api.Response[client.List[client.StatementHead]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +200,7 @@ func (a *API) listStatements(_ context.Context, in *listStatementsInput) (*Respo
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.StatementHead]]{Index: index, Body: ListOf(heads, next, a.wireStatementHead)}, nil
+	return &api.Response[client.List[client.StatementHead]]{Index: index, Body: api.ListOf(heads, next, a.wireStatementHead)}, nil
 }
 
 type getStatementInput struct {
@@ -210,8 +211,8 @@ type getStatementInput struct {
 	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
 }
 
-func (a *API) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -257,18 +258,18 @@ func (l *levels) UnmarshalText(text []byte) (err error) {
 
 func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	q.Month, q.Entity = in.Month, in.Entity
-	if q.From, q.To, err = TimeRange(in.From, in.To); err != nil {
+	if q.From, q.To, err = api.TimeRange(in.From, in.To); err != nil {
 		return q, err
 	}
 	switch {
 	case in.Month != "" && (!in.From.IsZero() || !in.To.IsZero()):
-		return q, InvalidField("month", "cannot be combined with from and to")
+		return q, api.InvalidField("month", "cannot be combined with from and to")
 	case in.From.IsZero() != in.To.IsZero():
 		missing := "to"
 		if in.From.IsZero() {
 			missing = "from"
 		}
-		return q, InvalidField(missing, "is required with the other end of the range")
+		return q, api.InvalidField(missing, "is required with the other end of the range")
 	}
 	if in.EntityType == "" && !in.Depth.given && !in.MergeModels && in.GroupBy == "" {
 		return q, nil
@@ -282,12 +283,12 @@ func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	return q, err
 }
 
-func (a *API) previewStatement(ctx context.Context, in *previewStatementInput) (*stated, error) {
+func (a *Handlers) previewStatement(ctx context.Context, in *previewStatementInput) (*stated, error) {
 	q, err := in.query()
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -312,9 +313,9 @@ type finalizeStatementInput struct {
 	Body    client.FinalizeStatement
 }
 
-func (a *API) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
+func (a *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
 	x := &in.Body
-	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: Now()}
+	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: api.Now()}
 	if x.Layout != nil {
 		layout, err := domainLayout("layout", x.Layout)
 		if err != nil {
@@ -322,7 +323,7 @@ func (a *API) finalizeStatement(ctx context.Context, in *finalizeStatementInput)
 		}
 		q.Layout = &layout
 	}
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	if x.Month != "" {
@@ -345,12 +346,12 @@ func (a *API) finalizeStatement(ctx context.Context, in *finalizeStatementInput)
 }
 
 // finalized answers with an existing statement, unless it differs from what the caller asked for.
-func (a *API) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
+func (a *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
 	switch {
 	case number != "" && number != s.Invoice.Number:
-		return nil, Conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
+		return nil, api.Conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
 	case layout != nil && *layout != s.Layout:
-		return nil, Conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
+		return nil, api.Conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
 	}
 	return &stated{Statement: s, format: "json", index: a.Applied()}, nil
 }
@@ -362,7 +363,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 	case x.EntityType == "" && x.Depth == nil:
 		y.Depth = fsm.DefaultLayout().Depth
 	case x.EntityType != "" && x.Depth != nil:
-		return y, InvalidField(JoinPath(field, "depth"), "cannot be combined with entity_type; give one of them")
+		return y, api.InvalidField(api.JoinPath(field, "depth"), "cannot be combined with entity_type; give one of them")
 	case x.Depth != nil:
 		y.Depth = *x.Depth
 	}
@@ -377,14 +378,14 @@ func wireLayout(y fsm.StatementLayout) client.StatementLayout {
 	return out
 }
 
-func (a *API) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
+func (a *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 	w := client.StatementHead{
-		ID: OrNull(s.ID), Account: s.Account, Entity: OrNull(s.Entity), EntityName: s.EntityName, Final: s.FinalizedAt != 0, From: Moment(s.From), To: Moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
-		Previous: OrNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
+		ID: api.OrNull(s.ID), Account: s.Account, Entity: api.OrNull(s.Entity), EntityName: s.EntityName, Final: s.FinalizedAt != 0, From: api.Moment(s.From), To: api.Moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
+		Previous: api.OrNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
 		Lines:  client.StatementLines{Count: s.Lines.Count, Late: s.Lines.Late, Hash: hex.EncodeToString(s.Lines.Hash[:])},
-		Totals: make([]client.StatementTotal, len(s.Totals)), FinalizedAt: MomentOrNull(s.FinalizedAt), Index: s.Index,
+		Totals: make([]client.StatementTotal, len(s.Totals)), FinalizedAt: api.MomentOrNull(s.FinalizedAt), Index: s.Index,
 		Invoice: client.Invoice{
-			Number: OrNull(s.Invoice.Number), Date: MomentOrNull(s.Invoice.Date), Due: MomentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
+			Number: api.OrNull(s.Invoice.Number), Date: api.MomentOrNull(s.Invoice.Date), Due: api.MomentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
 			TaxNote: s.Invoice.TaxNote, Currency: s.Invoice.Currency, Capability: s.Invoice.Capability, Payable: wirePayable(s.Payable),
 			Style: string(s.Invoice.Style), Derived: s.Invoice.Derived, UnitPrices: s.Invoice.UnitPrices,
 		},
@@ -411,7 +412,7 @@ func (a *API) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 	return w
 }
 
-func (a *API) wireStatement(s *fsm.Statement) client.Statement {
+func (a *Handlers) wireStatement(s *fsm.Statement) client.Statement {
 	s = a.Machine().Names(s.Account).Statement(s)
 	w := client.Statement{
 		StatementHead: a.wireStatementHead(&s.StatementHead),
@@ -420,13 +421,13 @@ func (a *API) wireStatement(s *fsm.Statement) client.Statement {
 	}
 	for i := range s.Usage {
 		r := &s.Usage[i]
-		w.Usage[i] = client.StatementUsage{Entity: OrNull(r.Entity), Name: r.Name, Model: OrNull(r.Model), Events: r.Events, Usage: AmountsOf(r.Usage), Group: OrNull(r.Group)}
+		w.Usage[i] = client.StatementUsage{Entity: api.OrNull(r.Entity), Name: r.Name, Model: api.OrNull(r.Model), Events: r.Events, Usage: api.AmountsOf(r.Usage), Group: api.OrNull(r.Group)}
 	}
 	for i := range s.Adjustments {
 		r := &s.Adjustments[i]
 		w.Adjustments[i] = client.StatementAdjustment{
-			Kind: r.Kind, Period: Moment(r.Period), Entity: OrNull(r.Entity), Name: r.Name, Model: OrNull(r.Model), Reason: r.Reason,
-			Lines: r.Lines, Events: r.Events, Usage: AmountsOf(r.Usage), Group: OrNull(r.Group),
+			Kind: r.Kind, Period: api.Moment(r.Period), Entity: api.OrNull(r.Entity), Name: r.Name, Model: api.OrNull(r.Model), Reason: r.Reason,
+			Lines: r.Lines, Events: r.Events, Usage: api.AmountsOf(r.Usage), Group: api.OrNull(r.Group),
 		}
 	}
 	addCharges(&w, s)

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -8,29 +8,30 @@ import (
 
 	"golang.org/x/text/currency"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) invoiceRoutes() {
+func (a *Handlers) invoiceRoutes() {
 	const path = "/v1/accounts/{account}/invoice"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-invoice-settings", Tag: "statements",
-		Summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", Reach: OfAccount, Needs: "statement:read"}, a.getInvoice)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements",
-		Summary: "Replace the invoice settings; finalized statements do not change", Reach: OfAccount, Needs: "statement:write"}, a.putInvoice)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-invoice-settings", Tag: "statements",
+		Summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", Reach: api.OfAccount, Needs: "statement:read"}, a.getInvoice)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements",
+		Summary: "Replace the invoice settings; finalized statements do not change", Reach: api.OfAccount, Needs: "statement:write"}, a.putInvoice)
 }
 
 type getInvoiceInput struct {
 	Account string `path:"account"`
 }
 
-func (a *API) getInvoice(_ context.Context, in *getInvoiceInput) (*Response[client.InvoiceSettings], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) getInvoice(_ context.Context, in *getInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	s, err := a.Machine().InvoiceSettings(in.Account)
-	return &Response[client.InvoiceSettings]{Index: index, Body: wireInvoiceSettings(&s)}, err
+	return &api.Response[client.InvoiceSettings]{Index: index, Body: wireInvoiceSettings(&s)}, err
 }
 
 type putInvoiceInput struct {
@@ -38,13 +39,13 @@ type putInvoiceInput struct {
 	Body    client.InvoiceSettings
 }
 
-func (a *API) putInvoice(ctx context.Context, in *putInvoiceInput) (*Response[client.InvoiceSettings], error) {
+func (a *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
 	s, err := domainInvoiceSettings(&in.Body)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := currency.ParseISO(s.Currency); err != nil {
-		return nil, InvalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
+		return nil, api.InvalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
 	}
 	if err := a.domainRates(in.Account, &in.Body, &s); err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 	lag, layout := int(time.Duration(s.CloseLagMS)*time.Millisecond/time.Hour), wireLayout(s.Layout)
 	w := client.InvoiceSettings{
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
-		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: MomentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
+		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: api.MomentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
 	}
 	for _, m := range s.Markups {
 		w.Markups = append(w.Markups, client.Markup{Entity: m.Entity, Model: m.Model, Percent: wireRate(m.Rate)})
@@ -90,7 +91,7 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 }
 
 func wireParty(p *fsm.Party) client.Party {
-	return client.Party{Name: p.Name, Address: OrNone(p.Address), TaxID: p.TaxID, Contact: p.Contact}
+	return client.Party{Name: p.Name, Address: api.OrNone(p.Address), TaxID: p.TaxID, Contact: p.Contact}
 }
 
 func domainParty(p *client.Party) fsm.Party {

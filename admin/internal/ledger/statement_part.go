@@ -1,22 +1,23 @@
-package admin
+package ledger
 
 import (
 	"context"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *API) buyerRoutes() {
+func (a *Handlers) buyerRoutes() {
 	const path = "/v1/accounts/{account}/buyers/{id}"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-buyer", Tag: "statements",
-		Summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", Reach: OfAccount, Needs: "statement:read", At: "path.id"}, a.getBuyer)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements",
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-buyer", Tag: "statements",
+		Summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", Reach: api.OfAccount, Needs: "statement:read", At: "path.id"}, a.getBuyer)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements",
 		Summary: "Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too",
-		Reach:   OfAccount, Needs: "statement:write", Or: []people.Permission{"statement:read", "member:write"}, At: "path.id"}, a.putBuyer)
+		Reach:   api.OfAccount, Needs: "statement:write", Or: []people.Permission{"statement:read", "member:write"}, At: "path.id"}, a.putBuyer)
 }
 
 type buyerInput struct {
@@ -24,14 +25,14 @@ type buyerInput struct {
 	ID      string `path:"id" doc:"of an entity, such as an org"`
 }
 
-func (a *API) getBuyer(_ context.Context, in *buyerInput) (*Response[client.Party], error) {
+func (a *Handlers) getBuyer(_ context.Context, in *buyerInput) (*api.Response[client.Party], error) {
 	index, err := a.View(func(v *fsm.View) error { return mustHaveBilled(v, in.Account, in.ID) })
 	if err != nil {
 		return nil, err
 	}
 	settings, err := a.Machine().InvoiceSettings(in.Account)
 	party, _ := settings.Buyers.Of(in.ID)
-	return &Response[client.Party]{Index: index, Body: wireParty(&party)}, err
+	return &api.Response[client.Party]{Index: index, Body: wireParty(&party)}, err
 }
 
 type putBuyerInput struct {
@@ -40,7 +41,7 @@ type putBuyerInput struct {
 	Body    client.Party
 }
 
-func (a *API) putBuyer(ctx context.Context, in *putBuyerInput) (*Response[client.Party], error) {
+func (a *Handlers) putBuyer(ctx context.Context, in *putBuyerInput) (*api.Response[client.Party], error) {
 	if err := a.Propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: fsm.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
 		return nil, err
 	}
@@ -48,18 +49,18 @@ func (a *API) putBuyer(ctx context.Context, in *putBuyerInput) (*Response[client
 }
 
 func mustHaveBilled(v *fsm.View, account, entity string) error {
-	if err := MustHaveAccount(v, account); err != nil {
+	if err := api.MustHaveAccount(v, account); err != nil {
 		return err
 	}
 	if v.Entity(account, entity) == nil {
-		return NotFound("no entity %q in account %q", Shown(entity), account)
+		return api.NotFound("no entity %q in account %q", api.Shown(entity), account)
 	}
 	return nil
 }
 
 // finalStatement returns a final statement, or an entity's part of it. If places is not nil, it takes one of them
 // while it reads lines.
-func (a *API) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
+func (a *Handlers) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
 	whole, err := a.Machine().Statement(account, month)
 	if err != nil || entity == "" || entity == account {
 		return whole, err
@@ -83,15 +84,15 @@ func takePlace(places chan struct{}) (release func(), err error) {
 	case places <- struct{}{}:
 		return func() { <-places }, nil
 	default:
-		return func() {}, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already generating %d statements", cap(places))
+		return func() {}, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already generating %d statements", cap(places))
 	}
 }
 
 // BeginReading takes one of the places at which statements are added up, for other work that reads as many lines.
 // work is its name in the plural. release gives the place back.
-func (a *API) BeginReading(work string) (release func(), err error) {
+func (a *Handlers) BeginReading(work string) (release func(), err error) {
 	if release, err = takePlace(a.drafts); err != nil {
-		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already running %d %s", maxDrafts, work)
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already running %d %s", maxDrafts, work)
 	}
 	return release, nil
 }

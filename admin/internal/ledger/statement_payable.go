@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -22,7 +23,7 @@ var percentForm = regexp.MustCompile(`^([+-]?\d{1,6})(?:\.(\d{1,4}))?$`)
 func domainRate(field, percent string) (fsm.Rate, error) {
 	m := percentForm.FindStringSubmatch(percent)
 	if m == nil {
-		return 0, InvalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
+		return 0, api.InvalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
 	}
 	n, err := strconv.ParseInt(m[1]+(m[2] + "0000")[:4], 10, 64)
 	return fsm.Rate(n), err
@@ -38,7 +39,7 @@ func wireTax(t *fsm.Tax) *client.Tax {
 }
 
 // domainRates adds markups and tax to settings. A mistyped entity would silently bill at another rate, so it is refused.
-func (a *API) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
+func (a *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
 	if x.Tax != nil {
 		rate, err := domainRate("tax.percent", x.Tax.Percent)
 		if err != nil {
@@ -50,7 +51,7 @@ func (a *API) domainRates(account string, x *client.InvoiceSettings, s *fsm.Invo
 		return nil
 	}
 	_, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		for i, m := range x.Markups {
@@ -62,7 +63,7 @@ func (a *API) domainRates(account string, x *client.InvoiceSettings, s *fsm.Invo
 			case m.Entity == account:
 				m.Entity = ""
 			case m.Entity != "" && v.Entity(account, m.Entity) == nil:
-				return InvalidField(field+"entity", "is %.128q, which is not an entity of account %q", m.Entity, account)
+				return api.InvalidField(field+"entity", "is %.128q, which is not an entity of account %q", m.Entity, account)
 			}
 			s.Markups = append(s.Markups, fsm.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
 		}
@@ -91,7 +92,7 @@ func addCharges(w *client.Statement, s *fsm.Statement) {
 			name = r.Name
 		}
 		t := subtotals[id]
-		subtotals[id] = client.StatementSubtotal{Group: OrNull(id), Name: name, Cost: t.Cost + usage[s.Invoice.Capability], Markup: t.Markup + markup, Amount: t.Amount + amount}
+		subtotals[id] = client.StatementSubtotal{Group: api.OrNull(id), Name: name, Cost: t.Cost + usage[s.Invoice.Capability], Markup: t.Markup + markup, Amount: t.Amount + amount}
 		return &client.RowCharge{Percent: wireRate(r.Markup), Markup: markup, Amount: amount}
 	}
 	for i := range s.Usage {
@@ -106,7 +107,7 @@ func addCharges(w *client.Statement, s *fsm.Statement) {
 }
 
 // withDays reads what FOCUS needs beyond the statement. If places is not nil, it takes one of them meanwhile.
-func (a *API) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
+func (a *Handlers) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
 	if s.format != formatFOCUS {
 		return s, nil
 	}
@@ -120,8 +121,8 @@ func (a *API) withDays(ctx context.Context, s *stated, places chan struct{}) (*s
 	subject, _ := s.Layout.GroupBy.Subject()
 	for i := range rows {
 		r := &rows[i]
-		day := statement.Day{Start: Moment(r.Period), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
-		day.Cost = AmountsOf(r.Usage)[s.Invoice.Capability]
+		day := statement.Day{Start: api.Moment(r.Period), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
+		day.Cost = api.AmountsOf(r.Usage)[s.Invoice.Capability]
 		s.days = append(s.days, day)
 	}
 	return s, err

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"bytes"
@@ -12,14 +12,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // chargedBack has a January of $16.014, and settings that group it by cost center.
-func chargedBack(t *testing.T) *Plane {
-	p := NewPlane(t)
+func chargedBack(t *testing.T) *admintest.Plane {
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"team-a","type":"team","metadata":{"cc":"100"}},
 		{"id":"bob","type":"user","parent":"team-a","metadata":{"cc":" =200"}}]}`)
@@ -51,7 +53,7 @@ func chargedBack(t *testing.T) *Plane {
 
 func subtotalsOf(s *client.Statement) (out []string) {
 	for _, t := range s.Subtotals {
-		out = append(out, fmt.Sprintf("%s: %d %d %d", OrEmpty(t.Group), t.Cost, t.Markup, t.Amount))
+		out = append(out, fmt.Sprintf("%s: %d %d %d", api.OrEmpty(t.Group), t.Cost, t.Markup, t.Amount))
 	}
 	return out
 }
@@ -59,7 +61,7 @@ func subtotalsOf(s *client.Statement) (out []string) {
 func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	p := chargedBack(t)
 	var s, again client.Statement
-	Decode(t, p.Must("POST", statementsPath, ""), &s)
+	admintest.Decode(t, p.Must("POST", statementsPath, ""), &s)
 	want := []string{": 1004000000 100400000 1100000000", " =200: 4002000000 -2001000000 2000000000", "100: 11008000000 1000400000 12000000000"}
 	if diff := cmp.Diff(want, subtotalsOf(&s)); diff != "" || s.Invoice.Total != 16_014_000_000 {
 		t.Errorf("total %d, subtotals (-want +got)\n%s", s.Invoice.Total, diff)
@@ -70,7 +72,7 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	}
 	p.Must("PUT", "/v1/accounts/acme/invoice", `{"markups":[{"percent":"99"}]}`)
 	p.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"alice","type":"user","parent":"team-a","metadata":{"cc":"300"}}]}`)
-	Decode(t, p.Must("GET", statementsPath+"/2026-01", ""), &again)
+	admintest.Decode(t, p.Must("GET", statementsPath+"/2026-01", ""), &again)
 	if diff := cmp.Diff(s, again); diff != "" {
 		t.Errorf("new settings changed it\n%s", diff)
 	}
@@ -104,7 +106,7 @@ func TestAVoidLeavesTheGroupAndTheMarkupOfItsCall(t *testing.T) {
 	p := chargedBack(t)
 	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-0","kind":"void","reason":"twice"}`)
 	var s client.Statement
-	Decode(t, p.Must("GET", statementsPath+"/preview?group_by=subject:job&merge_models=true", ""), &s)
+	admintest.Decode(t, p.Must("GET", statementsPath+"/preview?group_by=subject:job&merge_models=true", ""), &s)
 	want := []string{": 3004000000 -899600000 2100000000", "a: 2002000000 -1001000000 1000000000", "b: 1004000000 0 1000000000"}
 	if diff := cmp.Diff(want, subtotalsOf(&s)); diff != "" {
 		t.Errorf("subtotals by tag (-want +got)\n%s", diff)
@@ -116,11 +118,11 @@ func TestUsageByCostCenterCountsEachLineOnce(t *testing.T) {
 	var got []string
 	for after := ""; ; {
 		var page client.List[client.UsageSum]
-		Decode(t, p.Must("GET", "/v1/accounts/acme/usage?group_by=metadata:cc&bucket=month&limit=2&after="+after, ""), &page)
+		admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage?group_by=metadata:cc&bucket=month&limit=2&after="+after, ""), &page)
 		for _, u := range page.Items {
-			got = append(got, fmt.Sprintf("%s: %d %d", OrEmpty(u.Group["metadata:cc"]), u.Usage["usd"], u.Events))
+			got = append(got, fmt.Sprintf("%s: %d %d", api.OrEmpty(u.Group["metadata:cc"]), u.Usage["usd"], u.Events))
 		}
-		if after = OrEmpty(page.Next); after == "" {
+		if after = api.OrEmpty(page.Next); after == "" {
 			break
 		}
 	}
@@ -134,7 +136,7 @@ func TestFOCUSAddsUpToTheAmountDueAndReconciles(t *testing.T) {
 	p.Must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-3","kind":"void","reason":"twice"}`)
 	for _, month := range []string{"2026-01", "2026-02"} {
 		var s client.Statement
-		Decode(t, p.Must("POST", statementsPath, ""), &s)
+		admintest.Decode(t, p.Must("POST", statementsPath, ""), &s)
 		body := p.Must("GET", statementsPath+"/"+month+"?format=focus", "").Body
 		rows, err := csv.NewReader(bytes.NewReader(body)).ReadAll()
 		if err != nil {
@@ -155,7 +157,7 @@ func TestFOCUSAddsUpToTheAmountDueAndReconciles(t *testing.T) {
 			break
 		}
 		var got client.Reconciliation
-		Decode(t, p.Must("POST", "/v1/accounts/acme/reconciliations", fmt.Sprintf(`{"csv":%q}`, body)), &got)
+		admintest.Decode(t, p.Must("POST", "/v1/accounts/acme/reconciliations", fmt.Sprintf(`{"csv":%q}`, body)), &got)
 		if got.Format != "focus" || got.Beyond != 0 || len(got.Totals) != 1 || got.Totals[0].Theirs != "15.01" {
 			t.Errorf("read back: %+v\n%s", got, body)
 		}
@@ -170,7 +172,7 @@ func TestTheLedgersCSVIsExactUnlessItIsForASpreadsheet(t *testing.T) {
 		"":                  {",@cf/llama,", ",=1+2,", ",-1004000000,"},
 		"?spreadsheet=true": {",'@cf/llama,", ",'=1+2,", ",-1004000000,"},
 	} {
-		body := string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger"+query, "", map[string]string{"Accept": TypeCSV}).Body)
+		body := string(p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger"+query, "", map[string]string{"Accept": api.TypeCSV}).Body)
 		for _, want := range cells {
 			if !strings.Contains(body, want) {
 				t.Errorf("ledger%s: no %q in\n%s", query, want, body)

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"bufio"
@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -32,7 +34,7 @@ func totalOf(t *testing.T, statement map[string]any, capability string) map[stri
 }
 
 func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/invoice", `{"seller":{"name":"Bursar GmbH","address":["Straße 1"]},"buyer":{"name":"Acme"},"due_days":14,"numbers":{"prefix":"INV-","digits":4},"tax_note":"Reverse charge."}`)
 	p.Used("evt-1", "2026-01-31T23:00:00Z", "gpt", 1_500_000_000)
@@ -65,7 +67,7 @@ func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
 	if usd["opening"] != 1.5e9 || usd["usage"] != 7.0 || usd["adjustments"] != 11-1.5e9 || usd["closing"] != 18.0 || second["previous"] != "2026-01" {
 		t.Errorf("second: %v", usd)
 	}
-	if diff := cmp.Diff(Without(preview, "final", "finalized_at", "index", "invoice"), Without(cloneJSON(t, second), "final", "finalized_at", "index", "invoice")); diff != "" {
+	if diff := cmp.Diff(admintest.Without(preview, "final", "finalized_at", "index", "invoice"), admintest.Without(cloneJSON(t, second), "final", "finalized_at", "index", "invoice")); diff != "" {
 		t.Errorf("the preview was another (-preview +final)\n%s", diff)
 	}
 	kinds := []string{}
@@ -106,7 +108,7 @@ func cloneJSON(t *testing.T, m map[string]any) map[string]any {
 }
 
 func TestStatementsComeInEveryFormat(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/invoice", `{"buyer":{"name":"<b>東京</b>"}}`)
 	p.Used("evt-1", "2026-01-31T23:00:00Z", "<i>gpt</i>", 1_500_000_001)
@@ -136,7 +138,7 @@ func TestStatementsComeInEveryFormat(t *testing.T) {
 }
 
 func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Apply(fsm.PutAccount{ID: "globex", Name: "Globex"})
 	p.Used("evt-1", "2026-02-01T00:00:00Z", "gpt", 1)
@@ -203,14 +205,14 @@ func TestStatementsRefuseWhatTheyCannotState(t *testing.T) {
 }
 
 // usedOften records an event of each of n models in January, so that January's statement has n rows.
-func (p *Plane) usedOften(n int) {
+func usedOften(p *admintest.Plane, n int) {
 	p.T.Helper()
 	at := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC).UnixMilli()
 	part := fsm.Part{Node: 1, Boot: 1}
 	for i := range n {
 		id := fmt.Sprint("often-", i)
 		part.Events = append(part.Events, fsm.Event{
-			Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"acme"}, Chain: []string{"acme"}, At: at, ReceivedAt: at, Node: 1,
+			Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"acme"}, Chain: []string{"acme"}, At: at, ReceivedAt: at, Node: 1,
 			Model: strings.Repeat("m", 200) + id, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}},
 		})
 	}
@@ -219,8 +221,8 @@ func (p *Plane) usedOften(n int) {
 
 // A statement whose caller has stopped reading ends with the deadline of one piece, and its places are free.
 func TestAStatementIsCutOffWhenItsCallerStopsReading(t *testing.T) {
-	p := NewPlane(t)
-	p.usedOften(500)
+	p := admintest.NewPlane(t)
+	usedOften(p, 500)
 	p.Must("POST", statementsPath, `{"month":"2026-01"}`)
 	get := func(path string) (cut any) {
 		w := &stalled{t: t, header: http.Header{}}
@@ -253,8 +255,8 @@ func TestAStatementIsCutOffWhenItsCallerStopsReading(t *testing.T) {
 
 // Callers who have stopped reading hold no place of those in which statements are added up.
 func TestStalledStatementsKeepNobodyElseWaiting(t *testing.T) {
-	p := NewPlane(t)
-	p.usedOften(2_000)
+	p := admintest.NewPlane(t)
+	usedOften(p, 2_000)
 	stall := func() net.Conn {
 		conn, err := net.Dial("tcp", p.Server.Listener.Addr().String())
 		if err != nil {
@@ -294,8 +296,8 @@ func TestStalledStatementsKeepNobodyElseWaiting(t *testing.T) {
 
 // While a node adds up as many statements as it may, one more is refused, and one that is finalized is read.
 func TestOneDraftTooManyIsRefused(t *testing.T) {
-	p := NewPlane(t)
-	p.usedOften(1)
+	p := admintest.NewPlane(t)
+	usedOften(p, 1)
 	p.Must("POST", statementsPath, `{"month":"2026-01"}`)
 	proposed, release := make(chan struct{}), make(chan struct{})
 	letGo := sync.OnceFunc(func() { close(release) })

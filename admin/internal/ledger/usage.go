@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -9,20 +9,21 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *API) usageRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
-		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.sumUsage)
+func (a *Handlers) usageRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
+		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.sumUsage)
 	a.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "model", "capability")
 }
 
 // describeGroups documents that the group_by of a route is one of some names, or a subject. The store checks it.
-func (a *API) describeGroups(path string, names ...any) {
+func (a *Handlers) describeGroups(path string, names ...any) {
 	for _, p := range a.OpenAPI().Paths[path].Get.Parameters {
 		if s := cmp.Or(p.Schema.Items, p.Schema); p.Name == "group_by" {
 			s.OneOf = []*huma.Schema{{Type: huma.TypeString, Enum: names}, {Type: huma.TypeString, Pattern: "^subject:[a-z0-9_]{1,32}$"}}
@@ -49,8 +50,8 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
-func (a *API) sumUsage(ctx context.Context, in *sumUsageInput) (*Response[client.List[client.UsageSum]], error) {
-	from, to, err := TimeRange(in.From, in.To)
+func (a *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.List[client.UsageSum]], error) {
+	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func (a *API) sumUsage(ctx context.Context, in *sumUsageInput) (*Response[client
 	} else if in.To.IsZero() {
 		to = math.MaxInt64
 	}
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +76,7 @@ func (a *API) sumUsage(ctx context.Context, in *sumUsageInput) (*Response[client
 		return nil, err
 	}
 	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, q.GroupBy) }
-	return &Response[client.List[client.UsageSum]]{Index: index, Body: ListOf(rows, next, wire)}, nil
+	return &api.Response[client.List[client.UsageSum]]{Index: index, Body: api.ListOf(rows, next, wire)}, nil
 }
 
 // UsageSource is a report.Source.
@@ -90,7 +91,7 @@ func minuteSpan(from, to int64) (int64, int64) {
 
 // wireUsage converts a sum for the wire. A group of events without a model has null there.
 func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
-	out := client.UsageSum{Group: map[string]*string{}, Bucket: Moment(r.Bucket), Usage: map[string]int64{}, Events: r.Events}
+	out := client.UsageSum{Group: map[string]*string{}, Bucket: api.Moment(r.Bucket), Usage: map[string]int64{}, Events: r.Events}
 	values := map[fsm.Dimension]string{
 		fsm.ByEntity: r.Entity, fsm.ByEntityType: r.EntityType, fsm.ByKey: r.Key, fsm.ByMember: r.Member,
 		fsm.ByModel: r.Model, fsm.ByCapability: r.Capability,
@@ -101,7 +102,7 @@ func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
 		} else if _, ok := d.Metadata(); ok {
 			values[d] = r.Metadata
 		}
-		out.Group[string(d)] = OrNull(values[d])
+		out.Group[string(d)] = api.OrNull(values[d])
 	}
 	for _, u := range r.Usage {
 		out.Usage[u.Capability] = u.Amount

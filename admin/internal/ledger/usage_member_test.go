@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -13,11 +15,11 @@ import (
 // While all calls are team-a's, its sums by member are the account's, which are stored. A call of
 // another team then changes nothing.
 func TestSumsByMemberWithinAnEntityEqualTheStoredOnes(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	start := pastMidnight()
 	for i, after := range []time.Duration{-40 * 24 * time.Hour, -time.Second, 0, time.Minute, time.Hour, 23 * time.Hour, 25 * time.Hour, 30 * time.Hour} {
-		p.usedAt(start.Add(after), []string{"a", "b", "c"}[i%3], 1<<i)
+		usedAt(p, start.Add(after), []string{"a", "b", "c"}[i%3], 1<<i)
 	}
 	queries := []string{
 		"usage?group_by=member&bucket=month",
@@ -35,7 +37,7 @@ func TestSumsByMemberWithinAnEntityEqualTheStoredOnes(t *testing.T) {
 		want[q] = string(p.Must("GET", "/v1/accounts/acme/"+q, "").Body)
 	}
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: "other", Hash: TokenDigest("other"), Entities: []string{"team-b"}, Chain: []string{"team-b", "acme"}, Model: "a", Member: "a",
+		Account: "acme", ID: "other", Hash: api.TokenDigest("other"), Entities: []string{"team-b"}, Chain: []string{"team-b", "acme"}, Model: "a", Member: "a",
 		Usage: []fsm.Quantity{{Capability: "tokens", Amount: 1000}}, At: start.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
 	for _, q := range queries {
@@ -45,7 +47,7 @@ func TestSumsByMemberWithinAnEntityEqualTheStoredOnes(t *testing.T) {
 		}
 	}
 	var top client.Top
-	Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&group_by=member&entity=team-b", ""), &top)
+	admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&group_by=member&entity=team-b", ""), &top)
 	if len(top.Items) != 1 || top.Items[0].Usage["tokens"] != 1000 {
 		t.Errorf("team-b: %+v", top.Items)
 	}

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"fmt"
@@ -7,15 +7,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // usedAt records a call of team-a. The model's name is also that of the member.
-func (p *Plane) usedAt(at time.Time, model string, tokens int64) {
+func usedAt(p *admintest.Plane, at time.Time, model string, tokens int64) {
 	id := fmt.Sprint(model, at.UnixMilli())
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model, Member: model,
+		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model, Member: model,
 		Usage: []fsm.Quantity{{Capability: "tokens", Amount: tokens}}, At: at.UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: 1,
 	}}}}})
 }
@@ -28,19 +30,19 @@ func fromTo(from time.Time, length time.Duration) string {
 }
 
 func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	hour := pastMidnight()
 	for i, second := range []time.Duration{-1, 0, 20, 59, 60, 61, 1800, 3599, 3600} {
-		p.usedAt(hour.Add(second*time.Second), []string{"a", "b"}[i%2], 1<<i)
+		usedAt(p, hour.Add(second*time.Second), []string{"a", "b"}[i%2], 1<<i)
 	}
 	sums := func(query string) map[string]int64 {
 		all := map[string]int64{}
 		for after := ""; ; {
 			var page client.List[client.UsageSum]
-			Decode(t, p.Must("GET", "/v1/accounts/acme/usage?limit=2&"+query+fromTo(hour, time.Hour)+after, ""), &page)
+			admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage?limit=2&"+query+fromTo(hour, time.Hour)+after, ""), &page)
 			for _, s := range page.Items {
-				group := OrEmpty(s.Group["entity"]) + OrEmpty(s.Group["entity_type"]) + OrEmpty(s.Group["member"]) + "/" + OrEmpty(s.Group["model"])
+				group := api.OrEmpty(s.Group["entity"]) + api.OrEmpty(s.Group["entity_type"]) + api.OrEmpty(s.Group["member"]) + "/" + api.OrEmpty(s.Group["model"])
 				all[group] += s.Usage["tokens"]
 				all[group+" events"] += s.Events
 			}
@@ -58,7 +60,7 @@ func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
 	}
 	for _, by := range []string{"model", "member"} {
 		var top client.Top
-		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket=minute&limit=1&group_by="+by+fromTo(hour, 2*time.Minute), ""), &top)
+		admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket=minute&limit=1&group_by="+by+fromTo(hour, 2*time.Minute), ""), &top)
 		want := []client.TopBucket{{Bucket: hour, Amounts: []int64{10}, Rest: 4, Total: 14}, {Bucket: hour.Add(time.Minute), Amounts: []int64{32}, Rest: 16, Total: 48}}
 		if diff := cmp.Diff(want, top.Series); diff != "" || top.Total.Usage["tokens"] != 62 {
 			t.Errorf("by %s: total %v, want 62 (-want +got)\n%s", by, top.Total, diff)
@@ -67,7 +69,7 @@ func TestTheMinutesOfAnHourAddUpToIt(t *testing.T) {
 }
 
 func TestMinutesAreForADayAtMost(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, path := range []string{"usage", "usage/top"} {
 		for query, want := range map[string]int{"": 200, fromTo(pastMidnight(), 25*time.Hour): 200, fromTo(pastMidnight(), 26*time.Hour): 400, "&from=2020-01-01T00:00:00Z": 400} {
 			if r := p.Call(p.Root, "GET", "/v1/accounts/acme/"+path+"?bucket=minute"+query, ""); r.Status != want {
@@ -78,15 +80,15 @@ func TestMinutesAreForADayAtMost(t *testing.T) {
 }
 
 func TestASeriesAddsUpToItsTotalWhereTheSpanCutsABucket(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	day := pastMidnight()
 	for i, hour := range []time.Duration{1, 5, 6, 25, 30} {
-		p.usedAt(day.Add(hour*time.Hour), "a", 1<<i)
+		usedAt(p, day.Add(hour*time.Hour), "a", 1<<i)
 	}
 	for _, bucket := range []string{"minute", "hour", "day", "month"} {
 		var top client.Top
-		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket="+bucket+fromTo(day.Add(4*time.Hour), 24*time.Hour), ""), &top)
+		admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?capability=tokens&bucket="+bucket+fromTo(day.Add(4*time.Hour), 24*time.Hour), ""), &top)
 		sum := int64(0)
 		for _, b := range top.Series {
 			sum += b.Total

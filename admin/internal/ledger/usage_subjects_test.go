@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -11,23 +11,25 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestSubjectsInLedgerAndUsage(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	at := time.Now().UnixMilli()
 	for i, subjects := range []string{"end_user:u-1\nsession:s\n", "end_user:=u,2\n", "end_user:u-1\n", "", "end_user:u-3\n"} {
 		id := fmt.Sprint("e", i)
 		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
-			Account: "acme", ID: id, Hash: TokenDigest(id), Chain: []string{"team-a", "acme"}, Subjects: fsm.Subjects(subjects),
+			Account: "acme", ID: id, Hash: api.TokenDigest(id), Chain: []string{"team-a", "acme"}, Subjects: fsm.Subjects(subjects),
 			Usage: []fsm.Quantity{{Capability: "tokens", Amount: 100 - int64(i)}}, At: at, ReceivedAt: at, Node: 1,
 		}}}}})
 	}
 	var lines client.List[client.LedgerLine]
-	Decode(t, p.Must("GET", "/v1/accounts/acme/ledger?order=asc", ""), &lines)
+	admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/ledger?order=asc", ""), &lines)
 	before := ""
 	for _, l := range lines.Items {
 		if hash, err := l.ChainHash(before); err != nil || hash != *l.Hash {
@@ -45,12 +47,12 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 	}
 
 	var found client.List[client.LedgerLine]
-	Decode(t, p.Must("GET", "/v1/accounts/acme/ledger?subject=end_user:u-1", ""), &found)
+	admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/ledger?subject=end_user:u-1", ""), &found)
 	if len(found.Items) != 2 || !cmp.Equal(found.Items[1].Subjects, client.Subjects{"end_user": "u-1", "session": "s"}) {
 		t.Errorf("lines of u-1: %+v", found.Items)
 	}
 	var sums client.List[client.UsageSum]
-	Decode(t, p.Must("GET", "/v1/accounts/acme/usage?group_by=subject:end_user", ""), &sums)
+	admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage?group_by=subject:end_user", ""), &sums)
 	got := map[string]int64{}
 	for _, s := range sums.Items {
 		got[*s.Group["subject:end_user"]] = s.Usage["tokens"]
@@ -60,7 +62,7 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 	}
 	for _, bucket := range []string{"minute", "day"} {
 		var top client.Top
-		Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?group_by=subject:end_user&capability=tokens&limit=2&bucket="+bucket, ""), &top)
+		admintest.Decode(t, p.Must("GET", "/v1/accounts/acme/usage/top?group_by=subject:end_user&capability=tokens&limit=2&bucket="+bucket, ""), &top)
 		if top.Groups != 3 || *top.Items[0].ID != "u-1" || top.Items[0].Events != 2 || top.Rest.Usage["tokens"] != 97+96 || !cmp.Equal(top.Series[0].Amounts, []int64{198, 99}) {
 			t.Errorf("top by %s: %+v", bucket, top)
 		}

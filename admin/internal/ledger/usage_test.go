@@ -1,14 +1,16 @@
-package admin
+package ledger
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 )
 
 func TestUsageIsTheContractsShape(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for i, amount := range []int64{500, 700} {
 		p.Settle(fmt.Sprint("evt-", i), p.Assignment("team-a", "tokens"), amount)
@@ -39,7 +41,7 @@ func TestUsageIsTheContractsShape(t *testing.T) {
 }
 
 func TestTheAccountsTimeZoneComesBack(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/accounts/berlin", `{"name":"B","timezone":"Europe/Berlin"}`)
 	if got := p.Must("PUT", "/v1/accounts/berlin", `{"name":"B GmbH"}`).JSON["timezone"]; got != "Europe/Berlin" {
 		t.Errorf("after a rename the time zone is %v", got)

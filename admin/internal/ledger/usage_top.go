@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -16,12 +17,13 @@ import (
 // maxTopGroups bounds the groups that one ranking adds up in memory.
 const maxTopGroups = 1 << 20
 
-func (a *API) usageTopRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
-		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.TopUsage)
+func (a *Handlers) usageTopRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
+		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.TopUsage)
 	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model", byTool)
 }
 
+// TopUsageInput is the input of TopUsage. A caller in Go gets none of the defaults.
 type TopUsageInput struct {
 	Account    string    `path:"account"`
 	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, model, tool or subject:NAME. With tool, only MCP tools count, also in the total"`
@@ -37,20 +39,21 @@ type TopUsageInput struct {
 	Limit      int       `query:"limit" minimum:"1" maximum:"50" default:"10"`
 }
 
-func (a *API) TopUsage(ctx context.Context, in *TopUsageInput) (*Response[client.Top], error) {
-	from, to, err := TimeRange(in.From, in.To)
+// TopUsage ranks the groups of an account's usage. The caller's right to read them must have been judged.
+func (a *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Response[client.Top], error) {
+	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
 	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
-		return nil, InvalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model, tool or subject:NAME", in.GroupBy)
+		return nil, api.InvalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model, tool or subject:NAME", in.GroupBy)
 	}
 	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
 	if in.GroupBy == byTool {
 		r.by = fsm.ByModel
 	}
-	out := &Response[client.Top]{}
+	out := &api.Response[client.Top]{}
 	if r.zone, out.Index, err = a.AccountZone(in.Account); err != nil {
 		return nil, err
 	}
@@ -80,8 +83,8 @@ func (a *API) TopUsage(ctx context.Context, in *TopUsageInput) (*Response[client
 	}
 	a.Machine().View(func(v *fsm.View) {
 		for i := range r.top.Items {
-			if e := v.Entity(in.Account, OrEmpty(r.top.Items[i].ID)); e != nil && (r.by == fsm.ByEntity || r.by == fsm.ByKey) {
-				r.top.Items[i].Name, r.top.Items[i].Owner = e.Name, KeyOwnerName(ctx, v, in.Account, e.ID)
+			if e := v.Entity(in.Account, api.OrEmpty(r.top.Items[i].ID)); e != nil && (r.by == fsm.ByEntity || r.by == fsm.ByKey) {
+				r.top.Items[i].Name, r.top.Items[i].Owner = e.Name, api.KeyOwnerName(ctx, v, in.Account, e.ID)
 			}
 		}
 	})
@@ -90,12 +93,12 @@ func (a *API) TopUsage(ctx context.Context, in *TopUsageInput) (*Response[client
 }
 
 // AccountZone returns the time zone of an account, and the log index at which it was read.
-func (a *API) AccountZone(account string) (zone string, index uint64, err error) {
+func (a *Handlers) AccountZone(account string) (zone string, index uint64, err error) {
 	index, err = a.View(func(v *fsm.View) error {
 		if x := v.Account(account); x != nil {
 			zone = x.Zone()
 		}
-		return MustHaveAccount(v, account)
+		return api.MustHaveAccount(v, account)
 	})
 	return zone, index, err
 }
@@ -189,9 +192,9 @@ func (r *ranking) sumGroups(ctx context.Context, limit int) (groups int, err err
 		g := r.groups[id]
 		if g == nil {
 			if len(r.groups) == maxTopGroups {
-				return Conflict("there are more than %d groups: ask for one entity, or for an entity type with fewer", maxTopGroups)
+				return api.Conflict("there are more than %d groups: ask for one entity, or for an entity type with fewer", maxTopGroups)
 			}
-			g = &client.TopItem{ID: OrNull(id), Usage: map[string]int64{}}
+			g = &client.TopItem{ID: api.OrNull(id), Usage: map[string]int64{}}
 			r.groups[id] = g
 		}
 		return addUsage(g, row)
@@ -214,7 +217,7 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 		items = append(items, *g)
 	}
 	slices.SortFunc(items, func(a, b client.TopItem) int {
-		return cmp.Or(cmp.Compare(b.Usage[r.capability], a.Usage[r.capability]), cmp.Compare(b.Events, a.Events), cmp.Compare(OrEmpty(a.ID), OrEmpty(b.ID)))
+		return cmp.Or(cmp.Compare(b.Usage[r.capability], a.Usage[r.capability]), cmp.Compare(b.Events, a.Events), cmp.Compare(api.OrEmpty(a.ID), api.OrEmpty(b.ID)))
 	})
 	r.top.Groups, r.top.Items = groups, items[:min(limit, len(items)):min(limit, len(items))]
 	r.top.Rest = client.TopItem{Usage: map[string]int64{}, Events: r.top.Total.Events}
@@ -250,7 +253,7 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
 			}
 			b := at[row.Bucket]
 			if b == nil {
-				b = &client.TopBucket{Bucket: Moment(row.Bucket), Amounts: make([]int64, len(r.top.Items))}
+				b = &client.TopBucket{Bucket: api.Moment(row.Bucket), Amounts: make([]int64, len(r.top.Items))}
 				at[row.Bucket] = b
 			}
 			for _, u := range row.Usage {
@@ -342,8 +345,9 @@ func AddExactly(sum *int64, amount int64) bool {
 	return true
 }
 
+// ErrSumTooLarge is the problem of a sum that AddExactly has refused.
 func ErrSumTooLarge(capability string) error {
-	return Conflict("the sum of %s is beyond the largest integer; ask for a shorter span", capability)
+	return api.Conflict("the sum of %s is beyond the largest integer; ask for a shorter span", capability)
 }
 
 // less subtracts a part from what is left, which does not go below zero.

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -43,7 +44,7 @@ func (r *ranking) sumLeadingSubjects(ctx context.Context, limit, held int) (valu
 			break
 		}
 		if parts == maxSubjectsParts {
-			return 0, Conflict("%s has more than about %d values in this time: ask for a shorter time or one model", r.by, held*maxSubjectsParts)
+			return 0, api.Conflict("%s has more than about %d values in this time: ask for a shorter time or one model", r.by, held*maxSubjectsParts)
 		}
 	}
 	for i := 0; err == nil && i < len(leaders); i++ {

@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
@@ -25,18 +26,18 @@ const (
 	verifyProgress = time.Second           // between two lines of progress in the answer; ten times that in the log
 )
 
-func (a *API) verifyRoutes() {
-	rt := Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/verify", ID: "verify-ledger", Tag: "ledger",
-		Summary: "Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress", Reach: OfAccount, Needs: "ledger:read"}
+func (a *Handlers) verifyRoutes() {
+	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/verify", ID: "verify-ledger", Tag: "ledger",
+		Summary: "Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress", Reach: api.OfAccount, Needs: "ledger:read"}
 	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content: map[string]*huma.MediaType{
-			TypeJSON:   {Schema: SchemaOf[client.LedgerVerification](a)},
-			TypeNDJSON: {Schema: SchemaOf[client.VerifyReport](a)},
+			api.TypeJSON:   {Schema: api.SchemaOf[client.LedgerVerification](a.API)},
+			api.TypeNDJSON: {Schema: api.SchemaOf[client.VerifyReport](a.API)},
 		},
 	}
-	Register(a, &rt, op, func(_ context.Context, in *verifyInput) (*Stream, error) { return a.verifyLedger(in) })
+	api.Register(a.API, &rt, op, func(_ context.Context, in *verifyInput) (*api.Stream, error) { return a.verifyLedger(in) })
 }
 
 type verifyInput struct {
@@ -46,29 +47,29 @@ type verifyInput struct {
 
 // verifyLedger answers with the result of a verification. If it cannot be finished, the answer is
 // cut off.
-func (a *API) verifyLedger(in *verifyInput) (*Stream, error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) verifyLedger(in *verifyInput) (*api.Stream, error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	select {
 	case a.verifies <- struct{}{}:
 	default:
-		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already verifying a ledger; use another node, or retry later")
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already verifying a ledger; use another node, or retry later")
 	}
-	return NewStream(func(w http.ResponseWriter, r *http.Request) {
+	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.verifies }()
-		streamed := streamType(in.Accept) == TypeNDJSON
-		w.Header().Set("Content-Type", TypeJSON)
+		streamed := streamType(in.Accept) == api.TypeNDJSON
+		w.Header().Set("Content-Type", api.TypeJSON)
 		if streamed {
-			w.Header().Set("Content-Type", TypeNDJSON)
+			w.Header().Set("Content-Type", api.TypeNDJSON)
 		}
-		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
-		log := a.Log().With("request", w.Header().Get(HeaderRequestID), "account", in.Account)
+		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))
+		log := a.Log().With("request", w.Header().Get(api.HeaderRequestID), "account", in.Account)
 		rc := http.NewResponseController(w)
 		p := &verifyPace{worked: time.Now(), told: time.Now(), logged: time.Now()}
 		p.tell = func(done, total uint64) error {
-			rc.SetWriteDeadline(time.Now().Add(WriteTimeout)) // only recorders in tests do not support it
+			rc.SetWriteDeadline(time.Now().Add(api.WriteTimeout)) // only recorders in tests do not support it
 			if time.Since(p.logged) >= 10*verifyProgress {
 				p.logged = time.Now()
 				log.Info("verifying a ledger", "done", done, "total", total)
@@ -90,7 +91,7 @@ func (a *API) verifyLedger(in *verifyInput) (*Stream, error) {
 			f := &found.Faults[i]
 			log.Error("ledger verification found differences", "kind", f.Kind, "seq", f.Seq, "event", f.EventID, "where", f.Where, "expected", f.Want, "found", f.Found)
 		}
-		rc.SetWriteDeadline(time.Now().Add(WriteTimeout)) // only recorders in tests do not support it
+		rc.SetWriteDeadline(time.Now().Add(api.WriteTimeout)) // only recorders in tests do not support it
 		result := Verification(found)
 		if streamed {
 			json.NewEncoder(w).Encode(client.VerifyReport{Result: &result}) // fails only if the caller has gone

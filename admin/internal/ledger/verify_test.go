@@ -1,4 +1,4 @@
-package admin
+package ledger
 
 import (
 	"encoding/json"
@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 )
 
 func TestVerifyLedgerRecomputesEverything(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, id := range []string{"evt-1", "evt-2", "evt-3"} {
 		p.Settle(id, p.Assignment("team-a", "tokens"), 5)
@@ -23,7 +25,7 @@ func TestVerifyLedgerRecomputesEverything(t *testing.T) {
 	if !found.Valid || found.Lines != 3 || found.LastSeq != 3 || found.Checked.Events != 3 || found.Checked.Budgets == 0 || found.Checked.Sums == 0 || len(found.Head) != 64 {
 		t.Errorf("%+v", found)
 	}
-	r := p.CallWith(p.Root, "GET", path, "", map[string]string{"Accept": TypeNDJSON})
+	r := p.CallWith(p.Root, "GET", path, "", map[string]string{"Accept": api.TypeNDJSON})
 	lines := strings.Split(strings.TrimSpace(string(r.Body)), "\n")
 	var last client.VerifyReport
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &last); err != nil || last.Result == nil || !last.Result.Valid {
@@ -35,14 +37,14 @@ func TestVerifyLedgerRecomputesEverything(t *testing.T) {
 }
 
 func TestOneVerificationAtATime(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
-	a := NewAPI(p.Config())
+	a := New(api.New(p.Config()), p.Config())
 	if _, err := a.verifyLedger(&verifyInput{Account: "acme"}); err != nil {
 		t.Fatal(err)
 	}
 	_, err := a.verifyLedger(&verifyInput{Account: "acme"}) // the first has not been read to its end
-	if problem := ProblemOf(err); err == nil || problem.Status != http.StatusTooManyRequests {
+	if problem := api.ProblemOf(err); err == nil || problem.Status != http.StatusTooManyRequests {
 		t.Errorf("a second one: %v", err)
 	}
 }

@@ -1,10 +1,11 @@
-package admin
+package members
 
 import (
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -35,14 +36,14 @@ var menus = []struct {
 	{"settings", nil, []people.Permission{"account:read", "token:read", "content:read"}},
 }
 
-func (a *API) meRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/me", ID: "get-me", Tag: "members",
-		Summary: "Get the caller, their permissions in each account, and the console pages that they can open", Reach: OfAny, Needs: AnyMember}, a.getMe)
+func (a *Handlers) meRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/me", ID: "get-me", Tag: "members",
+		Summary: "Get the caller, their permissions in each account, and the console pages that they can open", Reach: api.OfAny, Needs: api.AnyMember}, a.getMe)
 }
 
-func (a *API) getMe(ctx context.Context, _ *struct{}) (*Response[client.Me], error) {
-	who := Caller(ctx)
-	out := Response[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
+func (a *Handlers) getMe(ctx context.Context, _ *struct{}) (*api.Response[client.Me], error) {
+	who := api.Caller(ctx)
+	out := api.Response[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
 	if who.Token() != nil {
 		t := wireToken(who.Token())
 		out.Body.Token = &t
@@ -69,11 +70,11 @@ func (a *API) getMe(ctx context.Context, _ *struct{}) (*Response[client.Me], err
 }
 
 // addAddresses says where the caller's programs reach the cluster.
-func (a *API) addAddresses(ctx context.Context, me *client.Me) {
-	r := BrowserOf(ctx).Request()
-	me.GatewayURL = ReachedAt(a.Outside().GatewayURL, r)
+func (a *Handlers) addAddresses(ctx context.Context, me *client.Me) {
+	r := api.BrowserOf(ctx).Request()
+	me.GatewayURL = api.ReachedAt(a.Outside().GatewayURL, r)
 	if me.Token != nil || slices.ContainsFunc(me.Accounts, func(x client.MyAccount) bool { return slices.Contains(x.Permissions[x.Account], "token:write") }) {
-		me.DataURL = ReachedAt(a.Outside().DataURL, r)
+		me.DataURL = api.ReachedAt(a.Outside().DataURL, r)
 	}
 }
 

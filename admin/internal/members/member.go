@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -23,25 +24,25 @@ const invitationTTL = 7 * 24 * time.Hour
 // InvitationPrefix begins the secret of an invitation.
 const InvitationPrefix = "inv_"
 
-func (a *API) memberRoutes() {
+func (a *Handlers) memberRoutes() {
 	const path, one = "/v1/accounts/{account}/members", "/v1/accounts/{account}/members/{id}"
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "invite-member", Tag: "members",
-		Summary: "Invite a member, or add roles to an existing one; a new invitation replaces the previous one", Reach: OfAccount, Needs: "member:write", At: Anywhere}, a.inviteMember)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-members", Tag: "members",
-		Summary: "List an account's members by id, with the roles that the caller may see", Reach: OfAccount, Needs: "member:read", At: Anywhere}, a.listMembers)
-	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-member", Tag: "members",
-		Summary: "Get a member; members can always read themselves", Reach: OfAccount, Needs: AnyMember}, a.getMember)
-	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "remove-member", Tag: "members",
-		Summary: "Remove a member and all their access, their own API keys included, on every node when the call returns", Reach: OfAccount, Needs: "member:write", At: Anywhere}, a.removeMember)
-	Handle(a, Route{Method: http.MethodPut, Path: one + "/roles", ID: "put-member-roles", Tag: "members",
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "invite-member", Tag: "members",
+		Summary: "Invite a member, or add roles to an existing one; a new invitation replaces the previous one", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.inviteMember)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-members", Tag: "members",
+		Summary: "List an account's members by id, with the roles that the caller may see", Reach: api.OfAccount, Needs: "member:read", At: api.Anywhere}, a.listMembers)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-member", Tag: "members",
+		Summary: "Get a member; members can always read themselves", Reach: api.OfAccount, Needs: api.AnyMember}, a.getMember)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "remove-member", Tag: "members",
+		Summary: "Remove a member and all their access, their own API keys included, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.removeMember)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one + "/roles", ID: "put-member-roles", Tag: "members",
 		Summary: "Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns",
-		Reach:   OfAccount, Needs: "member:write", At: Anywhere}, a.putMemberRoles)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/suspend", ID: "suspend-member", Tag: "members",
-		Summary: "Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept", Reach: OfAccount, Needs: "member:write", At: Anywhere}, a.suspendMember(true))
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/resume", ID: "resume-member", Tag: "members",
-		Summary: "Reinstate a suspended member and their own API keys; they must sign in again", Reach: OfAccount, Needs: "member:write", At: Anywhere}, a.suspendMember(false))
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/sign-out", ID: "sign-out-member", Tag: "members",
-		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: OfAccount, Needs: "member:write", At: Anywhere}, a.signOutMember)
+		Reach:   api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.putMemberRoles)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/suspend", ID: "suspend-member", Tag: "members",
+		Summary: "Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.suspendMember(true))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/resume", ID: "resume-member", Tag: "members",
+		Summary: "Reinstate a suspended member and their own API keys; they must sign in again", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.suspendMember(false))
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/sign-out", ID: "sign-out-member", Tag: "members",
+		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.signOutMember)
 }
 
 type inviteMemberInput struct {
@@ -49,12 +50,12 @@ type inviteMemberInput struct {
 	Body    client.Member
 }
 
-func (a *API) inviteMember(ctx context.Context, in *inviteMemberInput) (*Response[client.Member], error) {
+func (a *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*api.Response[client.Member], error) {
 	if in.Body.Email == "" {
-		return nil, InvalidField("email", "is required: the email address to invite")
+		return nil, api.InvalidField("email", "is required: the email address to invite")
 	}
-	who := Caller(ctx)
-	secret, digest := NewSecret(InvitationPrefix)
+	who := api.Caller(ctx)
+	secret, digest := api.NewSecret(InvitationPrefix)
 	ends := time.Now().Add(invitationTTL)
 	invite := people.Invite{
 		By: who.By(in.Account), Account: in.Account, Member: "mem_" + ulid.Make().String(), Grants: domainGrants(in.Body.Roles),
@@ -76,7 +77,7 @@ func (a *API) inviteMember(ctx context.Context, in *inviteMemberInput) (*Respons
 	out, err := a.readMember(ctx, in.Account, id)
 	if err == nil && invited {
 		link := a.InvitationLink(secret)
-		out.Body.Invitation = &client.Invitation{ExpiresAt: Moment(ends.UnixMilli())}
+		out.Body.Invitation = &client.Invitation{ExpiresAt: api.Moment(ends.UnixMilli())}
 		if !a.mailInvitation(ctx, in.Account, &out.Body, link) {
 			out.Body.Invitation.Link = link
 		}
@@ -85,12 +86,12 @@ func (a *API) inviteMember(ctx context.Context, in *inviteMemberInput) (*Respons
 }
 
 // InvitationLink returns where the console takes an invitation. A browser sends nobody what stands after the #.
-func (a *API) InvitationLink(secret string) string {
-	return a.Outside().PublicURL + ConsolePath + "#/invitation/" + secret
+func (a *Handlers) InvitationLink(secret string) string {
+	return a.Outside().PublicURL + api.ConsolePath + "#/invitation/" + secret
 }
 
 // mailInvitation sends an invitation, and reports whether it is on its way to the one who is invited.
-func (a *API) mailInvitation(ctx context.Context, account string, m *client.Member, link string) bool {
+func (a *Handlers) mailInvitation(ctx context.Context, account string, m *client.Member, link string) bool {
 	return a.MailLink(ctx, mail.Message{
 		To: m.Email, Subject: "Invitation to " + account + " on Bursar",
 		Text: fmt.Sprintf("You are invited to join the account %s.\n\nAccept with this link. It works once, until %s:\n%s\n\nIf you did not expect this, you can ignore it.\n",
@@ -100,7 +101,7 @@ func (a *API) mailInvitation(ctx context.Context, account string, m *client.Memb
 
 // MailLink sends a mail with a link, and reports whether it is on its way. The holder of the link becomes the person
 // it is for, so nobody else gets it if a mail can be sent. failed and about are for the log if it cannot.
-func (a *API) MailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
+func (a *Handlers) MailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
 	// A caller can end the context by closing his half of the connection, and still read the answer.
 	err := a.Outside().Mail.Send(context.WithoutCancel(ctx), m)
 	if err != nil && !errors.Is(err, mail.ErrNoServer) {
@@ -123,8 +124,8 @@ type listMembersInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listMembers(ctx context.Context, in *listMembersInput) (*Response[client.List[client.Member]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) })
+func (a *Handlers) listMembers(ctx context.Context, in *listMembersInput) (*api.Response[client.List[client.Member]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -135,25 +136,25 @@ func (a *API) listMembers(ctx context.Context, in *listMembersInput) (*Response[
 	} else if items, next, err = people.ListMembers(a.Machine(), in.Account, in.After, in.Limit); err != nil {
 		return nil, err
 	}
-	page := client.List[client.Member]{Items: []client.Member{}, Next: OrNull(next)}
+	page := client.List[client.Member]{Items: []client.Member{}, Next: api.OrNull(next)}
 	a.Machine().View(func(v *fsm.View) {
 		for i := range items {
 			if x, ok := MemberSeen(ctx, v, &items[i]); ok {
-				who := Caller(ctx)
+				who := api.Caller(ctx)
 				x.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), &items[i])
 				page.Items = append(page.Items, x)
 			}
 		}
 	})
-	return &Response[client.List[client.Member]]{Index: index, Body: page}, nil
+	return &api.Response[client.List[client.Member]]{Index: index, Body: page}, nil
 }
 
-func (a *API) getMember(ctx context.Context, in *ObjectInput) (*Response[client.Member], error) {
+func (a *Handlers) getMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
 	return a.readMember(ctx, in.Account, in.ID)
 }
 
-func (a *API) readMember(ctx context.Context, account, id string) (*Response[client.Member], error) {
-	var out Response[client.Member]
+func (a *Handlers) readMember(ctx context.Context, account, id string) (*api.Response[client.Member], error) {
+	var out api.Response[client.Member]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		m, ok := people.Of(v).Member(account, id), false
@@ -161,7 +162,7 @@ func (a *API) readMember(ctx context.Context, account, id string) (*Response[cli
 			out.Body, ok = MemberSeen(ctx, v, m)
 		}
 		if !ok {
-			return NotFound("no member %q in account %q", id, account)
+			return api.NotFound("no member %q in account %q", id, account)
 		}
 		return nil
 	})
@@ -171,18 +172,18 @@ func (a *API) readMember(ctx context.Context, account, id string) (*Response[cli
 // MemberSeen converts a member for the wire, with the roles that the caller may see. ok is false if he may
 // see none of them. Everybody sees all of his own.
 func MemberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Member, ok bool) {
-	may, grants := Sees(ctx, v, m.Account, "member:read"), slices.Clone(m.Grants)
-	if who := Caller(ctx); may != nil && !who.Is(m.ID) {
+	may, grants := api.Sees(ctx, v, m.Account, "member:read"), slices.Clone(m.Grants)
+	if who := api.Caller(ctx); may != nil && !who.Is(m.ID) {
 		if grants = slices.DeleteFunc(grants, func(g people.Grant) bool { return !may(g.Entity) }); len(grants) == 0 {
 			return x, false
 		}
 	}
-	x = client.Member{ID: m.ID, Status: string(m.Status), Roles: wireGrants(grants), CreatedAt: MomentOrNull(m.CreatedAt), UpdatedAt: MomentOrNull(m.UpdatedAt)}
+	x = client.Member{ID: m.ID, Status: string(m.Status), Roles: wireGrants(grants), CreatedAt: api.MomentOrNull(m.CreatedAt), UpdatedAt: api.MomentOrNull(m.UpdatedAt)}
 	if p := people.Of(v).Person(m.Person); p != nil {
 		x.Email, x.Name = p.Email, p.Name
 	}
 	if m.Invitation != nil {
-		x.Invitation = &client.Invitation{ExpiresAt: Moment(m.Invitation.ExpiresAt)}
+		x.Invitation = &client.Invitation{ExpiresAt: api.Moment(m.Invitation.ExpiresAt)}
 	}
 	if m.Joined {
 		x.Person = m.Person
@@ -197,32 +198,32 @@ type putMemberRolesInput struct {
 	Body    client.MemberRoles
 }
 
-func (a *API) putMemberRoles(ctx context.Context, in *putMemberRolesInput) (*Response[client.Member], error) {
-	who := Caller(ctx)
+func (a *Handlers) putMemberRoles(ctx context.Context, in *putMemberRolesInput) (*api.Response[client.Member], error) {
+	who := api.Caller(ctx)
 	return a.changeMember(ctx, in.Account, in.ID, people.SetRoles{By: who.By(in.Account), Account: in.Account, Member: in.ID, Grants: domainGrants(in.Body.Roles)})
 }
 
-func (a *API) suspendMember(suspended bool) func(context.Context, *ObjectInput) (*Response[client.Member], error) {
-	return func(ctx context.Context, in *ObjectInput) (*Response[client.Member], error) {
-		who := Caller(ctx)
+func (a *Handlers) suspendMember(suspended bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Member], error) {
+	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
+		who := api.Caller(ctx)
 		return a.changeMember(ctx, in.Account, in.ID, people.SetStatus{By: who.By(in.Account), Account: in.Account, Member: in.ID, Suspended: suspended})
 	}
 }
 
-func (a *API) signOutMember(ctx context.Context, in *ObjectInput) (*Response[client.Member], error) {
-	who := Caller(ctx)
+func (a *Handlers) signOutMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
+	who := api.Caller(ctx)
 	return a.changeMember(ctx, in.Account, in.ID, people.SignOut{By: who.By(in.Account), Account: in.Account, Member: in.ID})
 }
 
-func (a *API) removeMember(ctx context.Context, in *ObjectInput) (*Done, error) {
-	who := Caller(ctx)
+func (a *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+	who := api.Caller(ctx)
 	if err := a.Propose(ctx, people.Body(people.RemoveMember{By: who.By(in.Account), Account: in.Account, Member: in.ID})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) changeMember(ctx context.Context, account, id string, c people.Command) (*Response[client.Member], error) {
+func (a *Handlers) changeMember(ctx context.Context, account, id string, c people.Command) (*api.Response[client.Member], error) {
 	before, unseen := a.readMember(ctx, account, id)
 	if err := a.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
@@ -238,7 +239,7 @@ func (a *API) changeMember(ctx context.Context, account, id string, c people.Com
 // activeKeys counts a member's own keys that work.
 func activeKeys(v *fsm.View, m *people.Member) (n int) {
 	for k := range access.Of(v).Owned(m.Account, m.ID) {
-		if k.Status(Now()) == access.Active {
+		if k.Status(api.Now()) == access.Active {
 			n++
 		}
 	}

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -21,7 +23,7 @@ import (
 
 // Somebody who may read a part of an account sees that part in every list, without saying which.
 func TestAProjectsAdminSeesHisPart(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"usd","limit":10000,"cadence":"month"}]}`)
 	w.Event("mine", "gpt", "alice", "search", "eng", "acme")
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice"}`).JSON["id"].(string)
@@ -64,7 +66,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 }
 
 func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	member := w.Ada(people.Ordinary, "search")
 	theirs := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"shared","entity":"search"}`).JSON["id"].(string)
 	made := w.Call(member, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"search"}`)
@@ -101,7 +103,7 @@ func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {
 // An org's admin makes projects and gives them budgets. He does not reach into them, and nobody below the
 // account makes tokens or raises what was given to him.
 func TestEachTierDoesItsOwnWork(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	owner, org, project := w.Holding(people.Owner, "acme"), w.Holding(people.OrgAdmin, "eng"), w.Holding(people.ProjectAdmin, "search")
 	for _, c := range []struct {
 		who, method, path, body string
@@ -141,15 +143,15 @@ func TestEachTierDoesItsOwnWork(t *testing.T) {
 	if r := w.Call(org, "POST", "/v1/accounts/acme/explain", `{"member":"`+w.Victims["members"]+`","action":"key:write","entity":"zebra-user"}`); r.Status != 200 {
 		t.Errorf("%d %s", r.Status, r.Body)
 	} else {
-		SameJSON(t, r, `{"allowed":false,"decided_by":"role","place":{"ok":true,"path":["acme","eng","zebra","zebra-user"]},
+		admintest.SameJSON(t, r, `{"allowed":false,"decided_by":"role","place":{"ok":true,"path":["acme","eng","zebra","zebra-user"]},
 			"role":{"ok":false,"needs":"key:write","at":"zebra","held":[{"role":"keeper","entity":"zebra"}],"given_by":["project_admin"]},"status":"invited"}`)
 	}
 }
 
 func TestMeSaysWhatTheCallerMayDo(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	member := w.Ada(people.Ordinary, "search")
-	SameJSON(t, w.Call(member, "GET", "/v1/me", ""), `{"factors":[],"person":{"email":"ada@acme.test","name":"Ada"},"accounts":[{"account":"acme","member":"mem_test","roles":[{"role":"member","entity":"search"}],
+	admintest.SameJSON(t, w.Call(member, "GET", "/v1/me", ""), `{"factors":[],"person":{"email":"ada@acme.test","name":"Ada"},"accounts":[{"account":"acme","member":"mem_test","roles":[{"role":"member","entity":"search"}],
 		"permissions":{"search":["request:write","key:own"]},"menus":["home","refusals","keys","requests"]}]}`)
 	if r := w.Must("GET", "/v1/me", ""); r.JSON["token"] == nil {
 		t.Errorf("a token: %s", r.Body)
@@ -159,14 +161,14 @@ func TestMeSaysWhatTheCallerMayDo(t *testing.T) {
 // A request may be judged just before its sender is suspended, loses his role or his token, and reach the
 // log just after. It must not take effect then.
 func TestNothingTakesEffectAfterTheRightToItIsGone(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	id := f.Must("GET", "/v1/accounts/acme/members", "").Items("id")[0]
 	f.Must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
 	f.Must("POST", "/v1/accounts/acme/members", `{"email":"other@acme.test","roles":[{"role":"owner","entity":"acme"}]}`)
-	secret, digest := NewToken()
+	secret, digest := api.NewToken()
 	f.Apply(fsm.PutToken{Token: fsm.Token{ID: "tok_brief", Name: "brief", Role: fsm.RoleAdmin, Digest: digest}})
-	rename := func() Reply { return ada.Do(0, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`) }
+	rename := func() admintest.Reply { return ada.Do(0, "PUT", "/v1/accounts/acme", `{"name":"Renamed"}`) }
 	if r := rename(); r.Status != 200 {
 		t.Fatalf("%d %s", r.Status, r.Body)
 	}
@@ -191,7 +193,7 @@ func TestNothingTakesEffectAfterTheRightToItIsGone(t *testing.T) {
 
 // The page of one customer's admin gives no roles in another customer's part, whatever its maker may do there.
 func TestAnEmbeddedViewGivesNoRoles(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	secret := w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["member:read","member:write"]}`).JSON["token"].(string)
 	for _, entity := range []string{"zebra", "search"} {
 		r := w.Call(secret, "POST", "/v1/accounts/acme/members", `{"email":"eve@evil.test","roles":[{"role":"project_admin","entity":"`+entity+`"}]}`)
@@ -203,7 +205,7 @@ func TestAnEmbeddedViewGivesNoRoles(t *testing.T) {
 
 // Each of these once got somebody past the limits of his part.
 func TestNobodyGetsPastHisPartByADetour(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"zebra","capability":"output_tokens","limit":5,"cadence":"day"}]}`)
 	budget := w.Assignment("zebra", "output_tokens").ID
 	project := w.Holding(people.ProjectAdmin, "search")
@@ -212,7 +214,7 @@ func TestNobodyGetsPastHisPartByADetour(t *testing.T) {
 	w.Must("PUT", "/v1/accounts/acme/policies/plan", `{"concurrent":3}`)
 	w.Must("PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":["search"]}`)
 	view := w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":["policy:read","policy:write"]}`).JSON["token"].(string)
-	for what, r := range map[string]Reply{
+	for what, r := range map[string]admintest.Reply{
 		"an entity is named like another project's budget":  w.Call(project, "DELETE", "/v1/accounts/acme/assignments/"+budget, ""),
 		"a clerk takes the token that removes owners":       w.Call(w.Holding("clerk", "acme"), "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`),
 		"a view unbinds the policy that limits its own top": w.Call(view, "PUT", "/v1/accounts/acme/policies/plan/bindings", `{"entities":[]}`),
@@ -243,18 +245,18 @@ func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
 	}
 	ctx, hangUp := context.WithCancel(t.Context())
 	hangUp()
-	a := NewAPI(Config{Outside: Outside{Mail: sender}, Logger: slog.New(slog.DiscardHandler)})
+	a := New(api.New(api.Config{Outside: api.Outside{Mail: sender}, Logger: slog.New(slog.DiscardHandler)}))
 	if a.MailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
 		t.Error("the mail server was not tried, so the caller gets the link")
 	}
 }
 
 func TestTakingTheLastVisibleRoleSucceeds(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
 	f.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
 	admin := f.NewBrowser()
-	admin.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.Invite("ada@acme.test", "project_admin", "search"), GoodPassword))
+	admin.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.Invite("ada@acme.test", "project_admin", "search"), admintest.GoodPassword))
 	id := f.Must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`).JSON["id"]
 	if r := admin.Must(0, "PUT", fmt.Sprintf("/v1/accounts/acme/members/%s/roles", id), `{"roles":[]}`); r.JSON["email"] != "bob@acme.test" || len(r.JSON["roles"].([]any)) != 0 {
 		t.Errorf("%s", r.Body)
@@ -262,7 +264,7 @@ func TestTakingTheLastVisibleRoleSucceeds(t *testing.T) {
 }
 
 func TestMeIsTheTokenThatAsks(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	me := p.Call(p.Token(fsm.RoleAuditor, "acme"), "GET", "/v1/me", "").JSON["token"].(map[string]any)
 	if me["role"] != "auditor" || me["account"] != "acme" || me["token"] != nil {
 		t.Errorf("an auditor of acme is told %v", me)
@@ -270,7 +272,7 @@ func TestMeIsTheTokenThatAsks(t *testing.T) {
 }
 
 func TestMeSaysWhereTheGatewayIs(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for _, c := range []struct{ configured, host, want string }{
 		{"", "node-1:7080", ""},
 		{"https://ai.example.com/llm", "node-1:7080", "https://ai.example.com/llm"},
@@ -283,7 +285,7 @@ func TestMeSaysWhereTheGatewayIs(t *testing.T) {
 		config.Outside.GatewayURL = c.configured
 		r, w := httptest.NewRequest(http.MethodGet, "http://"+c.host+"/v1/me", nil), httptest.NewRecorder()
 		r.Header.Set("Authorization", "Bearer "+p.Root)
-		New(config).ServeHTTP(w, r)
+		admintest.NewHandler(config).ServeHTTP(w, r)
 		var me client.Me
 		if err := json.Unmarshal(w.Body.Bytes(), &me); err != nil || me.GatewayURL != c.want || !me.Operator {
 			t.Errorf("gateway at %q, asked at %s: %s, want %q", c.configured, c.host, w.Body, c.want)
@@ -292,11 +294,11 @@ func TestMeSaysWhereTheGatewayIs(t *testing.T) {
 }
 
 func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Apply(fsm.PutAccount{ID: "globex"})
 	for _, tok := range []fsm.Token{{ID: "tok_admin", Role: fsm.RoleAdmin}, {ID: "tok_auditor", Role: fsm.RoleAuditor, Account: "acme"}, {ID: "tok_globex", Role: fsm.RoleAdmin, Account: "globex"}} {
-		_, tok.Digest = NewToken()
+		_, tok.Digest = api.NewToken()
 		p.Apply(fsm.PutToken{Token: tok})
 	}
 	const path = `"path":["acme","team-a","alice"]`
@@ -308,7 +310,7 @@ func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
 		`{"token":"tok_globex","action":"key:read","entity":"alice"}`: `{"allowed":false,"decided_by":"place","place":{"ok":false,` + path + `},
 			"role":{"ok":true,"needs":"key:read","at":"alice","held":[{"role":"admin","entity":"acme"}],"given_by":["root","admin","auditor"]}}`,
 	} {
-		SameJSON(t, p.Must("POST", "/v1/accounts/acme/explain", body), want)
+		admintest.SameJSON(t, p.Must("POST", "/v1/accounts/acme/explain", body), want)
 	}
 	if r := p.Call(p.Root, "POST", "/v1/accounts/acme/explain", `{"token":"tok_admin","action":"fly","entity":"alice"}`); r.Field() != "action" {
 		t.Errorf("%s", r.Body)
@@ -316,7 +318,7 @@ func TestAnExplanationJudgesPlaceAndRoleApart(t *testing.T) {
 }
 
 func TestTokensAreListedWithoutSecrets(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	made := p.Must("POST", "/v1/tokens", `{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}`)
 	if !strings.HasPrefix(made.JSON["token"].(string), "bt_") || !strings.HasPrefix(made.JSON["id"].(string), "tok_") {
 		t.Errorf("POST: %s", made.Body)
@@ -325,7 +327,7 @@ func TestTokensAreListedWithoutSecrets(t *testing.T) {
 	if got := list.Items("name"); !slices.Equal(got, []string{"gateway"}) {
 		t.Errorf("acme's tokens: %v", got)
 	}
-	SameJSON(t, list, `{"items":[{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}],"next":null}`)
+	admintest.SameJSON(t, list, `{"items":[{"name":"gateway","role":"service","account":"acme","expires_at":"2099-01-01T00:00:00Z"}],"next":null}`)
 	bound := p.Token(fsm.RoleAuditor, "acme")
 	for _, x := range p.Call(bound, "GET", "/v1/tokens", "").Items("account") {
 		if x != "acme" {

@@ -1,26 +1,27 @@
-package admin
+package members
 
 import (
 	"context"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) roleRoutes() {
+func (a *Handlers) roleRoutes() {
 	const path = "/v1/accounts/{account}/roles"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-roles", Tag: "members",
-		Summary: "List an account's roles: the built-in ones, then its own", Reach: OfAccount, Needs: "role:read", At: Anywhere}, a.listRoles)
-	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-role", Tag: "members",
-		Summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", Reach: OfAccount, Needs: "role:write"}, a.putRole)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-role", Tag: "members",
-		Summary: "Delete a role that no member has", Reach: OfAccount, Needs: "role:write"}, a.deleteRole)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-roles", Tag: "members",
+		Summary: "List an account's roles: the built-in ones, then its own", Reach: api.OfAccount, Needs: "role:read", At: api.Anywhere}, a.listRoles)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-role", Tag: "members",
+		Summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", Reach: api.OfAccount, Needs: "role:write"}, a.putRole)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-role", Tag: "members",
+		Summary: "Delete a role that no member has", Reach: api.OfAccount, Needs: "role:write"}, a.deleteRole)
 }
 
-func (a *API) listRoles(_ context.Context, in *AccountInput) (*Response[client.List[client.Role]], error) {
-	out := Response[client.List[client.Role]]{Body: client.List[client.Role]{Items: []client.Role{}}}
+func (a *Handlers) listRoles(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Role]], error) {
+	out := api.Response[client.List[client.Role]]{Body: client.List[client.Role]{Items: []client.Role{}}}
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, r := range people.Of(v).Roles(in.Account) {
@@ -28,7 +29,7 @@ func (a *API) listRoles(_ context.Context, in *AccountInput) (*Response[client.L
 				out.Body.Items = append(out.Body.Items, wireRole(r))
 			}
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	return &out, err
 }
@@ -39,8 +40,8 @@ type putRoleInput struct {
 	Body    client.Role
 }
 
-func (a *API) putRole(ctx context.Context, in *putRoleInput) (*Response[client.Role], error) {
-	who := Caller(ctx)
+func (a *Handlers) putRole(ctx context.Context, in *putRoleInput) (*api.Response[client.Role], error) {
+	who := api.Caller(ctx)
 	r := people.Role{Account: in.Account, ID: in.ID, Name: in.Body.Name, Tier: in.Body.Tier}
 	for _, p := range in.Body.Permissions {
 		r.Permissions = append(r.Permissions, people.Permission(p))
@@ -48,12 +49,12 @@ func (a *API) putRole(ctx context.Context, in *putRoleInput) (*Response[client.R
 	if err := a.Propose(ctx, people.Body(people.PutRole{By: who.By(in.Account), Role: r})); err != nil {
 		return nil, err
 	}
-	var out Response[client.Role]
+	var out api.Response[client.Role]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		stored := people.Of(v).Role(in.Account, in.ID)
 		if stored == nil {
-			return GoneAgain("role", in.ID)
+			return api.GoneAgain("role", in.ID)
 		}
 		out.Body = wireRole(stored)
 		return nil
@@ -61,18 +62,18 @@ func (a *API) putRole(ctx context.Context, in *putRoleInput) (*Response[client.R
 	return &out, err
 }
 
-func (a *API) deleteRole(ctx context.Context, in *ObjectInput) (*Done, error) {
-	who := Caller(ctx)
+func (a *Handlers) deleteRole(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+	who := api.Caller(ctx)
 	if err := a.Propose(ctx, people.Body(people.DeleteRole{By: who.By(in.Account), Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 func wireRole(r *people.Role) client.Role {
 	out := client.Role{
 		ID: r.ID, Name: r.Name, Tier: r.Tier, Builtin: r.Account == "", Permissions: []string{},
-		CreatedAt: MomentOrNull(r.CreatedAt), UpdatedAt: MomentOrNull(r.UpdatedAt),
+		CreatedAt: api.MomentOrNull(r.CreatedAt), UpdatedAt: api.MomentOrNull(r.UpdatedAt),
 	}
 	for _, p := range r.Permissions {
 		out.Permissions = append(out.Permissions, string(p))

@@ -1,10 +1,11 @@
-package admin
+package members
 
 import (
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -44,10 +45,10 @@ func tokenGives(role fsm.Role, action string) bool {
 	return false
 }
 
-func (a *API) explainRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/explain", ID: "explain", Tag: "members", Reads: true,
+func (a *Handlers) explainRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/explain", ID: "explain", Tag: "members", Reads: true,
 		Summary: "Explain whether a member or token has a permission on an entity; callers can always ask about themselves, and about others if they can read members there",
-		Reach:   OfAccount, Needs: AnyMember}, a.explain)
+		Reach:   api.OfAccount, Needs: api.AnyMember}, a.explain)
 }
 
 type explainInput struct {
@@ -55,19 +56,19 @@ type explainInput struct {
 	Body    client.Question
 }
 
-func (a *API) explain(ctx context.Context, in *explainInput) (*Response[client.Explanation], error) {
+func (a *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response[client.Explanation], error) {
 	q := &in.Body
 	switch {
 	case (q.Member == "") == (q.Token == ""):
-		return nil, InvalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or a token (tok_…), not its secret")
+		return nil, api.InvalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or a token (tok_…), not its secret")
 	case q.Action != string(people.PersonErase) && !people.Permission(q.Action).Valid():
-		return nil, InvalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
+		return nil, api.InvalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
 	case q.Member != "":
 		return a.explainMember(ctx, in.Account, q, nil)
 	}
 	var own *people.Token
 	var of *people.Member
-	a.Machine().View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, Now()) })
+	a.Machine().View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, api.Now()) })
 	if of != nil {
 		q.Member = of.ID
 		return a.explainMember(ctx, in.Account, q, own)
@@ -79,16 +80,16 @@ func (a *API) explain(ctx context.Context, in *explainInput) (*Response[client.E
 	if err != nil {
 		return nil, err
 	}
-	var out Response[client.Explanation]
+	var out api.Response[client.Explanation]
 	out.Index, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		var path []string
 		for id := q.Entity; id != ""; {
 			e := v.Entity(in.Account, id)
 			if e == nil {
-				return NoEntity(in.Account, q.Entity)
+				return api.NoEntity(in.Account, q.Entity)
 			}
 			path, id = append(path, e.ID), e.Parent
 		}
@@ -104,23 +105,23 @@ func (a *API) explain(ctx context.Context, in *explainInput) (*Response[client.E
 
 // explainMember answers with the judgement that decides the member's own requests, or those of a
 // personal token of the member, if by is one.
-func (a *API) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*Response[client.Explanation], error) {
-	if who := Caller(ctx); !who.Is(q.Member) {
+func (a *Handlers) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*api.Response[client.Explanation], error) {
+	if who := api.Caller(ctx); !who.Is(q.Member) {
 		if err := a.Allow(ctx, account, "member:read", q.Entity); err != nil {
 			return nil, err
 		}
 	}
-	var out Response[client.Explanation]
+	var out api.Response[client.Explanation]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		s := people.Of(v)
 		m := s.Member(account, q.Member)
 		if v.Account(account) == nil || m == nil || m.Removed {
-			return NotFound("no member %q in account %q", q.Member, account)
+			return api.NotFound("no member %q in account %q", q.Member, account)
 		}
 		j := s.Judge(v, &people.Rights{Account: account, ID: m.ID, Grants: m.Grants}, people.Permission(q.Action), q.Entity)
 		if j.Path == nil {
-			return NoEntity(account, q.Entity)
+			return api.NoEntity(account, q.Entity)
 		}
 		held := slices.DeleteFunc(slices.Clone(m.Grants), func(g people.Grant) bool { return !slices.Contains(j.Path, g.Entity) }) // the others decide nothing here
 		out.Body = client.Explanation{
@@ -145,7 +146,7 @@ func (a *API) explainMember(ctx context.Context, account string, q *client.Quest
 
 // explainOwnToken judges a personal token by itself, whatever roles its member has.
 func explainOwnToken(v *fsm.View, t *people.Token, m *people.Member, action string) *client.TokenSaid {
-	out := &client.TokenSaid{Owner: *WireOwner(v, m.Account, m.ID), Closed: t.CreatedAt <= m.SignedOutAt || !people.Of(v).OpensTo(m, t.Factors)}
+	out := &client.TokenSaid{Owner: *api.WireOwner(v, m.Account, m.ID), Closed: t.CreatedAt <= m.SignedOutAt || !people.Of(v).OpensTo(m, t.Factors)}
 	for _, p := range t.Permissions {
 		out.Permissions = append(out.Permissions, string(p))
 	}

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -15,17 +16,17 @@ import (
 // and others. Its token opens one account, and nothing else. fsm/people/scim.go has what follows from what a
 // directory says. Package scim has the protocol.
 //
-//	scim.go          who calls, and errors
-//	scim_schema.go   the attributes that are kept
-//	scim_users.go    members
-//	scim_groups.go   groups
-//	scim_patch.go    what a PATCH changes
-//	directory.go     how an account connects its directory
+//	scim.go             who calls, and errors
+//	scim_schema.go      the attributes that are kept
+//	scim_users.go       members
+//	scim_groups.go      groups
+//	scim_patch.go       what a PATCH changes
+//	scim_directory.go   how an account connects its directory
 
 // scimPath is where directories find us.
 const scimPath = "/scim/v2"
 
-func (a *API) scimRoutes(mux *http.ServeMux) {
+func (a *Handlers) scimRoutes(mux *http.ServeMux) {
 	server := scimServer(a.Outside().PublicURL, scimUsers{a}, scimGroups{a})
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		c, err := a.directoryOf(r)
@@ -34,8 +35,8 @@ func (a *API) scimRoutes(mux *http.ServeMux) {
 			return
 		}
 		who := fsm.Actor{Type: fsm.ActorProvider, ID: "scim", Name: "SCIM"}
-		who.IP, who.Agent = SenderOf(r)
-		ctx := context.WithValue(AsActor(r.Context(), who), directoryKey{}, c)
+		who.IP, who.Agent = api.SenderOf(r)
+		ctx := context.WithValue(api.AsActor(r.Context(), who), directoryKey{}, c)
 		server.ServeHTTP(w, r.WithContext(ctx))
 	}
 	mux.HandleFunc(scimPath, handler)
@@ -44,10 +45,10 @@ func (a *API) scimRoutes(mux *http.ServeMux) {
 
 // directoryOf finds the directory that calls, by its token. As in the guard, one that was revoked is refused
 // by a node that was cut off, too.
-func (a *API) directoryOf(r *http.Request) (*scimCaller, error) {
+func (a *Handlers) directoryOf(r *http.Request) (*scimCaller, error) {
 	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	c := &scimCaller{digest: TokenDigest(strings.TrimSpace(secret))}
-	if !strings.EqualFold(scheme, "Bearer") || len(secret) > MaxAuthorizationBytes {
+	c := &scimCaller{digest: api.TokenDigest(strings.TrimSpace(secret))}
+	if !strings.EqualFold(scheme, "Bearer") || len(secret) > api.MaxAuthorizationBytes {
 		return nil, errDirectoryToken
 	}
 	if err := a.Barrier(r.Context()); err != nil {
@@ -76,19 +77,19 @@ type scimCaller struct {
 func directory(r *http.Request) *scimCaller { return r.Context().Value(directoryKey{}).(*scimCaller) }
 
 // proposeSCIM commits what a directory says.
-func (a *API) proposeSCIM(r *http.Request, c people.Command) error {
+func (a *Handlers) proposeSCIM(r *http.Request, c people.Command) error {
 	err := a.Propose(r.Context(), people.Body(c))
 	if err == nil {
 		return nil
 	}
-	p := ProblemOf(err)
+	p := api.ProblemOf(err)
 	a.LogProblem(r.Context(), p, "")
 	return scimError(p)
 }
 
 // scimError converts an error.
 func scimError(err error) error {
-	p := ProblemOf(err)
+	p := api.ProblemOf(err)
 	e := &scim.Error{Status: p.Status, Detail: p.Detail}
 	switch p.Status {
 	case http.StatusConflict:
@@ -99,4 +100,4 @@ func scimError(err error) error {
 	return e
 }
 
-var errDirectoryToken = NewProblem(http.StatusUnauthorized, CodeUnauthorized, "the token is not that of a connected directory; bursar scim connect gives one")
+var errDirectoryToken = api.NewProblem(http.StatusUnauthorized, api.CodeUnauthorized, "the token is not that of a connected directory; bursar scim connect gives one")

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"cmp"
@@ -6,24 +6,25 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) directoryRoutes() {
+func (a *Handlers) directoryRoutes() {
 	const path = "/v1/accounts/{account}/scim"
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-directory", Tag: "members",
-		Summary: "Connect a SCIM directory and map its groups to roles; the first response has its token", Reach: OfAccount, Needs: "member:write"}, a.putDirectory)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-directory", Tag: "members",
-		Summary: "Get the account's SCIM directory and its groups", Reach: OfAccount, Needs: "member:read"}, a.getDirectory)
-	Handle(a, Route{Method: http.MethodDelete, Path: path, ID: "delete-directory", Tag: "members",
-		Summary: "Disconnect the directory: its token is revoked and its groups grant no roles; members are kept", Reach: OfAccount, Needs: "member:write"}, a.deleteDirectory)
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/rotate", ID: "rotate-directory", Tag: "members",
-		Summary: "Rotate the directory's token; the previous one is revoked when the call returns", Reach: OfAccount, Needs: "member:write"}, a.rotateDirectory)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/leavers", ID: "list-leavers", Tag: "members",
-		Summary: "List suspended or removed members whose API keys still work", Reach: OfAccount, Needs: "member:read"}, a.listLeavers)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-directory", Tag: "members",
+		Summary: "Connect a SCIM directory and map its groups to roles; the first response has its token", Reach: api.OfAccount, Needs: "member:write"}, a.putDirectory)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-directory", Tag: "members",
+		Summary: "Get the account's SCIM directory and its groups", Reach: api.OfAccount, Needs: "member:read"}, a.getDirectory)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-directory", Tag: "members",
+		Summary: "Disconnect the directory: its token is revoked and its groups grant no roles; members are kept", Reach: api.OfAccount, Needs: "member:write"}, a.deleteDirectory)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/rotate", ID: "rotate-directory", Tag: "members",
+		Summary: "Rotate the directory's token; the previous one is revoked when the call returns", Reach: api.OfAccount, Needs: "member:write"}, a.rotateDirectory)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/leavers", ID: "list-leavers", Tag: "members",
+		Summary: "List suspended or removed members whose API keys still work", Reach: api.OfAccount, Needs: "member:read"}, a.listLeavers)
 }
 
 type putDirectoryInput struct {
@@ -31,8 +32,8 @@ type putDirectoryInput struct {
 	Body    client.Directory
 }
 
-func (a *API) putDirectory(ctx context.Context, in *putDirectoryInput) (*Response[client.Directory], error) {
-	who := Caller(ctx)
+func (a *Handlers) putDirectory(ctx context.Context, in *putDirectoryInput) (*api.Response[client.Directory], error) {
+	who := api.Caller(ctx)
 	c := people.PutDirectory{By: who.By(in.Account), Account: in.Account}
 	for _, r := range in.Body.Roles {
 		c.Roles = append(c.Roles, people.GroupRole(r))
@@ -40,45 +41,45 @@ func (a *API) putDirectory(ctx context.Context, in *putDirectoryInput) (*Respons
 	known, secret := false, ""
 	a.Machine().View(func(v *fsm.View) { known = people.Of(v).Directory(in.Account) != nil })
 	if !known {
-		secret, c.Digest = NewToken()
+		secret, c.Digest = api.NewToken()
 	}
 	return a.changeDirectory(ctx, c, secret)
 }
 
-func (a *API) rotateDirectory(ctx context.Context, in *AccountInput) (*Response[client.Directory], error) {
-	who := Caller(ctx)
-	secret, digest := NewToken()
+func (a *Handlers) rotateDirectory(ctx context.Context, in *api.AccountInput) (*api.Response[client.Directory], error) {
+	who := api.Caller(ctx)
+	secret, digest := api.NewToken()
 	return a.changeDirectory(ctx, people.PutDirectory{By: who.By(in.Account), Account: in.Account, Keep: true, Digest: digest}, secret)
 }
 
-func (a *API) changeDirectory(ctx context.Context, c people.PutDirectory, secret string) (*Response[client.Directory], error) {
+func (a *Handlers) changeDirectory(ctx context.Context, c people.PutDirectory, secret string) (*api.Response[client.Directory], error) {
 	if err := a.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
-	out, err := a.getDirectory(ctx, &AccountInput{Account: c.Account})
+	out, err := a.getDirectory(ctx, &api.AccountInput{Account: c.Account})
 	if err == nil {
 		out.Body.Token = secret
 	}
 	return out, err
 }
 
-func (a *API) deleteDirectory(ctx context.Context, in *AccountInput) (*Done, error) {
+func (a *Handlers) deleteDirectory(ctx context.Context, in *api.AccountInput) (*api.Done, error) {
 	if err := a.AllowOwner(ctx, in.Account); err != nil {
 		return nil, err
 	}
 	if err := a.Propose(ctx, people.Body(people.DeleteDirectory{Account: in.Account})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) getDirectory(_ context.Context, in *AccountInput) (*Response[client.Directory], error) {
-	out := &Response[client.Directory]{Body: client.Directory{URL: a.Outside().PublicURL + scimPath, Roles: []client.GroupRole{}, Groups: []client.DirectoryGroup{}}}
+func (a *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.Response[client.Directory], error) {
+	out := &api.Response[client.Directory]{Body: client.Directory{URL: a.Outside().PublicURL + scimPath, Roles: []client.GroupRole{}, Groups: []client.DirectoryGroup{}}}
 	index, err := a.View(func(v *fsm.View) error {
 		s := people.Of(v)
 		d := s.Directory(in.Account)
 		if d == nil {
-			return NotFound("account %q has no directory; PUT one to connect it", in.Account)
+			return api.NotFound("account %q has no directory; PUT one to connect it", in.Account)
 		}
 		for _, r := range d.Roles {
 			out.Body.Roles = append(out.Body.Roles, client.GroupRole(r))
@@ -86,7 +87,7 @@ func (a *API) getDirectory(_ context.Context, in *AccountInput) (*Response[clien
 		for _, g := range s.Groups(in.Account) {
 			out.Body.Groups = append(out.Body.Groups, client.DirectoryGroup{ID: g.ID, Name: g.Name, Members: len(s.GroupMembers(in.Account, g.ID))})
 		}
-		out.Body.CreatedAt, out.Body.UpdatedAt = MomentOrNull(d.CreatedAt), MomentOrNull(d.UpdatedAt)
+		out.Body.CreatedAt, out.Body.UpdatedAt = api.MomentOrNull(d.CreatedAt), api.MomentOrNull(d.UpdatedAt)
 		return nil
 	})
 	out.Index = index
@@ -95,37 +96,37 @@ func (a *API) getDirectory(_ context.Context, in *AccountInput) (*Response[clien
 
 // listLeavers lists those who are gone and know the secrets of keys that have not stopped with them: shared
 // keys that they made, and their own if they left before cluster version 5.
-func (a *API) listLeavers(ctx context.Context, in *AccountInput) (*Response[client.List[client.Leaver]], error) {
+func (a *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Leaver]], error) {
 	if err := a.Allow(ctx, in.Account, "key:read", in.Account); err != nil {
 		return nil, err
 	}
 	gone := map[string]*client.Leaver{}
 	index, err := a.View(func(v *fsm.View) error {
 		for _, m := range people.Of(v).Gone(in.Account) {
-			x := &client.Leaver{Member: m.ID, Status: string(m.Status), LeftAt: Moment(m.UpdatedAt)}
+			x := &client.Leaver{Member: m.ID, Status: string(m.Status), LeftAt: api.Moment(m.UpdatedAt)}
 			if p := people.Of(v).Person(m.Person); p != nil {
 				x.Email, x.Name = p.Email, p.Name
 			}
 			gone[m.ID] = x
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
 	}
 	for after, more := "", len(gone) > 0; more; more = after != "" && ctx.Err() == nil {
 		var keys []access.Key
-		if keys, after, err = access.List(a.Machine(), in.Account, "", after, fsm.MaxPage, Now()); err != nil {
+		if keys, after, err = access.List(a.Machine(), in.Account, "", after, fsm.MaxPage, api.Now()); err != nil {
 			return nil, err
 		}
 		for i := range keys {
 			x := gone[cmp.Or(keys[i].Member, keys[i].By)]
-			if status := keys[i].Status(Now()); x != nil && keys[i].Parent == "" && !keys[i].Stopped() && (status == access.Active || status == access.Disabled) {
+			if status := keys[i].Status(api.Now()); x != nil && keys[i].Parent == "" && !keys[i].Stopped() && (status == access.Active || status == access.Disabled) {
 				x.Keys = append(x.Keys, client.LeftKey{ID: keys[i].ID, Name: keys[i].Name, Entity: keys[i].Entity, Status: string(status)})
 			}
 		}
 	}
-	out := &Response[client.List[client.Leaver]]{Index: index, Body: client.List[client.Leaver]{Items: []client.Leaver{}}}
+	out := &api.Response[client.List[client.Leaver]]{Index: index, Body: client.List[client.Leaver]{Items: []client.Leaver{}}}
 	for _, x := range gone {
 		if len(x.Keys) > 0 {
 			out.Body.Items = append(out.Body.Items, *x)

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"net/http"
@@ -13,7 +13,7 @@ import (
 )
 
 // scimGroups are the groups of the calling directory. It implements scim.Handler.
-type scimGroups struct{ a *API }
+type scimGroups struct{ a *Handlers }
 
 // Create makes a group.
 func (h scimGroups) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {

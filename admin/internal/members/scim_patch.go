@@ -1,10 +1,11 @@
-package admin
+package members
 
 import (
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -131,7 +132,7 @@ func changeMembers(c *people.PutGroup, op scim.Operation) error {
 	if op.Path.Filter != nil { // Okta's way to name one
 		p, id, ok := op.Path.Filter.Equality()
 		if !ok || !strings.EqualFold(p.Name, "value") {
-			return InvalidField("path", "has a filter that is not supported; members are named as members[value eq \"mem_…\"]")
+			return api.InvalidField("path", "has a filter that is not supported; members are named as members[value eq \"mem_…\"]")
 		}
 		ids = []string{id}
 	}

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import "github.com/bursar-dev/bursar/admin/scim"
 

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"fmt"
@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestAPasswordThatAnotherAccountChoseOpensNothingWhenADirectoryBringsSomebodyBack(t *testing.T) {
-	d := NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
+	d := admintest.NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
 	id := d.Create("ada@acme.test")
 	d.Patch("/Users/"+id, `{"op":"replace","value":{"active":false}}`)
 	d.Must("POST", "/v1/accounts/acme/members/"+id+"/resume", "")
@@ -28,7 +29,7 @@ func TestAPasswordThatAnotherAccountChoseOpensNothingWhenADirectoryBringsSomebod
 }
 
 func TestJoinersMoversAndLeaversAsOktaSendsThem(t *testing.T) {
-	d := NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
+	d := admintest.NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
 	if r := d.Do(200, "GET", `/Users?filter=userName%20eq%20%22ada%40acme.test%22&startIndex=1&count=100`, ""); r.JSON["totalResults"] != 0.0 {
 		t.Errorf("%s", r.Body)
 	}
@@ -77,7 +78,7 @@ func TestJoinersMoversAndLeaversAsOktaSendsThem(t *testing.T) {
 }
 
 func TestJoinersMoversAndLeaversAsEntraSendsThem(t *testing.T) {
-	d := NewDirectory(t, `{"group":"g-1","role":"auditor","entity":"acme"}`)
+	d := admintest.NewDirectory(t, `{"group":"g-1","role":"auditor","entity":"acme"}`)
 	id := d.Do(201, "POST", "/Users", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User","urn:ietf:params:scim:schemas:extension:enterprise:2.0:User"],"externalId":"58342554-38d6-4ec8-948c-50044d0a33fd","userName":"ada@acme.test","active":true,
 		"displayName":"Ada","emails":[{"primary":true,"type":"work","value":"ada@acme.test"}],"meta":{"resourceType":"User"},"name":{"formatted":"Ada Lovelace","familyName":"Lovelace","givenName":"Ada"},"roles":[]}`).JSON["id"].(string)
 	group := d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group","http://schemas.microsoft.com/2006/11/ResourceManagement/ADSCIM/2.0/Group"],"externalId":"g-1","displayName":"bursar-auditors","meta":{"resourceType":"Group"}}`).JSON["id"].(string)
@@ -108,7 +109,7 @@ func TestJoinersMoversAndLeaversAsEntraSendsThem(t *testing.T) {
 }
 
 func TestARemovedAttributeIsGoneUntilItIsSetAgain(t *testing.T) {
-	d := NewDirectory(t, "")
+	d := admintest.NewDirectory(t, "")
 	id := d.Create("ada@acme.test")
 	if r := d.Patch("/Users/"+id, `{"op":"replace","path":"emails[type eq \"work\"].primary","value":"False"}`); !strings.Contains(string(r.Body), `"primary":false`) {
 		t.Errorf("%s", r.Body)
@@ -127,7 +128,7 @@ func TestARemovedAttributeIsGoneUntilItIsSetAgain(t *testing.T) {
 }
 
 func TestTheLastOwnerStaysWhateverTheDirectorySays(t *testing.T) {
-	d := NewDirectory(t, `{"group":"Admins","role":"owner","entity":"acme"}`)
+	d := admintest.NewDirectory(t, `{"group":"Admins","role":"owner","entity":"acme"}`)
 	id := d.Create("ada@acme.test")
 	d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Admins","members":[{"value":"`+id+`"}]}`)
 	d.Activate(id)
@@ -148,7 +149,7 @@ func TestTheLastOwnerStaysWhateverTheDirectorySays(t *testing.T) {
 }
 
 func TestPeoplesDecisionsOutliveASync(t *testing.T) {
-	d := NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
+	d := admintest.NewDirectory(t, `{"group":"Engineers","role":"auditor","entity":"acme"}`)
 	id := d.Create("ada@acme.test")
 	d.Activate(id)
 	d.Must("PUT", "/v1/accounts/acme/members/"+id+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
@@ -170,9 +171,9 @@ func TestPeoplesDecisionsOutliveASync(t *testing.T) {
 }
 
 func TestADirectoryReachesItsAccountAlone(t *testing.T) {
-	d := NewDirectory(t, "")
+	d := admintest.NewDirectory(t, "")
 	d.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
-	globex := &SCIMClient{d.Plane, d.Must("PUT", "/v1/accounts/globex/scim", `{}`).JSON["token"].(string)}
+	globex := &admintest.SCIMClient{Plane: d.Plane, Token: d.Must("PUT", "/v1/accounts/globex/scim", `{}`).JSON["token"].(string)}
 	id := d.Create("ada@acme.test")
 	globex.Do(404, "GET", "/Users/"+id, "")
 	globex.Do(404, "DELETE", "/Users/"+id, "")
@@ -204,7 +205,7 @@ func TestADirectoryReachesItsAccountAlone(t *testing.T) {
 }
 
 func TestTheKeysOfLeaversAreListed(t *testing.T) {
-	d := NewDirectory(t, "")
+	d := admintest.NewDirectory(t, "")
 	id := d.Create("ada@acme.test")
 	d.Must("POST", "/v1/accounts/acme/keys", `{"name":"hers","entity":"alice"}`)
 	d.Activate(id)
@@ -267,7 +268,7 @@ func FuzzSCIMPatch(f *testing.F) {
 }
 
 func TestADirectoryBringsBackNothingThatWasTaken(t *testing.T) {
-	d := NewDirectory(t, `{"group":"Finance","role":"auditor","entity":"acme"}`)
+	d := admintest.NewDirectory(t, `{"group":"Finance","role":"auditor","entity":"acme"}`)
 	group := "/Groups/" + d.Do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Finance"}`).JSON["id"].(string)
 	id := d.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`).JSON["id"].(string)
 	const nightly = `{"op":"replace","value":{"active":true}}`

@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"net/http"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -14,11 +15,11 @@ import (
 )
 
 // scimUsers are the members of the calling directory's account. It implements scim.Handler.
-type scimUsers struct{ a *API }
+type scimUsers struct{ a *Handlers }
 
 // Create invites somebody.
 func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {
-	secret, digest := NewSecret(InvitationPrefix)
+	secret, digest := api.NewSecret(InvitationPrefix)
 	c := people.ListMember{
 		Digest: directory(r).digest, Member: "mem_" + ulid.Make().String(), Fresh: true, Person: "per_" + ulid.Make().String(),
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: time.Now().Add(invitationTTL).UnixMilli()},
@@ -34,7 +35,7 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 		id = s.MemberNamed(account, *c.Set.UserName)
 		if m := s.Invited(digest); m != nil && len(s.Providers(account)) == 0 { // else the provider signs him in
 			p := s.Person(m.Person)
-			invited = &client.Member{ID: m.ID, Email: p.Email, Name: p.Name, Invitation: &client.Invitation{ExpiresAt: Moment(m.Invitation.ExpiresAt)}}
+			invited = &client.Member{ID: m.ID, Email: p.Email, Name: p.Name, Invitation: &client.Invitation{ExpiresAt: api.Moment(m.Invitation.ExpiresAt)}}
 		}
 	})
 	if invited != nil {
@@ -138,7 +139,7 @@ func scimUser(v *fsm.View, l *people.Listed) scim.Resource {
 func scimResource(id, external string, attributes scim.Resource, created, updated int64) scim.Resource {
 	attributes["id"], attributes["externalId"] = id, external
 	attributes["meta"] = scim.Resource{
-		"created": Moment(created).Format(time.RFC3339Nano), "lastModified": Moment(updated).Format(time.RFC3339Nano),
+		"created": api.Moment(created).Format(time.RFC3339Nano), "lastModified": api.Moment(updated).Format(time.RFC3339Nano),
 	}
 	return attributes
 }

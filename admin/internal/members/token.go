@@ -1,4 +1,4 @@
-package admin
+package members
 
 import (
 	"context"
@@ -7,18 +7,19 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) tokenRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Tag: "tokens",
-		Summary: "List access tokens, without their secrets; a token of one account sees that account's", Reach: OfAny, Needs: "token:read"}, a.listTokens)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Tag: "tokens",
-		Summary: "Create an access token with at most the caller's permissions; its secret is returned only once", Reach: OfAny, Needs: "token:write"}, a.createToken)
-	Handle(a, Route{Method: http.MethodDelete, Path: "/v1/tokens/{id}", ID: "delete-token", Tag: "tokens",
-		Summary: "Revoke a token on every node", Reach: OfAny, Needs: "token:write"}, a.deleteToken)
+func (a *Handlers) tokenRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Tag: "tokens",
+		Summary: "List access tokens, without their secrets; a token of one account sees that account's", Reach: api.OfAny, Needs: "token:read"}, a.listTokens)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Tag: "tokens",
+		Summary: "Create an access token with at most the caller's permissions; its secret is returned only once", Reach: api.OfAny, Needs: "token:write"}, a.createToken)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: "/v1/tokens/{id}", ID: "delete-token", Tag: "tokens",
+		Summary: "Revoke a token on every node", Reach: api.OfAny, Needs: "token:write"}, a.deleteToken)
 }
 
 type listTokensInput struct {
@@ -27,7 +28,7 @@ type listTokensInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listTokens(ctx context.Context, in *listTokensInput) (*Response[client.List[client.Token]], error) {
+func (a *Handlers) listTokens(ctx context.Context, in *listTokensInput) (*api.Response[client.List[client.Token]], error) {
 	account, err := a.AccountFilter(ctx, in.Account, "token:read")
 	if err != nil {
 		return nil, err
@@ -37,19 +38,19 @@ func (a *API) listTokens(ctx context.Context, in *listTokensInput) (*Response[cl
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Token]]{Index: index, Body: ListOf(items, next, wireToken)}, nil
+	return &api.Response[client.List[client.Token]]{Index: index, Body: api.ListOf(items, next, wireToken)}, nil
 }
 
 type createTokenInput struct{ Body client.Token }
 
-func (a *API) createToken(ctx context.Context, in *createTokenInput) (*Response[client.Token], error) {
+func (a *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.Response[client.Token], error) {
 	x := &in.Body
-	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: OrEmpty(x.Account)}
+	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: api.OrEmpty(x.Account)}
 	switch {
 	case x.Account != nil && *x.Account == "":
-		return nil, InvalidField("account", "must be an account's id, or null for all accounts")
+		return nil, api.InvalidField("account", "must be an account's id, or null for all accounts")
 	case x.ExpiresAt != nil && !x.ExpiresAt.After(time.Now()):
-		return nil, InvalidField("expires_at", "is in the past")
+		return nil, api.InvalidField("expires_at", "is in the past")
 	}
 	if err := a.mayHandOut(ctx, &token); err != nil {
 		return nil, err
@@ -60,7 +61,7 @@ func (a *API) createToken(ctx context.Context, in *createTokenInput) (*Response[
 	if token.Account != "" {
 		_, err := a.View(func(v *fsm.View) error {
 			if v.Account(token.Account) == nil {
-				return InvalidField("account", "there is no account %q", token.Account)
+				return api.InvalidField("account", "there is no account %q", token.Account)
 			}
 			return nil
 		})
@@ -68,22 +69,22 @@ func (a *API) createToken(ctx context.Context, in *createTokenInput) (*Response[
 			return nil, err
 		}
 	}
-	secret, digest := NewToken()
+	secret, digest := api.NewToken()
 	token.Digest = digest
-	if who := Caller(ctx); who.Token() != nil {
+	if who := api.Caller(ctx); who.Token() != nil {
 		token.Member = who.Token().Member
 	} else if who.Person() != nil {
 		token.Member = who.In(token.Account).ID
 	}
-	if err := a.Propose(ActingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
+	if err := a.Propose(api.ActingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
 		return nil, err
 	}
-	var out Response[client.Token]
+	var out api.Response[client.Token]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		stored := v.TokenByDigest(digest)
 		if stored == nil {
-			return GoneAgain("token", token.ID)
+			return api.GoneAgain("token", token.ID)
 		}
 		out.Body = wireToken(stored)
 		return nil
@@ -93,21 +94,21 @@ func (a *API) createToken(ctx context.Context, in *createTokenInput) (*Response[
 }
 
 // mayHandOut refuses to make or revoke a token that may do more than the caller.
-func (a *API) mayHandOut(ctx context.Context, t *fsm.Token) error {
-	who := Caller(ctx)
-	if who.Token() != nil && TokenPower(t.Role) > TokenPower(who.Token().Role) {
-		return Forbidden("role %s may not grant or revoke role %s", who.Token().Role, t.Role)
+func (a *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
+	who := api.Caller(ctx)
+	if who.Token() != nil && api.TokenPower(t.Role) > api.TokenPower(who.Token().Role) {
+		return api.Forbidden("role %s may not grant or revoke role %s", who.Token().Role, t.Role)
 	}
 	rights := who.In(t.Account)
 	switch {
 	case t.Account != "" && rights == nil:
-		return NotFound("there is no account %q", t.Account) // the same answer whether it exists or not
+		return api.NotFound("there is no account %q", t.Account) // the same answer whether it exists or not
 	case who.Token() != nil && t.Account == "" && who.Bound() != "":
-		return Forbidden("a token of account %q handles tokens of that account only", who.Bound())
+		return api.Forbidden("a token of account %q handles tokens of that account only", who.Bound())
 	case who.Token() != nil:
 		return nil
 	case t.Account == "":
-		return InvalidField("account", "is required: you can create access tokens only for your own accounts")
+		return api.InvalidField("account", "is required: you can create access tokens only for your own accounts")
 	}
 	if err := a.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
 		return err
@@ -115,7 +116,7 @@ func (a *API) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	ok := false
 	a.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
-		return Forbidden("a token with role %s may do more in the account than you may give", t.Role)
+		return api.Forbidden("a token with role %s may do more in the account than you may give", t.Role)
 	}
 	return nil
 }
@@ -124,7 +125,7 @@ type tokenInput struct {
 	ID string `path:"id"`
 }
 
-func (a *API) deleteToken(ctx context.Context, in *tokenInput) (*Done, error) {
+func (a *Handlers) deleteToken(ctx context.Context, in *tokenInput) (*api.Done, error) {
 	token, err := a.tokenSeen(ctx, in.ID)
 	if err != nil {
 		return nil, err
@@ -132,15 +133,15 @@ func (a *API) deleteToken(ctx context.Context, in *tokenInput) (*Done, error) {
 	if err := a.mayHandOut(ctx, token); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ActingIn(ctx, token.Account), fsm.DeleteToken{ID: token.ID}); err != nil {
+	if err := a.Propose(api.ActingIn(ctx, token.Account), fsm.DeleteToken{ID: token.ID}); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // tokenSeen returns a token by id among those of the accounts that the caller reaches.
-func (a *API) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
-	who := Caller(ctx)
+func (a *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
+	who := api.Caller(ctx)
 	if who.Token() != nil {
 		return a.findToken(who.Bound(), id)
 	}
@@ -149,13 +150,13 @@ func (a *API) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
 			return t, nil
 		}
 	}
-	return nil, NotFound("no token %q", id)
+	return nil, api.NotFound("no token %q", id)
 }
 
 // findToken returns a token by id among those of an account (empty: all).
-func (a *API) findToken(account, id string) (*fsm.Token, error) {
+func (a *Handlers) findToken(account, id string) (*fsm.Token, error) {
 	for after := ""; ; {
-		items, next, err := a.Machine().ListTokens(account, after, PageMax)
+		items, next, err := a.Machine().ListTokens(account, after, api.PageMax)
 		if err != nil {
 			return nil, err
 		}
@@ -165,7 +166,7 @@ func (a *API) findToken(account, id string) (*fsm.Token, error) {
 			}
 		}
 		if next == "" {
-			return nil, NotFound("no token %q", id)
+			return nil, api.NotFound("no token %q", id)
 		}
 		after = next
 	}
@@ -173,7 +174,7 @@ func (a *API) findToken(account, id string) (*fsm.Token, error) {
 
 func wireToken(x *fsm.Token) client.Token {
 	return client.Token{
-		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: OrNull(x.Account),
-		ExpiresAt: MomentOrNull(x.ExpiresAt), CreatedAt: MomentOrNull(x.CreatedAt),
+		ID: x.ID, Name: x.Name, Role: string(x.Role), Account: api.OrNull(x.Account),
+		ExpiresAt: api.MomentOrNull(x.ExpiresAt), CreatedAt: api.MomentOrNull(x.CreatedAt),
 	}
 }

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"context"
@@ -6,19 +6,20 @@ import (
 	"net/http"
 
 	"github.com/bursar-dev/bursar/admin/deliver"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
 // Deliverer returns what carries alerts to people while a node leads.
-func Deliverer(m *fsm.Machine, v *Vault, o Outside, log *slog.Logger) *deliver.Deliverer {
+func Deliverer(m *fsm.Machine, v *api.Vault, o api.Outside, log *slog.Logger) *deliver.Deliverer {
 	return deliver.New(deliver.Config{Machine: m, Open: v.Open, Wire: namedAlert(m), Mail: o.Mail, Allow: o.Allow, PublicURL: o.PublicURL, Log: log})
 }
 
-func (a *API) alertRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/alerts", ID: "list-alerts", Tag: "alerts",
-		Summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", Reach: OfAccount, Needs: "alert:read", At: "query.entity", Parts: true}, a.listAlerts)
+func (a *Handlers) alertRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/alerts", ID: "list-alerts", Tag: "alerts",
+		Summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", Reach: api.OfAccount, Needs: "alert:read", At: "query.entity", Parts: true}, a.listAlerts)
 }
 
 type listAlertsInput struct {
@@ -29,19 +30,19 @@ type listAlertsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listAlerts(ctx context.Context, in *listAlertsInput) (*Response[client.List[client.Alert]], error) {
+func (a *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Response[client.List[client.Alert]], error) {
 	if in.Event != "" && !fsm.ValidEventPattern(in.Event) {
-		return nil, InvalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
+		return nil, api.InvalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
 	}
-	if _, err := SeqAfter(in.After); err != nil {
+	if _, err := api.SeqAfter(in.After); err != nil {
 		return nil, err
 	}
 	index, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		if in.Entity != "" && v.Entity(in.Account, in.Entity) == nil {
-			return NoEntity(in.Account, in.Entity)
+			return api.NoEntity(in.Account, in.Entity)
 		}
 		return nil
 	})
@@ -49,18 +50,18 @@ func (a *API) listAlerts(ctx context.Context, in *listAlertsInput) (*Response[cl
 		return nil, err
 	}
 	see := func(_ *fsm.View, x *fsm.Alert, may func(string) bool) bool { return may(x.Entity) }
-	alerts, next, err := ListPart(ctx, a, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
-		seq, err := SeqAfter(after)
+	alerts, next, err := api.ListPart(ctx, a.API, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
+		seq, err := api.SeqAfter(after)
 		if err != nil {
 			return nil, "", err
 		}
 		page, next, err := a.Machine().ListAlerts(in.Account, fsm.AlertFilter{Entity: in.Entity, Event: in.Event}, seq, limit)
-		return page, SeqCursor(next), err
+		return page, api.SeqCursor(next), err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Alert]]{Index: index, Body: ListOf(alerts, next, namedAlert(a.Machine()))}, nil
+	return &api.Response[client.List[client.Alert]]{Index: index, Body: api.ListOf(alerts, next, namedAlert(a.Machine()))}, nil
 }
 
 // namedAlert returns wireAlert with the target's name. Call the result outside any view.
@@ -75,27 +76,27 @@ func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
 			if r := request.Of(v).Request(x.Account, id); r != nil {
 				id = r.By
 			}
-			a.TargetName = MemberOrKeyName(v, x.Account, id)
+			a.TargetName = api.MemberOrKeyName(v, x.Account, id)
 		})
 		return a
 	}
 }
 
 func wireAlert(x *fsm.Alert) client.Alert {
-	a := client.Alert{Seq: x.Seq, Event: x.Event, At: Moment(x.At), Entity: x.Entity, Target: x.Target, Details: x.Details}
+	a := client.Alert{Seq: x.Seq, Event: x.Event, At: api.Moment(x.At), Entity: x.Entity, Target: x.Target, Details: x.Details}
 	b := x.Budget
 	if b == nil {
 		return a
 	}
-	cadence, start := WireCadence(b.Cadence), Moment(b.Start)
+	cadence, start := api.WireCadence(b.Cadence), api.Moment(b.Start)
 	a.Assignment, a.Capability, a.Scope, a.Cadence, a.Enforcement = b.Assignment, b.Capability, b.Scope, &cadence, string(b.Enforcement)
 	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
-	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, MomentOrNull(b.ExhaustedAt)
+	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, api.MomentOrNull(b.ExhaustedAt)
 	if b.End != fsm.Forever {
-		a.ResetsAt = MomentOrNull(b.End)
+		a.ResetsAt = api.MomentOrNull(b.End)
 	}
 	if b.Threshold != 0 {
-		also := OrNone(b.Also)
+		also := api.OrNone(b.Also)
 		a.Threshold, a.Also = b.Threshold, &also
 	}
 	return a

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
@@ -22,36 +23,36 @@ import (
 	mailer "github.com/bursar-dev/bursar/internal/mail"
 )
 
-func (a *API) channelRoutes() {
+func (a *Handlers) channelRoutes() {
 	const path, one = "/v1/accounts/{account}/channels", "/v1/accounts/{account}/channels/{id}"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-channels", Tag: "alerts",
-		Summary: "List an account's alert channels", Reach: OfAccount, Needs: "alert:read", At: Anywhere}, a.listChannels)
-	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-channel", Tag: "alerts",
-		Summary: "Get a channel, without its secret", Reach: OfAccount, Needs: "alert:read", At: InHandler}, a.getChannel)
-	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-channel", Tag: "alerts",
-		Summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.putChannel)
-	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "delete-channel", Tag: "alerts",
-		Summary: "Delete a channel with its deliveries", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.deleteChannel)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-channel", Tag: "alerts",
-		Summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.rotateChannel)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/test", ID: "test-channel", Tag: "alerts",
-		Summary: "Send a test alert and return the result", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.testChannel)
-	Handle(a, Route{Method: http.MethodGet, Path: one + "/deliveries", ID: "list-deliveries", Tag: "alerts",
-		Summary: "A channel's latest deliveries with their attempts, newest first", Reach: OfAccount, Needs: "alert:read", At: InHandler}, a.listDeliveries)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/deliveries/{delivery}/replay", ID: "replay-delivery", Tag: "alerts",
-		Summary: "Retry a finished delivery under the same id", Reach: OfAccount, Needs: "alert:write", At: InHandler}, a.replayDelivery)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-channels", Tag: "alerts",
+		Summary: "List an account's alert channels", Reach: api.OfAccount, Needs: "alert:read", At: api.Anywhere}, a.listChannels)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-channel", Tag: "alerts",
+		Summary: "Get a channel, without its secret", Reach: api.OfAccount, Needs: "alert:read", At: api.InHandler}, a.getChannel)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-channel", Tag: "alerts",
+		Summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.putChannel)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-channel", Tag: "alerts",
+		Summary: "Delete a channel with its deliveries", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.deleteChannel)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-channel", Tag: "alerts",
+		Summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.rotateChannel)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/test", ID: "test-channel", Tag: "alerts",
+		Summary: "Send a test alert and return the result", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.testChannel)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one + "/deliveries", ID: "list-deliveries", Tag: "alerts",
+		Summary: "A channel's latest deliveries with their attempts, newest first", Reach: api.OfAccount, Needs: "alert:read", At: api.InHandler}, a.listDeliveries)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/deliveries/{delivery}/replay", ID: "replay-delivery", Tag: "alerts",
+		Summary: "Retry a finished delivery under the same id", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.replayDelivery)
 }
 
-func (a *API) listChannels(ctx context.Context, in *AccountInput) (*Response[client.List[client.Channel]], error) {
-	out := &Response[client.List[client.Channel]]{Body: client.List[client.Channel]{Items: []client.Channel{}}}
+func (a *Handlers) listChannels(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Channel]], error) {
+	out := &api.Response[client.List[client.Channel]]{Body: client.List[client.Channel]{Items: []client.Channel{}}}
 	index, err := a.View(func(v *fsm.View) error {
-		may := Sees(ctx, v, in.Account, "alert:read")
+		may := api.Sees(ctx, v, in.Account, "alert:read")
 		for _, c := range notice.Of(v).Channels(in.Account) {
 			if may == nil || may(placeOf(c)) {
 				out.Body.Items = append(out.Body.Items, wireChannel(c))
 			}
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	for i := range out.Body.Items {
 		err = cmp.Or(err, a.noteFailing(in.Account, &out.Body.Items[i]))
@@ -60,17 +61,17 @@ func (a *API) listChannels(ctx context.Context, in *AccountInput) (*Response[cli
 	return out, err
 }
 
-func (a *API) getChannel(ctx context.Context, in *ObjectInput) (*Response[client.Channel], error) {
+func (a *Handlers) getChannel(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Channel], error) {
 	c, index, err := a.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.Channel]{Index: index, Body: wireChannel(c)}
+	out := &api.Response[client.Channel]{Index: index, Body: wireChannel(c)}
 	return out, a.noteFailing(in.Account, &out.Body)
 }
 
 // noteFailing says why an active channel does not deliver, if that is known.
-func (a *API) noteFailing(account string, c *client.Channel) (err error) {
+func (a *Handlers) noteFailing(account string, c *client.Channel) (err error) {
 	switch {
 	case c.Status != "active":
 	case c.Type == notice.Email && a.Outside().Mail == nil:
@@ -85,13 +86,13 @@ func (a *API) noteFailing(account string, c *client.Channel) (err error) {
 func placeOf(c *notice.Channel) string { return cmp.Or(c.Entity, c.Account) }
 
 // channel reads a channel that must be there, for a caller who must have a permission where it belongs.
-func (a *API) channel(ctx context.Context, account, id string, needs people.Permission) (c *notice.Channel, index uint64, err error) {
+func (a *Handlers) channel(ctx context.Context, account, id string, needs people.Permission) (c *notice.Channel, index uint64, err error) {
 	index, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		if c = notice.Of(v).Channel(account, id); c == nil {
-			return NotFound("account %q has no channel %q", account, id)
+			return api.NotFound("account %q has no channel %q", account, id)
 		}
 		return nil
 	})
@@ -107,9 +108,9 @@ type putChannelInput struct {
 	Body    client.Channel
 }
 
-func (a *API) putChannel(ctx context.Context, in *putChannelInput) (*Response[client.Channel], error) {
+func (a *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Response[client.Channel], error) {
 	x := &in.Body
-	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: OrEmpty(x.Entity), Concerned: x.ToConcerned}
+	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: api.OrEmpty(x.Entity), Concerned: x.ToConcerned}
 	if len(c.Events) == 0 {
 		c.Events = []string{"*"}
 	}
@@ -128,8 +129,8 @@ func (a *API) putChannel(ctx context.Context, in *putChannelInput) (*Response[cl
 	if err := a.checkReceiver(c); err != nil {
 		return nil, err
 	}
-	if strings.HasSuffix(c.URL, SecretMask) && (old == nil || old.URL != c.URL) {
-		return nil, InvalidField("url", "ends with %s, which stands for a secret; give the whole address", SecretMask)
+	if strings.HasSuffix(c.URL, api.SecretMask) && (old == nil || old.URL != c.URL) {
+		return nil, api.InvalidField("url", "ends with %s, which stands for a secret; give the whole address", api.SecretMask)
 	}
 	if shown := shownURL(c); shown != c.URL {
 		sealed, err := a.Seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
@@ -153,12 +154,12 @@ func (a *API) putChannel(ctx context.Context, in *putChannelInput) (*Response[cl
 
 // withSecret answers with a channel, and with the secret that was made for it if the channel has it. A
 // write of somebody else may have been first.
-func (a *API) withSecret(ctx context.Context, account, id, secret string, made []notice.Secret) (*Response[client.Channel], error) {
+func (a *Handlers) withSecret(ctx context.Context, account, id, secret string, made []notice.Secret) (*api.Response[client.Channel], error) {
 	c, index, err := a.channel(ctx, account, id, "alert:write")
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.Channel]{Index: index, Body: wireChannel(c)}
+	out := &api.Response[client.Channel]{Index: index, Body: wireChannel(c)}
 	if secret != "" && len(c.Secrets) > 0 && bytes.Equal(c.Secrets[0].Sealed, made[0].Sealed) {
 		out.Body.Secret = secret
 	}
@@ -169,7 +170,7 @@ func (a *API) withSecret(ctx context.Context, account, id, secret string, made [
 // secretPrefixWebhook begins the secret of a webhook, as Standard Webhooks has it.
 const secretPrefixWebhook = "whsec_"
 
-func (a *API) newChannelSecret(ctx context.Context, account, id string) (secret string, sealed []notice.Secret, err error) {
+func (a *Handlers) newChannelSecret(ctx context.Context, account, id string) (secret string, sealed []notice.Secret, err error) {
 	var b [32]byte
 	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
 	secret = secretPrefixWebhook + base64.StdEncoding.EncodeToString(b[:])
@@ -178,26 +179,26 @@ func (a *API) newChannelSecret(ctx context.Context, account, id string) (secret 
 }
 
 // checkReceiver checks where a channel's messages go, as far as that can be known before a call.
-func (a *API) checkReceiver(c *notice.Channel) error {
+func (a *Handlers) checkReceiver(c *notice.Channel) error {
 	if c.Type == notice.Email {
 		for _, to := range c.To {
 			if parsed, err := mail.ParseAddress(to); err != nil || parsed.Address != to {
-				return InvalidField("to", "has %q, which is not an email address; write it as ada@example.com", to)
+				return api.InvalidField("to", "has %q, which is not an email address; write it as ada@example.com", to)
 			}
 		}
 		return nil
 	}
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" {
-		return InvalidField("url", "is not a URL; write it as https://example.com/alerts")
+		return api.InvalidField("url", "is not a URL; write it as https://example.com/alerts")
 	}
 	if u.User != nil {
-		return InvalidField("url", "has a user name or a password, which anyone who can list channels could read; webhooks are signed instead")
+		return api.InvalidField("url", "has a user name or a password, which anyone who can list channels could read; webhooks are signed instead")
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
 		if len(a.Outside().Allow) == 0 || err == nil && !a.Outside().Allow.Includes(ip) {
-			return InvalidField("url", "is plain http, which is only for addresses that --outbound-allow names; use https")
+			return api.InvalidField("url", "is plain http, which is only for addresses that --outbound-allow names; use https")
 		}
 	}
 	return nil
@@ -207,20 +208,20 @@ func (a *API) checkReceiver(c *notice.Channel) error {
 // /services/T…/B…/…, can write there.
 func shownURL(c *notice.Channel) string {
 	last := strings.LastIndexByte(c.URL, '/')
-	if c.Type != notice.Slack || strings.Count(c.URL, "/") < 6 || c.URL[last+1:] == SecretMask {
+	if c.Type != notice.Slack || strings.Count(c.URL, "/") < 6 || c.URL[last+1:] == api.SecretMask {
 		return c.URL
 	}
-	return c.URL[:last+1] + SecretMask
+	return c.URL[:last+1] + api.SecretMask
 }
 
-func (a *API) deleteChannel(ctx context.Context, in *ObjectInput) (*Done, error) {
+func (a *Handlers) deleteChannel(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
 	if err := a.Propose(ctx, notice.Body(notice.Command{Delete: &notice.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 type rotateChannelInput struct {
@@ -229,7 +230,7 @@ type rotateChannelInput struct {
 	Body    client.Rotation
 }
 
-func (a *API) rotateChannel(ctx context.Context, in *rotateChannelInput) (*Response[client.Channel], error) {
+func (a *Handlers) rotateChannel(ctx context.Context, in *rotateChannelInput) (*api.Response[client.Channel], error) {
 	c, _, err := a.channel(ctx, in.Account, in.ID, "alert:write")
 	if err != nil {
 		return nil, err
@@ -250,7 +251,7 @@ func (a *API) rotateChannel(ctx context.Context, in *rotateChannelInput) (*Respo
 // testPatience is how long a test waits for its first attempt.
 const testPatience = 5 * time.Second
 
-func (a *API) testChannel(ctx context.Context, in *ObjectInput) (*Response[client.Delivery], error) {
+func (a *Handlers) testChannel(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Delivery], error) {
 	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
@@ -272,16 +273,16 @@ func (a *API) testChannel(ctx context.Context, in *ObjectInput) (*Response[clien
 }
 
 // delivery reads a delivery that must be there.
-func (a *API) delivery(account, channel string, id ulid.ULID) (*Response[client.Delivery], error) {
+func (a *Handlers) delivery(account, channel string, id ulid.ULID) (*api.Response[client.Delivery], error) {
 	index := a.Applied()
 	d, err := notice.Read(a.Machine(), account, channel, id)
 	if err == nil && d == nil {
-		err = NotFound("channel %q has no delivery %q", channel, notice.IDPrefix+id.String())
+		err = api.NotFound("channel %q has no delivery %q", channel, notice.IDPrefix+id.String())
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.Delivery]{Index: index, Body: wireDelivery(d)}, nil
+	return &api.Response[client.Delivery]{Index: index, Body: wireDelivery(d)}, nil
 }
 
 type listDeliveriesInput struct {
@@ -291,19 +292,19 @@ type listDeliveriesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*Response[client.List[client.Delivery]], error) {
+func (a *Handlers) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*api.Response[client.List[client.Delivery]], error) {
 	_, index, err := a.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := notice.ParseID(in.After); !ok && in.After != "" {
-		return nil, InvalidField("after", "is not a cursor of this list")
+		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
 	deliveries, next, err := notice.List(a.Machine(), in.Account, in.ID, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.List[client.Delivery]]{Index: index, Body: ListOf(deliveries, next, wireDelivery)}, nil
+	return &api.Response[client.List[client.Delivery]]{Index: index, Body: api.ListOf(deliveries, next, wireDelivery)}, nil
 }
 
 type deliveryInput struct {
@@ -312,14 +313,14 @@ type deliveryInput struct {
 	Delivery string `path:"delivery"`
 }
 
-func (a *API) replayDelivery(ctx context.Context, in *deliveryInput) (*Response[client.Delivery], error) {
+func (a *Handlers) replayDelivery(ctx context.Context, in *deliveryInput) (*api.Response[client.Delivery], error) {
 	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
 	id, _ := notice.ParseID(in.Delivery)
 	d, err := notice.Read(a.Machine(), in.Account, in.ID, id)
 	if err == nil && d == nil {
-		err = NotFound("channel %q has no delivery %q", in.ID, in.Delivery)
+		err = api.NotFound("channel %q has no delivery %q", in.ID, in.Delivery)
 	}
 	if err == nil {
 		err = a.Propose(ctx, notice.Body(notice.Command{Replay: d}))
@@ -332,9 +333,9 @@ func (a *API) replayDelivery(ctx context.Context, in *deliveryInput) (*Response[
 
 func wireChannel(c *notice.Channel) client.Channel {
 	x := client.Channel{
-		ID: c.ID, Type: c.Type, URL: c.URL, To: c.To, Events: OrNone(c.Events), Entity: OrNull(c.Entity), Status: "active", Reason: c.Disabled,
+		ID: c.ID, Type: c.Type, URL: c.URL, To: c.To, Events: api.OrNone(c.Events), Entity: api.OrNull(c.Entity), Status: "active", Reason: c.Disabled,
 		ToConcerned: c.Concerned,
-		CreatedAt:   MomentOrNull(c.CreatedAt), UpdatedAt: MomentOrNull(c.UpdatedAt),
+		CreatedAt:   api.MomentOrNull(c.CreatedAt), UpdatedAt: api.MomentOrNull(c.UpdatedAt),
 	}
 	if c.Disabled != "" {
 		x.Status = "disabled"
@@ -343,9 +344,9 @@ func wireChannel(c *notice.Channel) client.Channel {
 }
 
 func wireDelivery(d *notice.Delivery) client.Delivery {
-	x := client.Delivery{ID: d.Name(), Event: d.Alert.Event, Alert: d.Alert.Seq, State: d.State, Attempts: []client.Attempt{}, NextAt: MomentOrNull(d.NextAt)}
+	x := client.Delivery{ID: d.Name(), Event: d.Alert.Event, Alert: d.Alert.Seq, State: d.State, Attempts: []client.Attempt{}, NextAt: api.MomentOrNull(d.NextAt)}
 	for _, t := range d.Attempts {
-		x.Attempts = append(x.Attempts, client.Attempt{At: Moment(t.At), Status: t.Status, TookMS: t.TookMS, Answer: t.Answer})
+		x.Attempts = append(x.Attempts, client.Attempt{At: api.Moment(t.At), Status: t.Status, TookMS: t.TookMS, Answer: t.Answer})
 	}
 	return x
 }

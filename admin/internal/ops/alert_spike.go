@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"cmp"
@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -65,12 +67,12 @@ func (s Spikes) Look(ctx context.Context, at int64, propose func(context.Context
 
 // spendDays reads an account's dollars, of today and of the days before.
 type spendDays struct {
-	source         UsageSource
-	today, history []UsageSpan
+	source         ledger.UsageSource
+	today, history []ledger.UsageSpan
 }
 
 // dollarsBy returns the dollars of some days, by what key makes of each row.
-func dollarsBy[K comparable](ctx context.Context, source UsageSource, spans []UsageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
+func dollarsBy[K comparable](ctx context.Context, source ledger.UsageSource, spans []ledger.UsageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
 	all := map[K]int64{}
 	q.Capability, q.Limit = fsm.CapUSD, fsm.MaxPage
 	return all, source.Each(ctx, spans, q, func(row *fsm.UsageRow) error {
@@ -115,8 +117,8 @@ func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike,
 func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alerts []fsm.Alert, err error) {
 	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: account.Zone()}.Normal()
 	from, to := day.Period(at)
-	first, _ := day.Period(from - spikeHistory*DayMS + DayMS/2)
-	d := &spendDays{UsageSource(report.Stored(ctx, s.Machine, account.ID)), []UsageSpan{{fsm.BucketDay, from, to}}, []UsageSpan{{fsm.BucketDay, first, from}}}
+	first, _ := day.Period(from - spikeHistory*api.DayMS + api.DayMS/2)
+	d := &spendDays{ledger.UsageSource(report.Stored(ctx, s.Machine, account.ID)), []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: from, To: to}}, []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: from}}}
 	members, err := d.highest(ctx, fsm.UsageQuery{}, fsm.ByMember, spikeLeast)
 	if err != nil {
 		return nil, err
@@ -160,7 +162,7 @@ func (s Spikes) spenders(account string, members, keys []string) (all []spender)
 	s.Machine.View(func(v *fsm.View) {
 		for _, email := range members {
 			if m := people.Of(v).MemberByEmail(account, email); m != nil {
-				add(MemberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
+				add(api.MemberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
 			}
 		}
 		for _, id := range keys {

@@ -1,17 +1,19 @@
-package admin
+package ops
 
 import (
 	"context"
 	"log/slog"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
 	const dollar = 1_000_000_000
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	bob, _ := w.Colleague("bob", "search")
 	w.Colleague("steady", "search")
 	w.Colleague("new", "search")
@@ -25,7 +27,7 @@ func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
 	w.Spent("new@acme.test", "large", 500*dollar, 0)
 	proposed := 0
 	for range 2 {
-		err := Spikes{Machine: w.Machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), Now(), func(_ context.Context, b fsm.Body) error {
+		err := Spikes{Machine: w.Machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
 			proposed++
 			w.Apply(b)
 			return nil
@@ -34,11 +36,11 @@ func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	alerts := Decoded[client.List[client.Alert]](t, w.Must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").Body).Items
+	alerts := admintest.Decoded[client.List[client.Alert]](t, w.Must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").Body).Items
 	if len(alerts) != 1 || proposed != 1 || alerts[0].Target != bob {
 		t.Fatalf("%d proposed: %+v", proposed, alerts)
 	}
-	if got, want := Decoded[client.Spike](t, alerts[0].Details), (client.Spike{Who: "bob", Model: "large", Spent: 30 * dollar, Usual: 5 * dollar}); got != want {
+	if got, want := admintest.Decoded[client.Spike](t, alerts[0].Details), (client.Spike{Who: "bob", Model: "large", Spent: 30 * dollar, Usual: 5 * dollar}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"fmt"
@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 )
 
 func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[
 		{"entity":"alice","capability":"usd","limit":1000,"cadence":"never","alert_thresholds":[50,80]},
@@ -49,7 +50,7 @@ func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
 }
 
 func TestAChannelSaysWhichFieldIsWrong(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for body, field := range map[string]string{
 		`{"type":"email"}`:                                                     "to",
 		`{"type":"email","to":["ada"]}`:                                        "to",
@@ -75,9 +76,9 @@ func TestAChannelSaysWhichFieldIsWrong(t *testing.T) {
 }
 
 func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
-	c := Decoded[client.List[client.Channel]](t, w.Must("GET", "/v1/accounts/acme/channels", "").Body).Items[0]
+	c := admintest.Decoded[client.List[client.Channel]](t, w.Must("GET", "/v1/accounts/acme/channels", "").Body).Items[0]
 	if c.Status != "active" || !strings.Contains(c.Failing, "--smtp-url") || !c.ToConcerned {
 		t.Errorf("%+v", c)
 	}

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"context"
@@ -13,25 +13,26 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/ocsf"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) auditRoutes() {
-	handleAudit(a, Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
-		Summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: OfAny, Needs: "audit:read"}, a.listAudit)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
-		Summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", Reach: OfAll},
-		func(context.Context, *Nothing) (*Response[client.AuditVerification], error) {
+func (a *Handlers) auditRoutes() {
+	handleAudit(a, api.Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
+		Summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: api.OfAny, Needs: "audit:read"}, a.listAudit)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
+		Summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", Reach: api.OfAll},
+		func(context.Context, *api.Nothing) (*api.Response[client.AuditVerification], error) {
 			return a.verification(a.Machine().VerifyAudit)
 		})
-	handleAudit(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit", ID: "list-account-audit", Tag: "audit",
-		Summary: "An account's own audit trail, newest first; streams as /v1/audit does", Reach: OfAccount, Needs: "audit:read"}, a.listAccountAudit)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/verify", ID: "verify-account-audit", Tag: "audit",
-		Summary: "Recompute the hash chain of an account's own audit trail on this node", Reach: OfAccount, Needs: "audit:read"},
-		func(_ context.Context, in *AccountInput) (*Response[client.AuditVerification], error) {
-			if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+	handleAudit(a, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit", ID: "list-account-audit", Tag: "audit",
+		Summary: "An account's own audit trail, newest first; streams as /v1/audit does", Reach: api.OfAccount, Needs: "audit:read"}, a.listAccountAudit)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/verify", ID: "verify-account-audit", Tag: "audit",
+		Summary: "Recompute the hash chain of an account's own audit trail on this node", Reach: api.OfAccount, Needs: "audit:read"},
+		func(_ context.Context, in *api.AccountInput) (*api.Response[client.AuditVerification], error) {
+			if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
 			return a.verification(func() (uint64, uint64, error) { return a.Machine().VerifyAccountAudit(in.Account) })
@@ -66,7 +67,7 @@ type accountAuditInput struct {
 // pageOfAudit reads a page of entries, as fsm.Machine.ListAudit.
 type pageOfAudit func(f fsm.AuditFilter, after uint64, limit int) ([]fsm.AuditEntry, uint64, error)
 
-func (a *API) listAudit(ctx context.Context, in *listAuditInput) (*Stream, error) {
+func (a *Handlers) listAudit(ctx context.Context, in *listAuditInput) (*api.Stream, error) {
 	account, err := a.AccountFilter(ctx, in.Account, "audit:read")
 	if err != nil {
 		return nil, err
@@ -74,33 +75,33 @@ func (a *API) listAudit(ctx context.Context, in *listAuditInput) (*Stream, error
 	return a.answerAudit(ctx, account, &in.auditFilter, a.Machine().ListAudit)
 }
 
-func (a *API) listAccountAudit(ctx context.Context, in *accountAuditInput) (*Stream, error) {
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, in.Account) }); err != nil {
+func (a *Handlers) listAccountAudit(ctx context.Context, in *accountAuditInput) (*api.Stream, error) {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	return a.answerAudit(ctx, in.Account, &in.auditFilter, a.Machine().ListAccountAudit)
 }
 
 // handleAudit registers a list that is either a page or a stream.
-func handleAudit[I any](a *API, rt Route, f func(context.Context, *I) (*Stream, error)) {
+func handleAudit[I any](a *Handlers, rt api.Route, f func(context.Context, *I) (*api.Stream, error)) {
 	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
-		Headers:     map[string]*huma.Param{HeaderIndex: {Schema: &huma.Schema{Type: huma.TypeInteger, Format: "int64", Description: "log index the response was read at"}}},
+		Headers:     map[string]*huma.Param{api.HeaderIndex: {Schema: &huma.Schema{Type: huma.TypeInteger, Format: "int64", Description: "log index the response was read at"}}},
 		Content: map[string]*huma.MediaType{
-			TypeJSON:   {Schema: SchemaOf[client.List[client.AuditEntry]](a)},
-			TypeNDJSON: {Schema: SchemaOf[client.AuditEntry](a)},
+			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.AuditEntry]](a.API)},
+			api.TypeNDJSON: {Schema: api.SchemaOf[client.AuditEntry](a.API)},
 		},
 	}
-	Register(a, &rt, op, f)
+	api.Register(a.API, &rt, op, f)
 }
 
-func (a *API) answerAudit(ctx context.Context, account string, in *auditFilter, read pageOfAudit) (*Stream, error) {
-	from, to, err := TimeRange(in.From, in.To)
+func (a *Handlers) answerAudit(ctx context.Context, account string, in *auditFilter, read pageOfAudit) (*api.Stream, error) {
+	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
-	after, err := SeqAfter(in.After)
+	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
@@ -113,10 +114,10 @@ func (a *API) answerAudit(ctx context.Context, account string, in *auditFilter, 
 	if err != nil {
 		return nil, err
 	}
-	list := ListOf(items, SeqCursor(next), namedAudit(a.Machine()))
-	return NewStream(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", TypeJSON)
-		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
+	list := api.ListOf(items, api.SeqCursor(next), namedAudit(a.Machine()))
+	return api.NewStream(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", api.TypeJSON)
+		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))
 		auditEncoder(w).Encode(list) // fails only if the caller has gone
 	}), nil
 }
@@ -130,9 +131,9 @@ func auditStream(accept string) (streamed bool, profile string) {
 		name, params, err := mime.ParseMediaType(part)
 		switch {
 		case err != nil:
-		case name == TypeNDJSON:
+		case name == api.TypeNDJSON:
 			return true, strings.ToLower(params["profile"])
-		case name == TypeJSON, name == "application/*", name == "*/*":
+		case name == api.TypeJSON, name == "application/*", name == "*/*":
 			return false, ""
 		}
 	}
@@ -140,14 +141,14 @@ func auditStream(accept string) (streamed bool, profile string) {
 }
 
 // streamAudit answers with every matching entry, the one about this export included.
-func (a *API) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uint64, profile string, read pageOfAudit) (*Stream, error) {
-	contentType := TypeNDJSON
+func (a *Handlers) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uint64, profile string, read pageOfAudit) (*api.Stream, error) {
+	contentType := api.TypeNDJSON
 	switch profile {
 	case "":
 	case profileOCSF:
 		contentType += "; profile=" + profileOCSF
 	default:
-		return nil, InvalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
+		return nil, api.InvalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
 	}
 	if err := a.NoteExport(ctx, "audit.export", filter.Account, contentType); err != nil {
 		return nil, err
@@ -155,7 +156,7 @@ func (a *API) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uin
 	return a.StreamPages(contentType, a.Applied(), func(w io.Writer) func() (bool, error) {
 		enc := auditEncoder(w)
 		return func() (bool, error) {
-			items, next, err := read(filter, after, StreamPage)
+			items, next, err := read(filter, after, api.StreamPage)
 			wire := namedAudit(a.Machine())
 			for i := range items {
 				if err != nil {
@@ -180,13 +181,13 @@ func auditEncoder(w io.Writer) *json.Encoder {
 	return e
 }
 
-func (a *API) verification(verify func() (entries, brokenAt uint64, err error)) (*Response[client.AuditVerification], error) {
+func (a *Handlers) verification(verify func() (entries, brokenAt uint64, err error)) (*api.Response[client.AuditVerification], error) {
 	index := a.Applied()
 	entries, brokenAt, err := verify()
 	if err != nil {
 		return nil, err
 	}
-	out := Response[client.AuditVerification]{Index: index, Body: client.AuditVerification{Valid: brokenAt == 0, Entries: entries}}
+	out := api.Response[client.AuditVerification]{Index: index, Body: client.AuditVerification{Valid: brokenAt == 0, Entries: entries}}
 	if brokenAt != 0 {
 		out.Body.BrokenAt = &brokenAt
 		a.Log().Error("the audit trail's hash chain is broken", "seq", brokenAt)
@@ -197,8 +198,8 @@ func (a *API) verification(verify func() (entries, brokenAt uint64, err error)) 
 func wireAudit(stored *fsm.AuditEntry) client.AuditEntry {
 	x := stored.Current()
 	e := client.AuditEntry{
-		Seq: x.Seq, At: Moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
-		Action: x.Action, Account: OrNull(x.Account), Target: x.Target, From: x.From, To: x.To,
+		Seq: x.Seq, At: api.Moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
+		Action: x.Action, Account: api.OrNull(x.Account), Target: x.Target, From: x.From, To: x.To,
 		IP: x.Actor.IP, Agent: x.Actor.Agent, Outcome: x.Outcome(), Reason: x.Reason, Count: x.Count, Index: x.Index, Hash: hex.EncodeToString(x.Hash[:]),
 	}
 	if x.AccountSeq != 0 {

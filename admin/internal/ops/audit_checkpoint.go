@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
 )
@@ -22,13 +23,13 @@ import (
 
 const signerField = "signer" // see Vault.Open
 
-func (a *API) checkpointRoutes() {
-	handleText(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/checkpoint", ID: "get-audit-checkpoint", Tag: "audit",
-		Summary: "Get a signed checkpoint of an account's audit trail; store it elsewhere, and verify the trail against it later", Reach: OfAccount, Needs: "audit:read"},
-		func(ctx context.Context, in *AccountInput) ([]byte, error) { return a.checkpoint(ctx, in.Account) })
-	handleText(a, Route{Method: http.MethodGet, Path: "/v1/audit/key", ID: "get-audit-key", Tag: "audit",
-		Summary: "The public key that verifies checkpoints of audit trails, the same on every node; needs no token", Reach: OfNobody, Local: true},
-		func(ctx context.Context, _ *Nothing) ([]byte, error) {
+func (a *Handlers) checkpointRoutes() {
+	handleText(a, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/checkpoint", ID: "get-audit-checkpoint", Tag: "audit",
+		Summary: "Get a signed checkpoint of an account's audit trail; store it elsewhere, and verify the trail against it later", Reach: api.OfAccount, Needs: "audit:read"},
+		func(ctx context.Context, in *api.AccountInput) ([]byte, error) { return a.checkpoint(ctx, in.Account) })
+	handleText(a, api.Route{Method: http.MethodGet, Path: "/v1/audit/key", ID: "get-audit-key", Tag: "audit",
+		Summary: "The public key that verifies checkpoints of audit trails, the same on every node; needs no token", Reach: api.OfNobody, Local: true},
+		func(ctx context.Context, _ *api.Nothing) ([]byte, error) {
 			s, err := a.signer(ctx)
 			if err != nil {
 				return nil, err
@@ -38,15 +39,15 @@ func (a *API) checkpointRoutes() {
 }
 
 // handleText is handle for an answer that is a text and not JSON.
-func handleText[I any](a *API, rt Route, f func(context.Context, *I) ([]byte, error)) {
+func handleText[I any](a *Handlers, rt api.Route, f func(context.Context, *I) ([]byte, error)) {
 	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{"text/plain": {}}}
-	Register(a, &rt, op, func(ctx context.Context, in *I) (*Stream, error) {
+	api.Register(a.API, &rt, op, func(ctx context.Context, in *I) (*api.Stream, error) {
 		text, err := f(ctx, in)
 		if err != nil {
 			return nil, err
 		}
-		return NewStream(func(w http.ResponseWriter, _ *http.Request) {
+		return api.NewStream(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 			w.Write(text)
 		}), nil
@@ -55,8 +56,8 @@ func handleText[I any](a *API, rt Route, f func(context.Context, *I) ([]byte, er
 
 // checkpoint signs the end of an account's trail. Its time is that of the last entry, so every node signs
 // the same bytes.
-func (a *API) checkpoint(ctx context.Context, account string) ([]byte, error) {
-	if _, err := a.View(func(v *fsm.View) error { return MustHaveAccount(v, account) }); err != nil {
+func (a *Handlers) checkpoint(ctx context.Context, account string) ([]byte, error) {
+	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
 		return nil, err
 	}
 	s, err := a.signer(ctx)
@@ -82,15 +83,15 @@ func (a *API) checkpoint(ctx context.Context, account string) ([]byte, error) {
 		return nil, fmt.Errorf("account %q has no audit trail", account)
 	}
 	e := &last[0]
-	text := fmt.Sprintf("%s/audit/%s\n%d\n%s\n%s\n", signer.Name(), account, e.AccountSeq, hex.EncodeToString(e.AccountHash[:]), Moment(e.At).Format(time.RFC3339Nano))
+	text := fmt.Sprintf("%s/audit/%s\n%d\n%s\n%s\n", signer.Name(), account, e.AccountSeq, hex.EncodeToString(e.AccountHash[:]), api.Moment(e.At).Format(time.RFC3339Nano))
 	return note.Sign(&note.Note{Text: text}, signer)
 }
 
-var errNoSigner = StartedWithout("master-key-file",
+var errNoSigner = api.StartedWithout("master-key-file",
 	"this node has no master key to sign with: start it with --master-key-file, or use a node that has one")
 
 // signer returns the cluster's signer. The first call makes it.
-func (a *API) signer(ctx context.Context) (s *sealed.Signer, err error) {
+func (a *Handlers) signer(ctx context.Context) (s *sealed.Signer, err error) {
 	find := func(v *fsm.View) { s = sealed.SignerOf(v) }
 	if a.Machine().View(find); s != nil {
 		return s, nil
@@ -105,9 +106,9 @@ func (a *API) signer(ctx context.Context) (s *sealed.Signer, err error) {
 		return nil, errNoSigner
 	}
 	// The node makes the key, whoever happens to ask first.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), WriteWait)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.WriteWait)
 	defer cancel()
-	if err := a.makeSigner(AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
+	if err := a.makeSigner(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
 		return nil, err
 	}
 	if err := a.Barrier(ctx); err != nil {
@@ -119,7 +120,7 @@ func (a *API) signer(ctx context.Context) (s *sealed.Signer, err error) {
 	return s, nil
 }
 
-func (a *API) makeSigner(ctx context.Context) error {
+func (a *Handlers) makeSigner(ctx context.Context) error {
 	cluster := ""
 	a.Machine().View(func(v *fsm.View) {
 		set, _ := v.Settings()

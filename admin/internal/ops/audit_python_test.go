@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"bytes"
@@ -6,6 +6,9 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
 // The program that docs/audit.md gives to outsiders verifies a real trail, whatever its texts.
@@ -14,7 +17,7 @@ func TestTheDocumentedProgramVerifiesATrail(t *testing.T) {
 	if err != nil {
 		t.Skip("there is no python3")
 	}
-	doc, err := os.ReadFile("../docs/audit.md")
+	doc, err := os.ReadFile("../../../docs/audit.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,11 +26,11 @@ func TestTheDocumentedProgramVerifiesATrail(t *testing.T) {
 	if !ok {
 		t.Fatal("docs/audit.md has no program")
 	}
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> & \u2028 \\ / \"\ud83d\ude00"}`)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"bob","capability":"usd","limit":999999999999999999,"cadence":"day"}]}`)
-	trail := p.CallWith(p.Root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": TypeNDJSON})
+	trail := p.CallWith(p.Root, "GET", "/v1/accounts/acme/audit?order=asc", "", map[string]string{"Accept": api.TypeNDJSON})
 	run := func(trail []byte) (string, error) {
 		cmd := exec.Command(python, "-c", program)
 		cmd.Stdin = bytes.NewReader(trail)

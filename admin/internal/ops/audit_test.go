@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	sealed "github.com/bursar-dev/bursar/fsm/vault"
@@ -33,9 +35,9 @@ func masterKey(t testing.TB) *vault.MasterKey {
 }
 
 // sealingNode is another node of p's cluster, with a master key, unless that is nil.
-func (p *Plane) sealingNode(name string, master *vault.MasterKey) *client.Admin {
+func sealingNode(p *admintest.Plane, name string, master *vault.MasterKey) *client.Admin {
 	p.T.Helper()
-	s := httptest.NewServer(New(Config{Cluster: p.Cluster, Machine: p.Machine, NodeName: name, Vault: NewVault(p.Machine, master)}))
+	s := httptest.NewServer(admintest.NewHandler(api.Config{Cluster: p.Cluster, Machine: p.Machine, NodeName: name, Vault: api.NewVault(p.Machine, master)}))
 	p.T.Cleanup(s.Close)
 	a, err := client.NewAdmin([]string{s.URL}, p.Root)
 	if err != nil {
@@ -69,11 +71,11 @@ func inOrder(all []client.AuditEntry) iter.Seq2[client.AuditEntry, error] {
 }
 
 func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
 	p.Must("PUT", "/v1/accounts/acme", `{"name":"Acme <ö> \u2028 \\ \"\ud83d\ude00"}`)
 	p.Company()
-	admin := p.sealingNode("n1", masterKey(t))
+	admin := sealingNode(p, "n1", masterKey(t))
 	first, err := admin.AuditCheckpoint(t.Context(), "acme")
 	if err != nil {
 		t.Fatal(err)
@@ -138,15 +140,15 @@ func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
 }
 
 func TestEveryNodeSignsWithTheSameKey(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	master := masterKey(t)
-	bare := p.sealingNode("n3", nil)
+	bare := sealingNode(p, "n3", nil)
 	if _, err := bare.AuditKey(t.Context()); err == nil || !strings.Contains(err.Error(), "--master-key-file") {
 		t.Errorf("a node without a master key, before there is a signer: %v", err)
 	}
 	var keys, notes []string
 	for _, name := range []string{"n1", "n2"} {
-		admin := p.sealingNode(name, master)
+		admin := sealingNode(p, name, master)
 		note, err := admin.AuditCheckpoint(t.Context(), "acme")
 		key, err2 := admin.AuditKey(t.Context())
 		if err := errors.Join(err, err2); err != nil {
@@ -173,14 +175,14 @@ func TestEveryNodeSignsWithTheSameKey(t *testing.T) {
 
 // A restored cluster has another id, and has to read what the old one sealed.
 func TestARestoredClusterSignsWithTheSameKey(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	master := masterKey(t)
-	before, err := p.sealingNode("n1", master).AuditKey(t.Context())
+	before, err := sealingNode(p, "n1", master).AuditKey(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.Apply(fsm.Restore{ClusterID: "second", Node: "n9"})
-	after := p.sealingNode("n9", master)
+	after := sealingNode(p, "n9", master)
 	note, err := after.AuditCheckpoint(t.Context(), "acme")
 	if err != nil {
 		t.Fatal(err)
@@ -191,7 +193,7 @@ func TestARestoredClusterSignsWithTheSameKey(t *testing.T) {
 }
 
 func TestTheTrailIsExportedAsOCSF(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("POST", "/v1/accounts/acme/freeze", "")
 	p.Call(p.Token(fsm.RoleAuditor, "acme"), "POST", "/v1/accounts/acme/unfreeze", "")
@@ -227,7 +229,7 @@ func TestTheTrailIsExportedAsOCSF(t *testing.T) {
 }
 
 func TestAnExportIsOnTheTrailOrDoesNotHappen(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	csv := map[string]string{"Accept": "text/csv"}
 	if r := p.CallWith(p.Root, "GET", "/v1/accounts/acme/ledger", "", csv); r.Status != http.StatusOK {
 		t.Fatalf("%d %s", r.Status, r.Body)
@@ -244,7 +246,7 @@ func TestAnExportIsOnTheTrailOrDoesNotHappen(t *testing.T) {
 }
 
 func TestAuditNamesWhoDidWhat(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	p.Must("POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`)
 	p.Apply(fsm.PutAccount{ID: "globex"})

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/pause"
@@ -22,28 +23,30 @@ const maxBackups = 1
 // typeBackup is the content type of a backup.
 const typeBackup = "application/octet-stream"
 
-func (a *API) backupRoutes() {
-	download(a, Route{Method: http.MethodPost, Path: "/v1/cluster/backup", ID: "backup-cluster", Tag: "cluster",
-		Summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", Reach: OfAll, Backs: true},
-		func(ctx context.Context, _ *Nothing) (*Stream, error) { return a.backup(ctx, a.Machine().WriteBackup) })
-	download(a, Route{Method: http.MethodPost, Path: "/v1/cluster/backup/state", ID: "backup-cluster-state", Tag: "cluster",
-		Summary: "Download a backup without the ledger's segments, for `bursar backups run`, which copies each once", Reach: OfAll, Backs: true},
-		func(ctx context.Context, _ *Nothing) (*Stream, error) {
+func (a *Handlers) backupRoutes() {
+	download(a, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup", ID: "backup-cluster", Tag: "cluster",
+		Summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", Reach: api.OfAll, Backs: true},
+		func(ctx context.Context, _ *api.Nothing) (*api.Stream, error) {
+			return a.backup(ctx, a.Machine().WriteBackup)
+		})
+	download(a, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup/state", ID: "backup-cluster-state", Tag: "cluster",
+		Summary: "Download a backup without the ledger's segments, for `bursar backups run`, which copies each once", Reach: api.OfAll, Backs: true},
+		func(ctx context.Context, _ *api.Nothing) (*api.Stream, error) {
 			return a.backup(ctx, a.Machine().WriteBackupState)
 		})
-	download(a, Route{Method: http.MethodGet, Path: "/v1/cluster/backup/segment", ID: "backup-segment", Tag: "cluster",
-		Summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", Reach: OfAll, Backs: true}, a.backupSegment)
+	download(a, api.Route{Method: http.MethodGet, Path: "/v1/cluster/backup/segment", ID: "backup-segment", Tag: "cluster",
+		Summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", Reach: api.OfAll, Backs: true}, a.backupSegment)
 	a.backupStatusRoutes()
 }
 
 // download registers a route whose response is a file.
-func download[I any](a *API, rt Route, f func(context.Context, *I) (*Stream, error)) {
+func download[I any](a *Handlers, rt api.Route, f func(context.Context, *I) (*api.Stream, error)) {
 	op := a.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content:     map[string]*huma.MediaType{typeBackup: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}},
 	}
-	Register(a, &rt, op, f)
+	api.Register(a.API, &rt, op, f)
 }
 
 type backupSegmentInput struct {
@@ -51,7 +54,7 @@ type backupSegmentInput struct {
 	Through uint64 `query:"through" required:"true" minimum:"1" doc:"its last line"`
 }
 
-func (a *API) backupSegment(ctx context.Context, in *backupSegmentInput) (*Stream, error) {
+func (a *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*api.Stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
@@ -60,7 +63,7 @@ func (a *API) backupSegment(ctx context.Context, in *backupSegmentInput) (*Strea
 		return nil, err
 	}
 	if len(found) == 0 || found[0].File.Through != in.Through {
-		return nil, NotFound("no segment ends with line %d; retention may have dropped it", in.Through)
+		return nil, api.NotFound("no segment ends with line %d; retention may have dropped it", in.Through)
 	}
 	files, f := a.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
@@ -68,10 +71,10 @@ func (a *API) backupSegment(ctx context.Context, in *backupSegmentInput) (*Strea
 	} else if err != nil {
 		return nil, err
 	}
-	return NewStream(func(w http.ResponseWriter, r *http.Request) {
+	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", typeBackup)
-		if err := files.Export(r.Context(), f, NewPacedWriter(w)); err != nil {
-			a.Log().Warn("backup cut off", "request", w.Header().Get(HeaderRequestID), "err", err)
+		if err := files.Export(r.Context(), f, api.NewPacedWriter(w)); err != nil {
+			a.Log().Warn("backup cut off", "request", w.Header().Get(api.HeaderRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
 	}), nil
@@ -79,29 +82,29 @@ func (a *API) backupSegment(ctx context.Context, in *backupSegmentInput) (*Strea
 
 // backup records the backup in the log, and then streams this node's state, which includes that
 // record. If the stream breaks, it is cut off, and the reader notices that the end is missing.
-func (a *API) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*Stream, error) {
+func (a *Handlers) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*api.Stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
 	select {
 	case a.backups <- struct{}{}:
 	default:
-		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "this node is already sending a backup")
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already sending a backup")
 	}
 	if err := a.Propose(ctx, fsm.Backup{}); err != nil {
 		<-a.backups
 		return nil, err
 	}
-	return NewStream(func(w http.ResponseWriter, r *http.Request) {
+	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.backups }()
 		began := time.Now()
 		w.Header().Set("Content-Type", typeBackup)
-		w.Header().Set(HeaderIndex, strconv.FormatUint(a.Applied(), 10))
-		index, err := write(r.Context(), pause.Writer(NewPacedWriter(w)))
+		w.Header().Set(api.HeaderIndex, strconv.FormatUint(a.Applied(), 10))
+		index, err := write(r.Context(), pause.Writer(api.NewPacedWriter(w)))
 		if err != nil {
-			a.Log().Warn("backup cut off", "request", w.Header().Get(HeaderRequestID), "err", err)
+			a.Log().Warn("backup cut off", "request", w.Header().Get(api.HeaderRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
-		a.Log().Info("backup sent", "request", w.Header().Get(HeaderRequestID), "index", index, "took", time.Since(began))
+		a.Log().Info("backup sent", "request", w.Header().Get(api.HeaderRequestID), "index", index, "took", time.Since(began))
 	}), nil
 }

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"context"
@@ -6,43 +6,44 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/backup"
 )
 
-func (a *API) backupStatusRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster/backup", ID: "get-backup-status", Tag: "cluster",
-		Summary: "When a scheduled backup last succeeded, and last failed", Reach: OfAll}, a.getBackupStatus)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/backup/report", ID: "report-backup", Tag: "cluster",
-		Summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", Reach: OfAll, Backs: true}, a.reportBackup)
+func (a *Handlers) backupStatusRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/backup", ID: "get-backup-status", Tag: "cluster",
+		Summary: "When a scheduled backup last succeeded, and last failed", Reach: api.OfAll}, a.getBackupStatus)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup/report", ID: "report-backup", Tag: "cluster",
+		Summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", Reach: api.OfAll, Backs: true}, a.reportBackup)
 }
 
 // mayBackUp refuses all but root and backup tokens.
 func mayBackUp(ctx context.Context) error {
-	if t := Caller(ctx).Token(); t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
-		return Forbidden("a backup needs a root token, or one with the role backup")
+	if t := api.Caller(ctx).Token(); t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
+		return api.Forbidden("a backup needs a root token, or one with the role backup")
 	}
 	return nil
 }
 
 type reportBackupInput struct{ Body client.BackupReport }
 
-func (a *API) reportBackup(ctx context.Context, in *reportBackupInput) (*Done, error) {
+func (a *Handlers) reportBackup(ctx context.Context, in *reportBackupInput) (*api.Done, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
 	if err := a.Propose(ctx, backup.Report(in.Body).Body()); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) getBackupStatus(context.Context, *Nothing) (*Response[client.BackupStatus], error) {
+func (a *Handlers) getBackupStatus(context.Context, *api.Nothing) (*api.Response[client.BackupStatus], error) {
 	var s backup.Status
 	index, err := a.View(func(v *fsm.View) error { s = backup.Of(v); return nil })
-	return &Response[client.BackupStatus]{Index: index, Body: client.BackupStatus{
-		LastSuccessAt: MomentOrNull(s.SucceededAt), Location: s.Location, Bytes: s.Bytes, LastFailureAt: MomentOrNull(s.FailedAt), Error: s.Error, Failures: s.Failures,
+	return &api.Response[client.BackupStatus]{Index: index, Body: client.BackupStatus{
+		LastSuccessAt: api.MomentOrNull(s.SucceededAt), Location: s.Location, Bytes: s.Bytes, LastFailureAt: api.MomentOrNull(s.FailedAt), Error: s.Error, Failures: s.Failures,
 	}}, err
 }
 

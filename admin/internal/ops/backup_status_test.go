@@ -1,16 +1,17 @@
-package admin
+package ops
 
 import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 )
 
 func TestFailedBackupsAreCountedAndAlertTheOperatorsOnce(t *testing.T) {
-	f := NewFront(t)
-	f.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+	f := admintest.NewFront(t)
+	f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
 	sdk, err := client.NewAdmin([]string{f.Server.URL}, f.Root)
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"bytes"
@@ -7,12 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	sdk, err := client.NewAdmin([]string{p.Server.URL}, p.Root)
 	if err != nil {
@@ -31,7 +32,7 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 	if strings.Contains(out.String(), p.Root) {
 		t.Error("the root token is in the backup")
 	}
-	copied := OpenMachine(t)
+	copied := admintest.OpenMachine(t)
 	if err := copied.InstallBackup(&out); err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 }
 
 func TestBackupsAreSentOneAtATime(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for range 3000 { // more than the kernel buffers for a caller who does not read
 		p.Apply(fsm.PutAccount{ID: "a" + strconv.Itoa(int(p.Cluster.Index)), Name: strings.Repeat("x", fsm.MaxNameBytes)})
 	}

@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"context"
@@ -6,28 +6,29 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) clusterRoutes() {
+func (a *Handlers) clusterRoutes() {
 	const node = "/v1/cluster/nodes/{id}"
 	// Local, because it is needed most when the cluster is in trouble. The answer names the node
 	// that gives it.
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster", ID: "get-cluster", Tag: "cluster",
-		Summary: "The cluster as this node sees it", Reach: OfAll, Local: true}, a.getCluster)
-	Handle(a, Route{Method: http.MethodPost, Path: node + "/remove", ID: "remove-node", Tag: "cluster",
-		Summary: "Remove a node; its leases stay in doubt until they are forfeited", Reach: OfAll}, a.removeNode)
-	Handle(a, Route{Method: http.MethodPost, Path: node + "/forfeit", ID: "forfeit-node", Tag: "cluster",
-		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", Reach: OfAll}, a.forfeitNode)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/transfer-leadership", ID: "transfer-leadership", Tag: "cluster",
-		Summary: "Transfer leadership to another node", Reach: OfAll}, a.transferLeadership)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
-		Summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", Reach: OfAll}, a.resetTime)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster", ID: "get-cluster", Tag: "cluster",
+		Summary: "The cluster as this node sees it", Reach: api.OfAll, Local: true}, a.getCluster)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: node + "/remove", ID: "remove-node", Tag: "cluster",
+		Summary: "Remove a node; its leases stay in doubt until they are forfeited", Reach: api.OfAll}, a.removeNode)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: node + "/forfeit", ID: "forfeit-node", Tag: "cluster",
+		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", Reach: api.OfAll}, a.forfeitNode)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/transfer-leadership", ID: "transfer-leadership", Tag: "cluster",
+		Summary: "Transfer leadership to another node", Reach: api.OfAll}, a.transferLeadership)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
+		Summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", Reach: api.OfAll}, a.resetTime)
 }
 
-func (a *API) getCluster(context.Context, *Nothing) (*Response[client.Cluster], error) {
+func (a *Handlers) getCluster(context.Context, *api.Nothing) (*api.Response[client.Cluster], error) {
 	return a.readCluster()
 }
 
@@ -36,18 +37,18 @@ type removeNodeInput struct {
 	AcceptLoss bool   `query:"accept_loss" doc:"remove the node even if it may have the last copies of sealed ledger lines; without this, a 409 names them"`
 }
 
-func (a *API) removeNode(ctx context.Context, in *removeNodeInput) (*Response[client.Cluster], error) {
+func (a *Handlers) removeNode(ctx context.Context, in *removeNodeInput) (*api.Response[client.Cluster], error) {
 	if err := a.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, WriteWait)
+	ctx, cancel := context.WithTimeout(ctx, api.WriteWait)
 	defer cancel()
 	remove := a.Cluster().Remove
 	if in.AcceptLoss {
 		remove = a.Cluster().RemoveAcceptingLoss
 	}
-	if err := remove(ctx, Caller(ctx).Actor(), in.ID); err != nil {
-		return nil, Unconfirmed(ctx, err)
+	if err := remove(ctx, api.Caller(ctx).Actor(), in.ID); err != nil {
+		return nil, api.Unconfirmed(ctx, err)
 	}
 	return a.readCluster()
 }
@@ -57,7 +58,7 @@ type forfeitInput struct {
 	Body client.ForfeitNode
 }
 
-func (a *API) forfeitNode(ctx context.Context, in *forfeitInput) (*Response[client.Cluster], error) {
+func (a *Handlers) forfeitNode(ctx context.Context, in *forfeitInput) (*api.Response[client.Cluster], error) {
 	if err := a.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
@@ -69,15 +70,15 @@ func (a *API) forfeitNode(ctx context.Context, in *forfeitInput) (*Response[clie
 
 type transferInput struct{ Body client.TransferLeadership }
 
-func (a *API) transferLeadership(ctx context.Context, in *transferInput) (*Response[client.Cluster], error) {
+func (a *Handlers) transferLeadership(ctx context.Context, in *transferInput) (*api.Response[client.Cluster], error) {
 	to := in.Body.To
 	if to != "" {
 		known := slices.ContainsFunc(a.nodeStates(), func(m client.ClusterNode) bool { return m.ID == to && m.Voter })
 		if !known {
-			return nil, InvalidField("to", "there is no voter %q", to)
+			return nil, api.InvalidField("to", "there is no voter %q", to)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, WriteWait)
+	ctx, cancel := context.WithTimeout(ctx, api.WriteWait)
 	defer cancel()
 	if err := a.Cluster().TransferLeadership(ctx, to); err != nil {
 		return nil, err
@@ -88,9 +89,9 @@ func (a *API) transferLeadership(ctx context.Context, in *transferInput) (*Respo
 type resetTimeInput struct{ Body client.ResetTime }
 
 // resetTime asks for the caller's clock as a witness: the nodes' own may all be behind.
-func (a *API) resetTime(ctx context.Context, in *resetTimeInput) (*Response[client.Cluster], error) {
-	if here := time.UnixMilli(Now()); here.Sub(in.Body.Now).Abs() > time.Minute {
-		return nil, InvalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
+func (a *Handlers) resetTime(ctx context.Context, in *resetTimeInput) (*api.Response[client.Cluster], error) {
+	if here := time.UnixMilli(api.Now()); here.Sub(in.Body.Now).Abs() > time.Minute {
+		return nil, api.InvalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
 			in.Body.Now.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339))
 	}
 	if err := a.Propose(ctx, fsm.ResetTime{}); err != nil {
@@ -99,25 +100,25 @@ func (a *API) resetTime(ctx context.Context, in *resetTimeInput) (*Response[clie
 	return a.readCluster()
 }
 
-func (a *API) mustHaveNode(name string) error {
+func (a *Handlers) mustHaveNode(name string) error {
 	_, err := a.View(func(v *fsm.View) error {
 		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
-			return NotFound("no node %q", name)
+			return api.NotFound("no node %q", name)
 		}
 		return nil
 	})
 	return err
 }
 
-func (a *API) readCluster() (*Response[client.Cluster], error) {
+func (a *Handlers) readCluster() (*api.Response[client.Cluster], error) {
 	index := a.Applied()
 	s := a.Cluster().Status()
 	members := a.nodeStates()
 	if err := a.addInDoubt(members); err != nil {
 		return nil, err
 	}
-	return &Response[client.Cluster]{Index: index, Body: client.Cluster{
-		ID: s.ClusterID, Node: s.Name, Leader: OrNull(s.Leader), State: s.State,
+	return &api.Response[client.Cluster]{Index: index, Body: client.Cluster{
+		ID: s.ClusterID, Node: s.Name, Leader: api.OrNull(s.Leader), State: s.State,
 		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members, Version: int(s.Version),
 		Segments: segmentCopies(s.Segments.Copies),
 	}}, nil
@@ -136,7 +137,7 @@ func segmentCopies(c *cluster.CopyStatus) *client.SegmentCopies {
 
 // nodeStates joins what raft and the replica know about the nodes. Only the replica has removed
 // nodes.
-func (a *API) nodeStates() []client.ClusterNode {
+func (a *Handlers) nodeStates() []client.ClusterNode {
 	s := a.Cluster().Status()
 	out := []client.ClusterNode{}
 	for i := range s.Nodes {
@@ -182,15 +183,15 @@ func nodeStatus(n *fsm.Node, s *cluster.Status) string {
 
 // addInDoubt adds, by capability, what nodes that are not live have leased of present budgets. It
 // walks every budget, so it runs only if there is such a node.
-func (a *API) addInDoubt(list []client.ClusterNode) error {
+func (a *Handlers) addInDoubt(list []client.ClusterNode) error {
 	doubtful := false
-	a.Machine().View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), InDoubt) })
+	a.Machine().View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), api.InDoubt) })
 	if !doubtful {
 		return nil
 	}
-	at := Now()
+	at := api.Now()
 	for after := ""; ; {
-		accounts, next, err := a.Machine().ListAccounts(after, PageMax)
+		accounts, next, err := a.Machine().ListAccounts(after, api.PageMax)
 		if err != nil {
 			return err
 		}
@@ -207,12 +208,12 @@ func (a *API) addInDoubt(list []client.ClusterNode) error {
 }
 
 // addInDoubtOf does so for one account.
-func (a *API) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
+func (a *Handlers) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
 	type held struct{ node, capability string }
 	var sums map[held]int64
-	var known Nodes
+	var known api.Nodes
 	err := a.Machine().Rows(fsm.RowQuery{Account: account, Now: at}, func(v *fsm.View) error {
-		known, sums = NodesOf(v), map[held]int64{}
+		known, sums = api.NodesOf(v), map[held]int64{}
 		return nil
 	}, func(r fsm.TreeRow) {
 		for _, l := range r.Budget.Leases {
@@ -241,14 +242,14 @@ func addAmount(a, b int64) int64 {
 	return 1<<63 - 1
 }
 
-func (a *API) vaultRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/keyset/rotate", ID: "rotate-keyset", Tag: "providers",
-		Summary: "Rotate the data encryption key; stored secrets stay readable", Reach: OfAll}, a.rotateKeyset)
+func (a *Handlers) vaultRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/keyset/rotate", ID: "rotate-keyset", Tag: "providers",
+		Summary: "Rotate the data encryption key; stored secrets stay readable", Reach: api.OfAll}, a.rotateKeyset)
 }
 
-func (a *API) rotateKeyset(ctx context.Context, _ *struct{}) (*Done, error) {
+func (a *Handlers) rotateKeyset(ctx context.Context, _ *struct{}) (*api.Done, error) {
 	if err := a.RotateKeyset(ctx); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }

@@ -1,20 +1,21 @@
-package admin
+package ops
 
 import (
 	"context"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 )
 
-func (a *API) healthRoutes() {
+func (a *Handlers) healthRoutes() {
 	// For every caller, because every caller's calls fail with the cluster. It names no node.
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/cluster/health", ID: "get-health", Tag: "cluster",
-		Summary: "Whether a node is down or the quorum is lost, as this node sees it; it needs no leader", Reach: OfAny, Needs: AnyMember, Local: true}, a.getHealth)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/health", ID: "get-health", Tag: "cluster",
+		Summary: "Whether a node is down or the quorum is lost, as this node sees it; it needs no leader", Reach: api.OfAny, Needs: api.AnyMember, Local: true}, a.getHealth)
 }
 
-func (a *API) getHealth(context.Context, *Nothing) (*Response[client.Health], error) {
-	return &Response[client.Health]{Index: a.Applied(), Body: healthOf(a.nodeStates(), a.Cluster().Status().Leader != "", a.Ready() == nil)}, nil
+func (a *Handlers) getHealth(context.Context, *api.Nothing) (*api.Response[client.Health], error) {
+	return &api.Response[client.Health]{Index: a.Applied(), Body: healthOf(a.nodeStates(), a.Cluster().Status().Leader != "", a.Ready() == nil)}, nil
 }
 
 func healthOf(nodes []client.ClusterNode, leader, ready bool) client.Health {

@@ -1,22 +1,24 @@
-package admin
+package ops
 
 import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
 // probeRoutes serves load balancers and monitoring. These paths need no token and say nothing about
 // accounts.
-func (a *API) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
-	a.DescribePlain("/healthz", "get-healthz", "200 while the process is up", TypeJSON)
+func (a *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
+	a.DescribePlain("/healthz", "get-healthz", "200 while the process is up", api.TypeJSON)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) { ok(w) })
 
-	a.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", TypeJSON)
+	a.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", api.TypeJSON)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if err := a.Ready(); err != nil {
-			NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%v", err).Write(w)
+			api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "%v", err).Write(w)
 			return
 		}
 		ok(w)
@@ -37,6 +39,6 @@ func (a *API) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 }
 
 func ok(w http.ResponseWriter) {
-	w.Header().Set("Content-Type", TypeJSON)
+	w.Header().Set("Content-Type", api.TypeJSON)
 	w.Write([]byte(`{"status":"ok"}` + "\n"))
 }

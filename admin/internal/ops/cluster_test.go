@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"errors"
@@ -12,14 +12,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestClusterShowsMembersAndWhatIsInDoubt(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
-	status := func(r Reply) map[string]string {
+	status := func(r admintest.Reply) map[string]string {
 		out := map[string]string{}
 		for _, m := range r.JSON["members"].([]any) {
 			x := m.(map[string]any)
@@ -55,7 +57,7 @@ func TestClusterShowsMembersAndWhatIsInDoubt(t *testing.T) {
 }
 
 func TestReadyzFollowsTheNode(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	if r := p.Call("", "GET", "/readyz", ""); r.Status != 200 {
 		t.Errorf("ready: %d %s", r.Status, r.Body)
 	}
@@ -71,12 +73,12 @@ func TestReadyzFollowsTheNode(t *testing.T) {
 }
 
 func TestMetricsShowRaftAndMembers(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Apply(fsm.DeadNode{Node: 2})
 	reg := prometheus.NewPedanticRegistry()
 	Metrics(reg, p.Machine, p.Cluster)
 	rec := httptest.NewRecorder()
-	New(Config{Machine: p.Machine, Cluster: p.Cluster, Gatherer: reg}).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	admintest.NewHandler(api.Config{Machine: p.Machine, Cluster: p.Cluster, Gatherer: reg}).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, want := range []string{
 		`bursar_cluster_members{status="dead"} 1`, `bursar_cluster_members{status="live"} 1`, `bursar_cluster_members{status="removed"} 0`,
 		"bursar_raft_leader 1", "bursar_raft_has_leader 1", "bursar_raft_term 1", `bursar_node_boot{node="n1"} 1`, `bursar_node_session{node="n1"} 1`,

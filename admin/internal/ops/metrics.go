@@ -1,17 +1,18 @@
-package admin
+package ops
 
 import (
 	"math"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // Metrics registers a collector for the state of raft and of the nodes. It reads them on each
 // scrape, which takes microseconds.
-func Metrics(reg prometheus.Registerer, m *fsm.Machine, c Cluster) {
+func Metrics(reg prometheus.Registerer, m *fsm.Machine, c api.Cluster) {
 	reg.MustRegister(&raftCollector{machine: m, cluster: c})
 	backupMetrics(reg, m)
 	segmentMetrics(reg, c)
@@ -19,7 +20,7 @@ func Metrics(reg prometheus.Registerer, m *fsm.Machine, c Cluster) {
 
 type raftCollector struct {
 	machine *fsm.Machine
-	cluster Cluster
+	cluster api.Cluster
 }
 
 var (
@@ -88,7 +89,7 @@ func flag(b bool) float64 {
 }
 
 // segmentMetrics registers gauges that are NaN while they are unknown, because 0 would say that all is well.
-func segmentMetrics(reg prometheus.Registerer, c Cluster) {
+func segmentMetrics(reg prometheus.Registerer, c api.Cluster) {
 	own := func(count func(*cluster.SegmentStatus) int) func() float64 {
 		return func() float64 {
 			if s := c.Status().Segments; s.Counted {

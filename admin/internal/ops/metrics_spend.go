@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
@@ -119,14 +120,14 @@ func (c *spendCollector) refresh() {
 
 func readSpend(m *fsm.Machine) (*spend, error) {
 	var edition fsm.PriceEdition
-	m.View(func(v *fsm.View) { edition = v.PriceEditionAt(Now()) })
+	m.View(func(v *fsm.View) { edition = v.PriceEditionAt(api.Now()) })
 	book, err := m.Book(edition)
 	if err != nil {
 		return nil, err
 	}
 	s := &spend{models: map[string]float64{}, accounts: map[string]float64{}}
 	for after := ""; ; {
-		accounts, next, err := m.ListAccounts(after, PageMax)
+		accounts, next, err := m.ListAccounts(after, api.PageMax)
 		if err != nil {
 			return nil, err
 		}

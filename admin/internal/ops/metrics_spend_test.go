@@ -1,4 +1,4 @@
-package admin
+package ops
 
 import (
 	"fmt"
@@ -7,10 +7,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 )
 
 // spendSeries scrapes a fresh collector, as a node has after a restart.
-func (p *Plane) spendSeries(byAccount bool) map[string]float64 {
+func spendSeries(p *admintest.Plane, byAccount bool) map[string]float64 {
 	p.T.Helper()
 	c := SpendMetrics(p.Machine, byAccount, slog.Default())
 	reg := prometheus.NewPedanticRegistry()
@@ -35,10 +37,10 @@ func (p *Plane) spendSeries(byAccount bool) map[string]float64 {
 }
 
 func TestSpendMetricsEqualTheLedgerAndNameNoTenant(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	want := map[string]float64{"bursar_spend_usd": 0, "bursar_model_spend_usd (other)": 0}
-	if diff := cmp.Diff(want, p.spendSeries(false)); diff != "" {
+	if diff := cmp.Diff(want, spendSeries(p, false)); diff != "" {
 		t.Errorf("without prices and events: %s", diff)
 	}
 
@@ -47,7 +49,7 @@ func TestSpendMetricsEqualTheLedgerAndNameNoTenant(t *testing.T) {
 	p.Used("tuned", "2025-02-10T10:00:00Z", "ft:gpt:acme-merger", 5e8)
 	p.Priced("today", "gpt", 1000, 4e9, 1)
 	want = map[string]float64{"bursar_spend_usd": 6.5, "bursar_model_spend_usd gpt": 6, "bursar_model_spend_usd (other)": 0.5}
-	if diff := cmp.Diff(want, p.spendSeries(false)); diff != "" {
+	if diff := cmp.Diff(want, spendSeries(p, false)); diff != "" {
 		t.Error(diff)
 	}
 
@@ -56,7 +58,7 @@ func TestSpendMetricsEqualTheLedgerAndNameNoTenant(t *testing.T) {
 		"bursar_spend_usd": 2.5, "bursar_model_spend_usd gpt": 2, "bursar_model_spend_usd (other)": 0.5,
 		"bursar_account_spend_usd acme": 2.5, "bursar_account_spend_usd (other)": 0,
 	}
-	if diff := cmp.Diff(want, p.spendSeries(true)); diff != "" {
+	if diff := cmp.Diff(want, spendSeries(p, true)); diff != "" {
 		t.Errorf("after a void, by account: %s", diff)
 	}
 }

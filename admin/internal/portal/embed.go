@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -9,15 +9,16 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) embedRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/embeds", ID: "create-embed", Tag: "accounts",
-		Summary: "Create a short-lived token with which your own page shows one entity's budgets to that customer's admins", Reach: OfAccount, Needs: AnyMember, At: InHandler}, a.createEmbed)
+func (a *Handlers) embedRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/embeds", ID: "create-embed", Tag: "accounts",
+		Summary: "Create a short-lived token with which your own page shows one entity's budgets to that customer's admins", Reach: api.OfAccount, Needs: api.AnyMember, At: api.InHandler}, a.createEmbed)
 }
 
 // embedTTL is how long a token lasts if its maker does not say.
@@ -28,20 +29,20 @@ type createEmbedInput struct {
 	Body    client.Embed
 }
 
-func (a *API) createEmbed(ctx context.Context, in *createEmbedInput) (*Response[client.Embed], error) {
+func (a *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.Response[client.Embed], error) {
 	x := &in.Body
 	if x.Entity == "" {
-		return nil, InvalidField("entity", "is required: the top entity of the embedded view")
+		return nil, api.InvalidField("entity", "is required: the top entity of the embedded view")
 	}
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	rights := who.In(in.Account)
 	if rights == nil {
-		return nil, NoAccount(in.Account)
+		return nil, api.NoAccount(in.Account)
 	}
 	if rights.Within != "" {
-		return nil, Forbidden("an embedded view's token cannot create tokens; use the token that created it")
+		return nil, api.Forbidden("an embedded view's token cannot create tokens; use the token that created it")
 	}
-	secret, digest := NewSecret(embed.TokenPrefix)
+	secret, digest := api.NewSecret(embed.TokenPrefix)
 	token := embed.Token{
 		Digest: digest, ID: "emb_" + ulid.Make().String(), Account: in.Account, Entity: x.Entity,
 		Capabilities: x.Capabilities, By: rights.ID, ExpiresAt: cmp.Or(x.TTL, embedTTL.Milliseconds()),
@@ -62,14 +63,14 @@ func (a *API) createEmbed(ctx context.Context, in *createEmbedInput) (*Response[
 	if err := a.Propose(ctx, embed.Body(embed.Command{Make: &token})); err != nil {
 		return nil, err
 	}
-	var out Response[client.Embed]
+	var out api.Response[client.Embed]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		made := embed.Of(v).Token(token.Digest)
 		if made == nil {
-			return GoneAgain("token", token.ID)
+			return api.GoneAgain("token", token.ID)
 		}
-		out.Body = client.Embed{Token: secret, ExpiresAt: MomentOrNull(made.ExpiresAt)}
+		out.Body = client.Embed{Token: secret, ExpiresAt: api.MomentOrNull(made.ExpiresAt)}
 		return nil
 	})
 	return &out, err
@@ -78,15 +79,15 @@ func (a *API) createEmbed(ctx context.Context, in *createEmbedInput) (*Response[
 // mayEmbed refuses permissions that the maker does not have himself, at the entity or for what is below
 // it. Without that a page could not do more either, because each of its requests is judged as its
 // maker's. But the maker would learn it from his customers.
-func (a *API) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
+func (a *Handlers) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
 	a.Machine().View(func(v *fsm.View) {
 		if v.Entity(token.Account, token.Entity) == nil {
-			err = NoEntity(token.Account, token.Entity)
+			err = api.NoEntity(token.Account, token.Entity)
 			return
 		}
 		for i, id := range token.Capabilities {
 			if v.Capability(id) == nil {
-				err = InvalidField(fmt.Sprintf("capabilities[%d]", i), "is %q, which is not defined; GET /v1/capabilities lists those that are", Shown(id))
+				err = api.InvalidField(fmt.Sprintf("capabilities[%d]", i), "is %q, which is not defined; GET /v1/capabilities lists those that are", api.Shown(id))
 				return
 			}
 		}
@@ -95,7 +96,7 @@ func (a *API) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
 				return // applying the command says which, and what there is
 			}
 			if j := people.Of(v).JudgeBelow(v, rights, p, token.Entity); !j.Allowed() {
-				err = MayNot(p, token.Entity)
+				err = api.MayNot(p, token.Entity)
 				return
 			}
 		}

@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -8,21 +8,24 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-func (a *API) holderRoutes() {
-	at := func(method, path, id string) Route {
-		return Route{Method: method, Path: client.HolderPrefix + path, ID: id, Reach: OfAny, Needs: AnyMember, Keys: true}
+// RegisterHolder adds the routes below client.HolderPrefix, which only gateways reach. Register leaves them out.
+func (a *Handlers) RegisterHolder() {
+	at := func(method, path, id string) api.Route {
+		return api.Route{Method: method, Path: client.HolderPrefix + path, ID: id, Reach: api.OfAny, Needs: api.AnyMember, Keys: true}
 	}
-	Handle(a, at(http.MethodGet, "balance", "get-balance"), a.keyBalance)
-	Handle(a, at(http.MethodGet, "requests", "list-pending-requests"), a.pendingRequests)
-	Handle(a, at(http.MethodPost, "keys", "create-key"), a.createChild)
-	Handle(a, at(http.MethodGet, "keys", "list-keys"), a.listChildKeys)
-	Handle(a, at(http.MethodGet, "keys/{id}", "get-key"), a.getChild)
-	Handle(a, at(http.MethodDelete, "keys/{id}", "revoke-key"), a.revokeChild)
+	api.Handle(a.API, at(http.MethodGet, "balance", "get-balance"), a.keyBalance)
+	api.Handle(a.API, at(http.MethodGet, "requests", "list-pending-requests"), a.pendingRequests)
+	api.Handle(a.API, at(http.MethodPost, "keys", "create-key"), a.createChild)
+	api.Handle(a.API, at(http.MethodGet, "keys", "list-keys"), a.listChildKeys)
+	api.Handle(a.API, at(http.MethodGet, "keys/{id}", "get-key"), a.getChild)
+	api.Handle(a.API, at(http.MethodDelete, "keys/{id}", "revoke-key"), a.revokeChild)
 }
 
 // items is a list that has no pages.
@@ -30,13 +33,13 @@ type items[T any] struct {
 	Items []T `json:"items"`
 }
 
-func (a *API) keyBalance(ctx context.Context, _ *Nothing) (*Response[items[client.Allowance]], error) {
-	key := Caller(ctx).Key()
-	index, lists, err := a.Allowances(ctx, func(v *fsm.View) [][]HeldBudget { return [][]HeldBudget{HeldByKey(v, key)} })
+func (a *Handlers) keyBalance(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.Allowance]], error) {
+	key := api.Caller(ctx).Key()
+	index, lists, err := a.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget { return [][]api.HeldBudget{api.HeldByKey(v, key)} })
 	if err != nil {
 		return nil, err
 	}
-	return &Response[items[client.Allowance]]{Index: index, Body: items[client.Allowance]{lists[0]}}, nil
+	return &api.Response[items[client.Allowance]]{Index: index, Body: items[client.Allowance]{lists[0]}}, nil
 }
 
 type createChildInput struct {
@@ -47,12 +50,12 @@ type createChildInput struct {
 	}
 }
 
-func (a *API) createChild(ctx context.Context, in *createChildInput) (*Response[client.ChildKey], error) {
-	who := Caller(ctx)
+func (a *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.Response[client.ChildKey], error) {
+	who := api.Caller(ctx)
 	var trusted *access.TrustedParent
 	if t := who.TrustedToken(); t != nil {
 		if len(t.Subjects) > 0 {
-			return nil, Forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
+			return nil, api.Forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
 		if a.Machine().Version() >= fsm.Version6 {
@@ -63,11 +66,11 @@ func (a *API) createChild(ctx context.Context, in *createChildInput) (*Response[
 		return nil, err
 	}
 	who.MarkJudged() // the command judges the key
-	secret, digest := NewKeySecret()
+	secret, digest := api.NewKeySecret()
 	id := access.IDPrefix + ulid.Make().String()
 	if err := a.Propose(ctx, access.Body(access.MakeChild{
 		Parent: who.KeyDigest(), ID: id, Name: cmp.Or(in.Body.Name, "child key"), Digest: digest, Hint: access.Hint(secret),
-		TTLMS: in.Body.TTL, Budgets: DomainBudgets(in.Body.Budgets), Seed: NewKeySeed(), Trusted: trusted,
+		TTLMS: in.Body.TTL, Budgets: budgets.DomainBudgets(in.Body.Budgets), Seed: api.NewKeySeed(), Trusted: trusted,
 	})); err != nil {
 		return nil, err
 	}
@@ -79,12 +82,12 @@ func (a *API) createChild(ctx context.Context, in *createChildInput) (*Response[
 	return out, nil
 }
 
-func (a *API) listChildKeys(ctx context.Context, _ *Nothing) (*Response[items[client.ChildKey]], error) {
-	out := Response[items[client.ChildKey]]{Body: items[client.ChildKey]{[]client.ChildKey{}}}
+func (a *Handlers) listChildKeys(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.ChildKey]], error) {
+	out := api.Response[items[client.ChildKey]]{Body: items[client.ChildKey]{[]client.ChildKey{}}}
 	a.Machine().View(func(v *fsm.View) {
 		out.Index = v.Index()
-		who := Caller(ctx)
-		for _, k := range access.Of(v).Children(who.Key(), Now()) {
+		who := api.Caller(ctx)
+		for _, k := range access.Of(v).Children(who.Key(), api.Now()) {
 			if who.Manages(v, k) {
 				out.Body.Items = append(out.Body.Items, wireChild(v, k))
 			}
@@ -97,12 +100,12 @@ type childInput struct {
 	ID string `path:"id"`
 }
 
-func (a *API) getChild(ctx context.Context, in *childInput) (*Response[client.ChildKey], error) {
-	out, child, err := a.readChild(new(Caller(ctx)), in.ID)
+func (a *Handlers) getChild(ctx context.Context, in *childInput) (*api.Response[client.ChildKey], error) {
+	out, child, err := a.readChild(new(api.Caller(ctx)), in.ID)
 	if err != nil {
 		return nil, err
 	}
-	_, lists, err := a.Allowances(ctx, func(v *fsm.View) [][]HeldBudget { return [][]HeldBudget{HeldOfKey(v, child, client.OfKey)} })
+	_, lists, err := a.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget { return [][]api.HeldBudget{api.HeldOfKey(v, child, client.OfKey)} })
 	if err != nil {
 		return nil, err
 	}
@@ -110,8 +113,8 @@ func (a *API) getChild(ctx context.Context, in *childInput) (*Response[client.Ch
 	return out, nil
 }
 
-func (a *API) revokeChild(ctx context.Context, in *childInput) (*Done, error) {
-	who := Caller(ctx)
+func (a *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, error) {
+	who := api.Caller(ctx)
 	_, child, err := a.readChild(&who, in.ID)
 	if err != nil {
 		return nil, err
@@ -122,31 +125,31 @@ func (a *API) revokeChild(ctx context.Context, in *childInput) (*Done, error) {
 		}
 	}
 	if child.Login != "" {
-		return nil, Forbidden("this key is a login's; its member can end the login")
+		return nil, api.Forbidden("this key is a login's; its member can end the login")
 	}
 	who.MarkJudged()
-	return a.RevokeKey(ctx, &ObjectInput{Account: who.Key().Account, ID: in.ID})
+	return a.keys.RevokeKey(ctx, &api.ObjectInput{Account: who.Key().Account, ID: in.ID})
 }
 
 // readChild returns a key that a holder manages.
-func (a *API) readChild(who *Identity, id string) (out *Response[client.ChildKey], child *access.Key, err error) {
+func (a *Handlers) readChild(who *api.Identity, id string) (out *api.Response[client.ChildKey], child *access.Key, err error) {
 	a.Machine().View(func(v *fsm.View) {
 		if child = access.Of(v).Key(who.Key().Account, id); child == nil || !who.Manages(v, child) {
-			err = NotFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
+			err = api.NotFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
 			return
 		}
-		out = &Response[client.ChildKey]{Index: v.Index(), Body: wireChild(v, child)}
+		out = &api.Response[client.ChildKey]{Index: v.Index(), Body: wireChild(v, child)}
 	})
 	return out, child, err
 }
 
 func wireChild(v *fsm.View, k *access.Key) client.ChildKey {
 	x := client.ChildKey{
-		ID: k.ID, Name: k.Name, Parent: k.Parent, Hint: k.Hint, Status: string(access.Of(v).Standing(k, Now())),
-		ExpiresAt: MomentOrNull(k.ExpiresAt), CreatedAt: MomentOrNull(k.CreatedAt),
+		ID: k.ID, Name: k.Name, Parent: k.Parent, Hint: k.Hint, Status: string(access.Of(v).Standing(k, api.Now())),
+		ExpiresAt: api.MomentOrNull(k.ExpiresAt), CreatedAt: api.MomentOrNull(k.CreatedAt),
 	}
 	for _, b := range v.Assignments(k.Account, k.ID) {
-		x.Budgets = append(x.Budgets, WireBudget(b))
+		x.Budgets = append(x.Budgets, budgets.WireBudget(b))
 	}
 	return x
 }

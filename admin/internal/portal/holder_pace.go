@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
@@ -40,7 +41,7 @@ func (c *childPace) take(parent *access.Key, now time.Time) error {
 	}
 	owed := max(0, c.rested[holder].Sub(now)) + childInterval
 	if wait := owed - childBurst*childInterval; wait > 0 {
-		p := NewProblem(http.StatusTooManyRequests, CodeOverloaded, "too many child keys: the limit is %d at once, then one a second; retry, or reuse a key", childBurst)
+		p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many child keys: the limit is %d at once, then one a second; retry, or reuse a key", childBurst)
 		return p.WithRetryAfter(wait)
 	}
 	c.rested[holder] = now.Add(owed)

@@ -1,28 +1,29 @@
-package admin
+package portal
 
 import (
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestAKeyReadsItsBalanceAndManagesItsChildren(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ask, ada := w.Holders(t), w.Ada(people.Ordinary, "search")
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"usd","limit":4,"cadence":"month"},{"entity":"eng","capability":"usd","limit":999,"cadence":"month"}]}`)
 	top := w.Call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).JSON["secret"].(string)
-	child := Decoded[client.ChildKey](t, ask(top, "POST", "keys", `{"name":"subtask","budgets":[{"capability":"usd","limit":2,"cadence":"never"}],"ttl_ms":60000}`).Body)
-	grandchild, sibling := Decoded[client.ChildKey](t, ask(child.Secret, "POST", "keys", "").Body), Decoded[client.ChildKey](t, ask(top, "POST", "keys", "").Body)
+	child := admintest.Decoded[client.ChildKey](t, ask(top, "POST", "keys", `{"name":"subtask","budgets":[{"capability":"usd","limit":2,"cadence":"never"}],"ttl_ms":60000}`).Body)
+	grandchild, sibling := admintest.Decoded[client.ChildKey](t, ask(child.Secret, "POST", "keys", "").Body), admintest.Decoded[client.ChildKey](t, ask(top, "POST", "keys", "").Body)
 	for key, want := range map[string]string{
 		top:          "key laptop 9/9, member Ada 20/20, shared search 4",
 		child.Secret: "key subtask 2/2, parent laptop 9/9, member Ada 20/20",
 	} {
-		if got := summary(Decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items); got != want {
+		if got := summary(admintest.Decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items); got != want {
 			t.Errorf("balance: %s, want %s", got, want)
 		}
 	}
@@ -42,14 +43,14 @@ func TestAKeyReadsItsBalanceAndManagesItsChildren(t *testing.T) {
 		{grandchild.Secret, "GET", "balance", 401, 1},
 	} {
 		r, list := ask(c.key, c.method, c.path, ""), ask(top, "GET", "keys", "").Body
-		if live := len(Decoded[items[client.ChildKey]](t, list).Items); r.Status != c.status || live != c.live || strings.Contains(string(list), "secret") {
+		if live := len(admintest.Decoded[items[client.ChildKey]](t, list).Items); r.Status != c.status || live != c.live || strings.Contains(string(list), "secret") {
 			t.Errorf("%s %s: %d %s, want %d; then %s, want %d", c.method, c.path, r.Status, r.Body, c.status, list, c.live)
 		}
 	}
 }
 
 func TestWhatAHolderIsRefused(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ask := w.Holders(t)
 	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).JSON["secret"].(string)
 	refused := func(r client.HolderResponse, status int, words string) {
@@ -69,7 +70,7 @@ func TestWhatAHolderIsRefused(t *testing.T) {
 	refused(ask(w.Root, "GET", "balance", ""), 401, "API key")
 	refused(ask(key, "PUT", "balance", ""), 405, "GET")
 	refused(ask(key, "GET", "../../v1/accounts/acme/requests", ""), 404, "nothing")
-	refused(Holders(w.Config())(t.Context(), "globex", client.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
+	refused(admintest.NewHolders(w.Config())(t.Context(), "globex", client.HolderRequest{Key: key, Method: "GET", Target: client.HolderPrefix + "balance"}), 401, "API key")
 	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"forbid_child_keys":true}`)
 	refused(ask(key, "POST", "keys", ""), 403, "forbids child keys")
 	w.Must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"ips":{"allow":["10.0.0.0/8"]}}`)
@@ -103,13 +104,13 @@ func TestChildKeysAreMadeAtALimitedPace(t *testing.T) {
 }
 
 func TestAHolderCannotFillTheLogOrTheRequests(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	ask := w.Holders(t)
-	top := Decoded[client.Key](t, w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).Body)
-	child := Decoded[client.ChildKey](t, ask(top.Secret, "POST", "keys", "").Body)
+	top := admintest.Decoded[client.Key](t, w.Must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).Body)
+	child := admintest.Decoded[client.ChildKey](t, ask(top.Secret, "POST", "keys", "").Body)
 	more := `{"assignment":"` + top.Budgets[0].Assignment + `","amount":1}`
-	WantStatus(t, "a child's request", w.Call(child.Secret, "POST", RequestsPath, more), 403)
-	WantStatus(t, "its parent's", w.Call(top.Secret, "POST", RequestsPath, more), 200)
+	admintest.WantStatus(t, "a child's request", w.Call(child.Secret, "POST", admintest.RequestsPath, more), 403)
+	admintest.WantStatus(t, "its parent's", w.Call(top.Secret, "POST", admintest.RequestsPath, more), 200)
 
 	for _, c := range []struct {
 		method, path, body string

@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -16,22 +17,22 @@ import (
 // maxHomeKeys bounds the keys of a member's home.
 const maxHomeKeys = 100
 
-func (a *API) homeRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/me", ID: "get-home", Tag: "members",
-		Summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", Reach: OfAccount, Needs: AnyMember}, a.getHome)
+func (a *Handlers) homeRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/me", ID: "get-home", Tag: "members",
+		Summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", Reach: api.OfAccount, Needs: api.AnyMember}, a.getHome)
 }
 
 // home is where a member's calls come from.
 type home struct {
 	owner  *client.Owner
 	keys   []*access.Key
-	places []string       // where the member may make keys
-	lists  [][]HeldBudget // the budgets of each key itself, then those above each key and each place
+	places []string           // where the member may make keys
+	lists  [][]api.HeldBudget // the budgets of each key itself, then those above each key and each place
 }
 
 // homeOf returns the home of the caller, or nil if the caller is no member.
-func homeOf(v *fsm.View, who *Identity, account string) *home {
-	if WireOwner(v, account, who.Actor().ID) == nil || !who.Is(who.Actor().ID) {
+func homeOf(v *fsm.View, who *api.Identity, account string) *home {
+	if api.WireOwner(v, account, who.Actor().ID) == nil || !who.Is(who.Actor().ID) {
 		return nil
 	}
 	return homeWith(v, who.In(account), nil)
@@ -40,13 +41,13 @@ func homeOf(v *fsm.View, who *Identity, account string) *home {
 // homeWith returns the home of the member with some rights. seesKey selects its keys; nil: all.
 func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) *home {
 	s, account := people.Of(v), rights.Account
-	h := &home{owner: WireOwner(v, account, rights.ID)}
+	h := &home{owner: api.WireOwner(v, account, rights.ID)}
 	from := append(s.Places(v, rights, people.KeyOwn), h.owner.Email)
 	for k := range access.Of(v).Owned(account, h.owner.ID) {
 		if seesKey != nil && !seesKey(k.ID) {
 			continue
 		}
-		h.keys, h.lists = append(h.keys, k), append(h.lists, HeldOfKey(v, k, client.OfKey))
+		h.keys, h.lists = append(h.keys, k), append(h.lists, api.HeldOfKey(v, k, client.OfKey))
 		if from = append(from, k.Entity); len(h.keys) == maxHomeKeys {
 			break
 		}
@@ -61,7 +62,7 @@ func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) 
 			h.places = append(h.places, id)
 		}
 		if may || slices.ContainsFunc(h.keys, func(k *access.Key) bool { return k.Entity == id }) {
-			h.lists = append(h.lists, HeldAbove(v, account, id, id, h.owner.ID))
+			h.lists = append(h.lists, api.HeldAbove(v, account, id, id, h.owner.ID))
 		}
 	}
 	return h
@@ -71,8 +72,8 @@ type homeInput struct {
 	Account string `path:"account"`
 }
 
-func (a *API) getHome(ctx context.Context, in *homeInput) (*Response[client.Home], error) {
-	who := Caller(ctx)
+func (a *Handlers) getHome(ctx context.Context, in *homeInput) (*api.Response[client.Home], error) {
+	who := api.Caller(ctx)
 	if err := mayReadHome(&who); err != nil {
 		return nil, err
 	}
@@ -81,22 +82,22 @@ func (a *API) getHome(ctx context.Context, in *homeInput) (*Response[client.Home
 		return nil, err
 	}
 	if h == nil {
-		return nil, NotFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
+		return nil, api.NotFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
 	}
-	return &Response[client.Home]{Index: index, Body: out}, nil
+	return &api.Response[client.Home]{Index: index, Body: out}, nil
 }
 
-func mayReadHome(who *Identity) error {
+func mayReadHome(who *api.Identity) error {
 	if t := who.PersonalToken(); t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
-		return Forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
+		return api.Forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
 	}
 	return nil
 }
 
 // readHome reads the budgets, keys and spend of the home that find returns, if that is not nil.
-func (a *API) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, h *home, out client.Home, err error) {
+func (a *Handlers) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, h *home, out client.Home, err error) {
 	out = client.Home{Budgets: []client.Allowance{}, Keys: []client.HomeKey{}, Places: []client.KeyPlace{}}
-	index, lists, err := a.Allowances(ctx, func(v *fsm.View) [][]HeldBudget {
+	index, lists, err := a.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget {
 		if h = find(v); h == nil {
 			return nil
 		}
@@ -111,7 +112,7 @@ func (a *API) readHome(ctx context.Context, account string, find func(*fsm.View)
 	}
 	for i, k := range h.keys {
 		x := client.HomeKey{Budgets: lists[i]}
-		if x.Key, err = a.WireKey(k); err != nil {
+		if x.Key, err = a.keys.WireKey(k); err != nil {
 			return 0, nil, out, err
 		}
 		if x.Spend, err = a.spendOf(account, fsm.UsageQuery{Entity: k.ID}); err != nil {
@@ -121,10 +122,10 @@ func (a *API) readHome(ctx context.Context, account string, find func(*fsm.View)
 	}
 	a.Machine().View(func(v *fsm.View) {
 		for _, id := range h.places {
-			out.Places = append(out.Places, WirePlace(v.Entity(account, id)))
+			out.Places = append(out.Places, api.WirePlace(v.Entity(account, id)))
 		}
 		for i, k := range h.keys {
-			out.Keys[i].Place, out.Keys[i].Children = WirePlace(v.Entity(account, k.Entity)), len(access.Of(v).Children(k, Now()))
+			out.Keys[i].Place, out.Keys[i].Children = api.WirePlace(v.Entity(account, k.Entity)), len(access.Of(v).Children(k, api.Now()))
 		}
 	})
 	return index, h, out, nil
@@ -144,17 +145,17 @@ func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
 		}
 		seen[x.Assignment] = true
 	}
-	return OrNone(append(own, shared...))
+	return api.OrNone(append(own, shared...))
 }
 
 // spendOf returns the sums of this day and this month that match a query.
-func (a *API) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
+func (a *Handlers) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
 	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
 	var zone string
 	a.Machine().View(func(v *fsm.View) { zone = v.Account(account).Timezone })
 	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
 		q.Bucket = fsm.Bucket(every)
-		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(Now())
+		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
 		rows, _, err := report.Stored(context.Background(), a.Machine(), account)(q)
 		if err != nil {
 			return out, err

@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"context"
@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/keys"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -23,15 +26,15 @@ const (
 	activityReads  = 4  // of the ledger
 )
 
-func (a *API) activityRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/members/{id}/activity", ID: "get-member-activity", Tag: "members",
+func (a *Handlers) activityRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/members/{id}/activity", ID: "get-member-activity", Tag: "members",
 		Summary: "A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role",
-		Reach:   OfAccount, Needs: AnyMember}, a.getActivity)
+		Reach:   api.OfAccount, Needs: api.AnyMember}, a.getActivity)
 	a.memberSpendRoutes()
 }
 
-func (a *API) getActivity(ctx context.Context, in *ObjectInput) (*Response[client.Activity], error) {
-	who := Caller(ctx)
+func (a *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Activity], error) {
+	who := api.Caller(ctx)
 	own := who.Is(in.ID)
 	if own {
 		if err := mayReadHome(&who); err != nil {
@@ -50,23 +53,23 @@ func (a *API) getActivity(ctx context.Context, in *ObjectInput) (*Response[clien
 		if own {
 			return homeOf(v, &who, in.Account)
 		}
-		return homeWith(v, m.Rights(), Sees(ctx, v, in.Account, "key:read"))
+		return homeWith(v, m.Rights(), api.Sees(ctx, v, in.Account, "key:read"))
 	})
 	if err != nil {
 		return nil, err
 	}
 	if h == nil {
-		return nil, NotFound("no member %q in account %q whose activity you may read", Shown(in.ID), in.Account)
+		return nil, api.NotFound("no member %q in account %q whose activity you may read", api.Shown(in.ID), in.Account)
 	}
 	member := strings.ToLower(h.owner.Email)
-	zone, _, err := a.AccountZone(in.Account)
+	zone, _, err := a.ledger.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
-	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(Now())
-	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*DayMS + DayMS/2)
-	top, err := a.TopUsage(ctx, &TopUsageInput{
-		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: Moment(from), Member: member, Limit: activityModels,
+	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(api.Now())
+	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*api.DayMS + api.DayMS/2)
+	top, err := a.ledger.TopUsage(ctx, &ledger.TopUsageInput{
+		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: api.Moment(from), Member: member, Limit: activityModels,
 	})
 	if err != nil {
 		return nil, err
@@ -86,21 +89,21 @@ func (a *API) getActivity(ctx context.Context, in *ObjectInput) (*Response[clien
 	}
 	var used []string
 	for _, item := range out.Month.Items {
-		if _, isTool := modelname.Tool(OrEmpty(item.ID)); item.ID != nil && !isTool {
+		if _, isTool := modelname.Tool(api.OrEmpty(item.ID)); item.ID != nil && !isTool {
 			used = append(used, modelname.Undated(*item.ID))
 		}
 	}
 	out.Models.Items = offer.list(book, used)
-	return &Response[client.Activity]{Index: index, Body: out}, nil
+	return &api.Response[client.Activity]{Index: index, Body: out}, nil
 }
 
 // seesActivity reports whether the caller may read another member's sums, which cover all of that member's places.
 func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
-	if Caller(ctx).Actor().Type == fsm.ActorEmbed {
+	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
 		return false
 	}
 	for _, needs := range []people.Permission{"member:read", "ledger:read", "assignment:read"} {
-		may := Sees(ctx, v, m.Account, needs)
+		may := api.Sees(ctx, v, m.Account, needs)
 		if may != nil && (len(m.Grants) == 0 || slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return !may(g.Entity) })) {
 			return false
 		}
@@ -108,7 +111,7 @@ func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
 	return true
 }
 
-func (a *API) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
+func (a *Handlers) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
 	calls := []client.RecentCall{}
 	for after, reads := uint64(0), 0; len(calls) < activityItems && reads < activityReads && (reads == 0 || after != 0); reads++ {
 		lines, next, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
@@ -117,13 +120,13 @@ func (a *API) recentCalls(ctx context.Context, account, member string, own bool)
 		}
 		after = next
 		a.Machine().View(func(v *fsm.View) {
-			see := Sees(ctx, v, account, "ledger:read")
+			see := api.Sees(ctx, v, account, "ledger:read")
 			for i := range lines {
 				e := &lines[i].Event
 				if lines[i].Corrects != 0 || !own && see != nil && !slices.ContainsFunc(e.Chain, see) {
 					continue
 				}
-				x := client.RecentCall{EventID: e.ID, At: Moment(e.At), Model: e.Model, Usage: AmountsOf(e.Usage)}
+				x := client.RecentCall{EventID: e.ID, At: api.Moment(e.At), Model: e.Model, Usage: api.AmountsOf(e.Usage)}
 				if k := access.Of(v).Key(account, e.Key); k != nil {
 					x.KeyName = k.Name
 				}
@@ -135,15 +138,15 @@ func (a *API) recentCalls(ctx context.Context, account, member string, own bool)
 }
 
 // refusalsOfKeys returns the latest refusals of some keys and of their child keys.
-func (a *API) refusalsOfKeys(ctx context.Context, account string, keys []*access.Key) []client.RefusedCheck {
-	all, _ := a.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: PageMax})
+func (a *Handlers) refusalsOfKeys(ctx context.Context, account string, tops []*access.Key) []client.RefusedCheck {
+	all, _ := a.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: api.PageMax})
 	out := []client.RefusedCheck{}
 	a.Machine().View(func(v *fsm.View) {
-		names := NodesOf(v)
+		names := api.NodesOf(v)
 		for i := range all {
 			k := access.Of(v).Key(account, all[i].Key)
-			if len(out) < activityItems && k != nil && !all[i].Observed && slices.ContainsFunc(keys, func(top *access.Key) bool { return top.ID == k.TopID() }) {
-				out = append(out, WireRefusal(&all[i], names.Name(all[i].Node)))
+			if len(out) < activityItems && k != nil && !all[i].Observed && slices.ContainsFunc(tops, func(top *access.Key) bool { return top.ID == k.TopID() }) {
+				out = append(out, keys.WireRefusal(&all[i], names.Name(all[i].Node)))
 			}
 		}
 	})
@@ -164,7 +167,7 @@ func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
 			served[pattern] = true
 		}
 	}
-	out := client.UsableModels{Served: OrNone(slices.Sorted(maps.Keys(served))), Messages: messages, Policies: []client.ModelLists{}}
+	out := client.UsableModels{Served: api.OrNone(slices.Sorted(maps.Keys(served))), Messages: messages, Policies: []client.ModelLists{}}
 	places, seen := slices.Clone(h.places), map[string]bool{}
 	for _, k := range h.keys {
 		places = append(places, k.Entity)
@@ -172,7 +175,7 @@ func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
 	for _, place := range places {
 		for p := range access.Of(v).Enforced(v, account, place) {
 			if !seen[p.ID] && len(p.Models.Allow)+len(p.Models.Block) > 0 {
-				out.Policies = append(out.Policies, client.ModelLists{Allow: OrNone(p.Models.Allow), Block: OrNone(p.Models.Block)})
+				out.Policies = append(out.Policies, client.ModelLists{Allow: api.OrNone(p.Models.Allow), Block: api.OrNone(p.Models.Block)})
 			}
 			seen[p.ID] = true
 		}

@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/enforcer/policy"
@@ -36,7 +37,7 @@ func modelOfferOf(v *fsm.View, account string, h *home) *modelOffer {
 	}
 	from, compiled := slices.Clone(h.places), map[string]*policy.Policy{}
 	for _, k := range h.keys {
-		if access.Of(v).Standing(k, Now()) == access.Active {
+		if access.Of(v).Standing(k, api.Now()) == access.Active {
 			from = append(from, k.ID)
 		}
 	}

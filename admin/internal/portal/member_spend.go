@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -8,6 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
+	"github.com/bursar-dev/bursar/admin/internal/members"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -22,10 +25,10 @@ const (
 	membersPerView = 256
 )
 
-func (a *API) memberSpendRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/member-spend", ID: "list-member-spend", Tag: "members",
+func (a *Handlers) memberSpendRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/member-spend", ID: "list-member-spend", Tag: "members",
 		Summary: "List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs",
-		Reach:   OfAccount, Needs: "member:read", At: Anywhere}, a.listMemberSpend)
+		Reach:   api.OfAccount, Needs: "member:read", At: api.Anywhere}, a.listMemberSpend)
 }
 
 type listMemberSpendInput struct {
@@ -51,12 +54,12 @@ type spendRow struct {
 	last   int64  // as in memberSums
 }
 
-func (a *API) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*Response[client.List[client.MemberSpend]], error) {
+func (a *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.List[client.MemberSpend]], error) {
 	offset, err := strconv.Atoi(cmp.Or(in.After, "0"))
 	if err != nil || offset < 0 {
-		return nil, InvalidField("after", "is not a cursor of this list")
+		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
-	zone, index, err := a.AccountZone(in.Account)
+	zone, index, err := a.ledger.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -80,30 +83,30 @@ func (a *API) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*R
 		return nil, err
 	}
 	slices.SortFunc(rows, in.compare) // the times are exact now
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	a.Machine().View(func(v *fsm.View) {
 		for _, r := range rows {
-			r.Member, _ = MemberSeen(ctx, v, r.stored)
+			r.Member, _ = members.MemberSeen(ctx, v, r.stored)
 			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
 			page.Items = append(page.Items, r.MemberSpend)
 		}
 	})
-	return &Response[client.List[client.MemberSpend]]{Index: index, Body: page}, nil
+	return &api.Response[client.List[client.MemberSpend]]{Index: index, Body: page}, nil
 }
 
 // sumsOfMembers returns the sums by email. It reads a row for each member and day with calls, and no line.
-func (a *API) sumsOfMembers(ctx context.Context, account, zone string) (map[string]memberSums, error) {
+func (a *Handlers) sumsOfMembers(ctx context.Context, account, zone string) (map[string]memberSums, error) {
 	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal()
-	today, tomorrow := day.Period(Now())
-	first, _ := day.Period(today - (lastCallDays-1)*DayMS + DayMS/2)
-	month, _ := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Normal().Period(Now())
+	today, tomorrow := day.Period(api.Now())
+	first, _ := day.Period(today - (lastCallDays-1)*api.DayMS + api.DayMS/2)
+	month, _ := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Normal().Period(api.Now())
 	sums := map[string]memberSums{}
-	spans := []UsageSpan{{fsm.BucketDay, first, today}, {fsm.BucketHour, today, tomorrow}}
+	spans := []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: today}, {Bucket: fsm.BucketHour, From: today, To: tomorrow}}
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Limit: fsm.MaxPage}
-	return sums, UsageSource(report.Stored(ctx, a.Machine(), account)).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
-		s, usd := sums[row.Member], AmountsOf(row.Usage)[fsm.CapUSD]
-		if row.Bucket >= month && !AddExactly(&s.month, usd) || row.Bucket >= today && !AddExactly(&s.today, usd) {
-			return ErrSumTooLarge(fsm.CapUSD)
+	return sums, ledger.UsageSource(report.Stored(ctx, a.Machine(), account)).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		s, usd := sums[row.Member], api.AmountsOf(row.Usage)[fsm.CapUSD]
+		if row.Bucket >= month && !ledger.AddExactly(&s.month, usd) || row.Bucket >= today && !ledger.AddExactly(&s.today, usd) {
+			return ledger.ErrSumTooLarge(fsm.CapUSD)
 		}
 		if row.Events > 0 {
 			s.last = max(s.last, row.Bucket)
@@ -114,10 +117,10 @@ func (a *API) sumsOfMembers(ctx context.Context, account, zone string) (map[stri
 }
 
 // spendRows returns the members that the caller may see and that match the search.
-func (a *API) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
+func (a *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
 	var ids []string
 	a.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(in.Account) })
-	who, search := Caller(ctx), strings.ToLower(in.Search)
+	who, search := api.Caller(ctx), strings.ToLower(in.Search)
 	for some := range slices.Chunk(ids, membersPerView) {
 		a.Machine().View(func(v *fsm.View) {
 			for _, id := range some {
@@ -125,7 +128,7 @@ func (a *API) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[
 				if m == nil || m.Removed {
 					continue
 				}
-				x, seen := MemberSeen(ctx, v, m)
+				x, seen := members.MemberSeen(ctx, v, m)
 				if !seen || search != "" && fold.RankOf(search, x.Email, x.Name) == fold.None {
 					continue
 				}
@@ -142,7 +145,7 @@ func (a *API) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[
 }
 
 // addLimits gives each row whose spend is shown the member's own hard dollar budget that has the least remaining.
-func (a *API) addLimits(rows []spendRow) {
+func (a *Handlers) addLimits(rows []spendRow) {
 	for some := range slices.Chunk(rows, membersPerView) {
 		a.Machine().View(func(v *fsm.View) {
 			for i := range some {
@@ -162,29 +165,29 @@ func (r *spendRow) addLimit(v *fsm.View) {
 		if !limitsAllTheirCalls || h.Unlimited || h.Enforcement == fsm.Soft {
 			continue
 		}
-		start, _ := h.Cadence.Period(Now())
+		start, _ := h.Cadence.Period(api.Now())
 		if b := v.Budget(h.Assignment, start); r.Limit == nil || b.Limit-b.Used < *r.Limit-*r.Used {
-			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, WireCadence(h.Cadence).Every
+			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, api.WireCadence(h.Cadence).Every
 		}
 	}
 }
 
 // addLastCalls finds the exact time within the hour or day that the sums have named.
-func (a *API) addLastCalls(account string, rows []spendRow) error {
+func (a *Handlers) addLastCalls(account string, rows []spendRow) error {
 	const linesRead = 4 // the latest may be corrections, or out of order
 	for i := range rows {
 		r := &rows[i]
 		if r.last == 0 {
 			continue
 		}
-		lines, _, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + DayMS, SkipWrittenOff: true}, 0, linesRead)
+		lines, _, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + api.DayMS, SkipWrittenOff: true}, 0, linesRead)
 		if err != nil {
 			return err
 		}
 		for j := range lines {
 			r.last = max(r.last, lines[j].Event.At)
 		}
-		r.LastCall = MomentOrNull(r.last)
+		r.LastCall = api.MomentOrNull(r.last)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -15,8 +17,8 @@ import (
 )
 
 func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
-	w := NewWalk(t)
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	_, bobs := w.Colleague("bob", "search")
 	w.Colleague("cy", "search")
 	zed, _ := w.Colleague("zed", "zebra")
@@ -27,7 +29,7 @@ func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
 	w.Spent("zed@acme.test", "small", 7, 0)
 	list := func(token, query string) (names string, items []client.MemberSpend) {
 		for after := ""; ; {
-			page := Decoded[client.List[client.MemberSpend]](t, w.Call(token, "GET", "/v1/accounts/acme/member-spend?limit=2&"+query+after, "").Body)
+			page := admintest.Decoded[client.List[client.MemberSpend]](t, w.Call(token, "GET", "/v1/accounts/acme/member-spend?limit=2&"+query+after, "").Body)
 			if items = append(items, page.Items...); page.Next == nil {
 				break
 			}
@@ -60,11 +62,11 @@ func TestMembersAreListedBySpendForWhoMayReadIt(t *testing.T) {
 	if other.Today != nil || other.Month != nil || other.Limit != nil || other.LastCall != nil {
 		t.Errorf("the admin reads the spend of a member who also works elsewhere: %+v", other)
 	}
-	WantStatus(t, "a cursor of another list", w.Call(w.Root, "GET", "/v1/accounts/acme/member-spend?after=mem_1", ""), 400)
+	admintest.WantStatus(t, "a cursor of another list", w.Call(w.Root, "GET", "/v1/accounts/acme/member-spend?after=mem_1", ""), 400)
 }
 
 // fileFor files a request as a waiting call of a colleague does.
-func (w *Walk) fileFor(name, member, assignment string) {
+func fileFor(w *admintest.Walk, name, member, assignment string) {
 	budget, _ := w.Machine.Assignment("acme", assignment)
 	w.Apply(request.Body(request.Command{File: &request.Request{
 		ID: "req_" + name, Account: "acme", Number: budget.Num, Amount: 5, Limit: budget.Limit, Until: time.Now().Add(time.Hour).UnixMilli(),
@@ -73,54 +75,54 @@ func (w *Walk) fileFor(name, member, assignment string) {
 }
 
 func TestARoleThatOnlyApprovesSeesTheCallAndWhatTheBudgetBought(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/roles/approver", `{"tier":"project","permissions":["request:approve"]}`)
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(EachMember, "{", `{"approval_limits":{"usd":10},`, 1))
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(admintest.EachMember, "{", `{"approval_limits":{"usd":10},`, 1))
 	lead := w.Ada("approver", "search")
 	for name, entity := range map[string]string{"bob": "search", "zed": "zebra"} {
 		member, budget := w.Colleague(name, entity)
 		w.Spent(name+"@acme.test", name+"s-model", 3, 0)
-		w.fileFor(name, member, budget)
+		fileFor(w, name, member, budget)
 	}
-	seen := Decoded[client.List[client.Request]](t, w.Call(lead, "GET", RequestsPath, "").Body).Items
+	seen := admintest.Decoded[client.List[client.Request]](t, w.Call(lead, "GET", admintest.RequestsPath, "").Body).Items
 	if len(seen) != 1 || *seen[0].Call != (client.RefusedCall{Model: "large", Amount: 14}) {
 		t.Fatalf("the lead sees %+v", seen)
 	}
-	spend := Decoded[client.RequestSpend](t, w.Call(lead, "GET", RequestsPath+"/req_bob/spend", "").Body)
+	spend := admintest.Decoded[client.RequestSpend](t, w.Call(lead, "GET", admintest.RequestsPath+"/req_bob/spend", "").Body)
 	if len(spend.Today.Items) != 1 || *spend.Today.Items[0].ID != "bobs-model" || spend.Month.Total.Usage["usd"] != 3 {
 		t.Errorf("bob's spend is %+v", spend)
 	}
-	WantStatus(t, "another project's member", w.Call(lead, "GET", RequestsPath+"/req_zed/spend", ""), 404)
-	WantStatus(t, "the approval", w.Call(lead, "POST", RequestsPath+"/req_bob/approve", ""), 200)
-	WantStatus(t, "after it", w.Call(lead, "GET", RequestsPath+"/req_bob/spend", ""), 404)
+	admintest.WantStatus(t, "another project's member", w.Call(lead, "GET", admintest.RequestsPath+"/req_zed/spend", ""), 404)
+	admintest.WantStatus(t, "the approval", w.Call(lead, "POST", admintest.RequestsPath+"/req_bob/approve", ""), 200)
+	admintest.WantStatus(t, "after it", w.Call(lead, "GET", admintest.RequestsPath+"/req_bob/spend", ""), 404)
 }
 
 func TestARemovalEndsTheMembersRequestAndForecast(t *testing.T) {
-	w := NewWalk(t)
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	bob, bobs := w.Colleague("bob", "search")
 	cy, cys := w.Colleague("cy", "search")
-	w.fileFor("bob", bob, bobs)
-	w.fileFor("cy", cy, cys)
+	fileFor(w, "bob", bob, bobs)
+	fileFor(w, "cy", cy, cys)
 	w.Must("DELETE", "/v1/accounts/acme/members/"+bob, "")
 	if got := w.Must("GET", "/v1/accounts/acme/tree?subjects=true&live_keys=true", "").Items("assignment"); slices.Contains(got, bobs) || !slices.Contains(got, cys) {
 		t.Errorf("the budgets that can run out are %v, of which bob's is %s", got, bobs)
 	}
 	w.Must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`)
-	if got := w.Must("GET", RequestsPath+"?state=pending", "").Items("id"); !slices.Equal(got, []string{"req_cy"}) {
+	if got := w.Must("GET", admintest.RequestsPath+"?state=pending", "").Items("id"); !slices.Equal(got, []string{"req_cy"}) {
 		t.Errorf("pending are %v", got)
 	}
-	WantStatus(t, "an approval", w.Call(w.Root, "POST", RequestsPath+"/req_bob/approve", ""), 409)
+	admintest.WantStatus(t, "an approval", w.Call(w.Root, "POST", admintest.RequestsPath+"/req_bob/approve", ""), 409)
 }
 
 func TestSpendByKeyNamesThePersonBehindEachLogin(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	for _, name := range []string{"bob", "cy"} {
 		w.Colleague(name, "search")
 		w.Event(name, "gpt", "key_"+name, "search", "eng", "acme")
 	}
 	var owners []string
-	for _, item := range Decoded[client.Top](t, w.Must("GET", "/v1/accounts/acme/usage/top?group_by=key", "").Body).Items {
+	for _, item := range admintest.Decoded[client.Top](t, w.Must("GET", "/v1/accounts/acme/usage/top?group_by=key", "").Body).Items {
 		owners = append(owners, item.Owner+" "+item.Name)
 	}
 	if want := []string{"bob Sign-in", "cy Sign-in"}; !slices.Equal(owners, want) {
@@ -128,7 +130,7 @@ func TestSpendByKeyNamesThePersonBehindEachLogin(t *testing.T) {
 	}
 	w.Must("PUT", "/v1/accounts/acme/roles/mapper", `{"tier":"project","permissions":["entity:read"]}`)
 	for role, want := range map[string]string{people.ProjectAdmin: "bob", "mapper": ""} {
-		names := Decoded[client.List[client.Name]](t, w.Call(w.Holding(role, "search"), "POST", "/v1/accounts/acme/names", `{"ids":["key_bob"]}`).Body).Items
+		names := admintest.Decoded[client.List[client.Name]](t, w.Call(w.Holding(role, "search"), "POST", "/v1/accounts/acme/names", `{"ids":["key_bob"]}`).Body).Items
 		if len(names) != 1 || names[0].Owner != want {
 			t.Errorf("%s gets %+v, want the owner %q", role, names, want)
 		}
@@ -136,14 +138,14 @@ func TestSpendByKeyNamesThePersonBehindEachLogin(t *testing.T) {
 }
 
 func TestTheKeyOfARunThatHasEndedStillNamesItsMember(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Colleague("bob", "search")
-	w.Apply(access.Body(access.MakeChild{ID: "key_run", Name: "run sh", Digest: TokenDigest("run"), Trusted: &access.TrustedParent{
+	w.Apply(access.Body(access.MakeChild{ID: "key_run", Name: "run sh", Digest: api.TokenDigest("run"), Trusted: &access.TrustedParent{
 		Account: "acme", Key: "key_bob", Until: time.Now().Add(time.Hour).UnixMilli(),
 	}}))
 	expect := func(want string) {
 		t.Helper()
-		names := Decoded[client.List[client.Name]](t, w.Must("POST", "/v1/accounts/acme/names", `{"ids":["key_run"]}`).Body).Items
+		names := admintest.Decoded[client.List[client.Name]](t, w.Must("POST", "/v1/accounts/acme/names", `{"ids":["key_run"]}`).Body).Items
 		if len(names) != 1 || names[0].Owner+" "+names[0].Name != want {
 			t.Errorf("the key is %+v, want %s", names, want)
 		}
@@ -162,7 +164,7 @@ func TestTheKeyOfARunThatHasEndedStillNamesItsMember(t *testing.T) {
 }
 
 func TestAMemberSeesTheModelsThatTheyMayUseAtTheirProvidersPrices(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	bob, _ := w.Colleague("bob", "search")
 	w.Must("PUT", "/v1/prices", `{
 		"big":{"litellm_provider":"openai","input_cost_per_token":2e-6,"output_cost_per_token":8e-6},
@@ -176,7 +178,7 @@ func TestAMemberSeesTheModelsThatTheyMayUseAtTheirProvidersPrices(t *testing.T) 
 	w.Must("PUT", "/v1/accounts/acme/policies/cheap", `{"models":{"block":["*-pro"]}}`)
 	w.Must("PUT", "/v1/accounts/acme/policies/cheap/bindings", `{"entities":["eng"]}`)
 	var got []string
-	for _, m := range Decoded[client.Activity](t, w.Must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body).Models.Items {
+	for _, m := range admintest.Decoded[client.Activity](t, w.Must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body).Models.Items {
 		if m.Input == nil {
 			got = append(got, m.Model+" "+m.Path)
 		} else {
@@ -191,10 +193,10 @@ func TestAMemberSeesTheModelsThatTheyMayUseAtTheirProvidersPrices(t *testing.T) 
 
 // The console's own test opens these pages in a browser.
 func TestEveryPermissionOpensAPageWhereItCounts(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	menusOf := func(p people.Permission, tier, entity string) []string {
 		w.Must("PUT", "/v1/accounts/acme/roles/at-"+tier, fmt.Sprintf(`{"tier":%q,"permissions":[%q]}`, tier, p))
-		return Decoded[client.Me](t, w.Call(w.Ada("at-"+tier, entity), "GET", "/v1/me", "").Body).Accounts[0].Menus
+		return admintest.Decoded[client.Me](t, w.Call(w.Ada("at-"+tier, entity), "GET", "/v1/me", "").Body).Accounts[0].Menus
 	}
 	for _, p := range people.Permissions {
 		if menus := menusOf(p, "account", "acme"); len(menus) == 0 && p != "entity:read" { // it only names places for other permissions

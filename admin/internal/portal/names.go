@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -8,15 +8,17 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/members"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) nameRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/names", ID: "list-names", Tag: "entities", Reads: true,
-		Summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", Reach: OfAccount, Needs: AnyMember}, a.listNames)
+func (a *Handlers) nameRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/names", ID: "list-names", Tag: "entities", Reads: true,
+		Summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", Reach: api.OfAccount, Needs: api.AnyMember}, a.listNames)
 }
 
 type listNamesInput struct {
@@ -24,7 +26,7 @@ type listNamesInput struct {
 	Body    client.NamesQuery
 }
 
-func (a *API) listNames(ctx context.Context, in *listNamesInput) (*Response[client.List[client.Name]], error) {
+func (a *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Response[client.List[client.Name]], error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(in.Body.IDs)))
 	budgets := map[string]fsm.Assignment{} // they are read from the store, which no view may wait for
 	for _, id := range ids {
@@ -41,7 +43,7 @@ func (a *API) listNames(ctx context.Context, in *listNamesInput) (*Response[clie
 	if err != nil {
 		return nil, err
 	}
-	out := Response[client.List[client.Name]]{Body: client.List[client.Name]{Items: []client.Name{}}}
+	out := api.Response[client.List[client.Name]]{Body: client.List[client.Name]{Items: []client.Name{}}}
 	out.Index, err = a.View(func(v *fsm.View) error {
 		n := newNamer(ctx, v, in.Account)
 		for _, id := range ids {
@@ -52,14 +54,14 @@ func (a *API) listNames(ctx context.Context, in *listNamesInput) (*Response[clie
 				name = cmp.Or(n.entity(cmp.Or(tops[id], id)), n.member(ctx, id), n.token(id))
 			}
 			if name.Kind == "key" && n.readsCalls(cmp.Or(tops[id], id)) {
-				name.Owner = KeyOwnerName(ctx, v, in.Account, cmp.Or(tops[id], id))
+				name.Owner = api.KeyOwnerName(ctx, v, in.Account, cmp.Or(tops[id], id))
 			}
 			if name.Kind != "" {
 				name.ID = id
 				out.Body.Items = append(out.Body.Items, name)
 			}
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	return &out, err
 }
@@ -68,14 +70,14 @@ func (a *API) listNames(ctx context.Context, in *listNamesInput) (*Response[clie
 type namer struct {
 	v       *fsm.View
 	account string
-	who     Identity
+	who     api.Identity
 	reads   func(entity string) bool // nil: all of the account
 	places  []string                 // where the caller has any permission
 	audits  bool                     // the caller reads the audit trail, which names everybody
 }
 
 func newNamer(ctx context.Context, v *fsm.View, account string) *namer {
-	n := &namer{v: v, account: account, who: Caller(ctx), reads: Sees(ctx, v, account, "entity:read"), audits: Sees(ctx, v, account, "audit:read") == nil}
+	n := &namer{v: v, account: account, who: api.Caller(ctx), reads: api.Sees(ctx, v, account, "entity:read"), audits: api.Sees(ctx, v, account, "audit:read") == nil}
 	if rights := n.who.In(account); n.reads != nil && rights != nil {
 		for _, p := range people.Permissions {
 			n.places = append(n.places, people.Of(v).Places(v, rights, p)...)
@@ -99,7 +101,7 @@ func (n *namer) entity(id string) client.Name {
 	if key != nil {
 		return client.Name{Kind: "key", Name: cmp.Or(key.Name, id)}
 	}
-	return client.Name{Kind: "entity", Name: EntityName(n.v, n.account, id)}
+	return client.Name{Kind: "entity", Name: api.EntityName(n.v, n.account, id)}
 }
 
 // readsCalls reports whether the caller may read a key's calls, which name its member.
@@ -113,7 +115,7 @@ func (n *namer) budget(x *fsm.Assignment) client.Name {
 	if holder.Kind == "" {
 		return holder
 	}
-	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: WireCadence(x.Cadence).Period()}
+	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: api.WireCadence(x.Cadence).Period()}
 	name.Subject, _, _ = strings.Cut(x.Subject, ":") // the value may be none of the caller's business
 	if len(x.Models) > 0 {
 		name.Models = new([]string(x.Models))
@@ -133,7 +135,7 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 	if m == nil {
 		return client.Name{}
 	}
-	if _, seen := MemberSeen(ctx, n.v, m); !seen && !n.audits {
+	if _, seen := members.MemberSeen(ctx, n.v, m); !seen && !n.audits {
 		return client.Name{}
 	}
 	p := s.Person(m.Person)
@@ -150,7 +152,7 @@ func (n *namer) token(id string) client.Name {
 
 // topsOfEnded maps each of the ids that was a child key, and has ended, to the key at its top. Logins and runs end
 // all the time, and the ledger and refusals still name them. It reads the store, so call it outside a view.
-func (a *API) topsOfEnded(account string, ids []string) (map[string]string, error) {
+func (a *Handlers) topsOfEnded(account string, ids []string) (map[string]string, error) {
 	var unknown []string
 	a.Machine().View(func(v *fsm.View) {
 		for _, id := range ids {

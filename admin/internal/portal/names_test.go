@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"encoding/json"
@@ -7,12 +7,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestEverybodyGetsTheNamesOfTheirPart(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"eng","type":"org","name":"Engineering"}]}`)
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":9,"cadence":"day"}]}`)
 	w.Must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","name":"Ada","roles":[{"role":"member","entity":"search"}]}`)
@@ -28,7 +29,7 @@ func TestEverybodyGetsTheNamesOfTheirPart(t *testing.T) {
 		"the root token":  {w.Root, "member Ada, entity alice, budget quagga, budget Engineering, entity Engineering, key quagga, key laptop, member quagga, token quagga, entity quagga"},
 	} {
 		var list client.List[client.Name]
-		Decode(t, w.Call(c.token, "POST", "/v1/accounts/acme/names", string(body)), &list)
+		admintest.Decode(t, w.Call(c.token, "POST", "/v1/accounts/acme/names", string(body)), &list)
 		got, want := map[string]int{}, map[string]int{}
 		for _, n := range list.Items {
 			got[n.Kind+" "+n.Name]++

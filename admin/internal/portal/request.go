@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
@@ -14,20 +16,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
-func (a *API) requestRoutes() {
+func (a *Handlers) requestRoutes() {
 	const path, one = "/v1/accounts/{account}/requests", "/v1/accounts/{account}/requests/{id}"
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "create-request", Tag: "budgets",
-		Summary: "Request a temporary raise of a budget; an API key authenticates with its own secret", Reach: OfAccount, Needs: people.Write("request"), At: InHandler, Keys: true}, a.createRequest)
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-requests", Tag: "budgets",
-		Summary: "List the requests that the caller made or can approve, oldest first", Reach: OfAccount, Needs: people.Read("request"), Own: people.Write("request"), At: InHandler, Keys: true}, a.listRequests)
-	Handle(a, Route{Method: http.MethodGet, Path: one + "/spend", ID: "get-request-spend", Tag: "budgets",
-		Summary: "What the holder of a request's budget has spent today and this month, by model; for those who may decide it, or read that ledger", Reach: OfAccount, Needs: people.Read("request"), At: InHandler}, a.getRequestSpend)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/approve", ID: "approve-request", Tag: "budgets",
-		Summary: "Approve a request, optionally with another amount or end; it takes effect when the call returns", Reach: OfAccount, Needs: people.RequestApprove, At: InHandler}, a.approveRequest)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/deny", ID: "deny-request", Tag: "budgets",
-		Summary: "Deny a request", Reach: OfAccount, Needs: people.RequestApprove, At: InHandler}, a.denyRequest)
-	Handle(a, Route{Method: http.MethodPost, Path: one + "/withdraw", ID: "withdraw-request", Tag: "budgets",
-		Summary: "Withdraw your own request", Reach: OfAccount, Needs: people.Write("request"), At: InHandler, Keys: true}, a.withdrawRequest)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-request", Tag: "budgets",
+		Summary: "Request a temporary raise of a budget; an API key authenticates with its own secret", Reach: api.OfAccount, Needs: people.Write("request"), At: api.InHandler, Keys: true}, a.createRequest)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-requests", Tag: "budgets",
+		Summary: "List the requests that the caller made or can approve, oldest first", Reach: api.OfAccount, Needs: people.Read("request"), Own: people.Write("request"), At: api.InHandler, Keys: true}, a.listRequests)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one + "/spend", ID: "get-request-spend", Tag: "budgets",
+		Summary: "What the holder of a request's budget has spent today and this month, by model; for those who may decide it, or read that ledger", Reach: api.OfAccount, Needs: people.Read("request"), At: api.InHandler}, a.getRequestSpend)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/approve", ID: "approve-request", Tag: "budgets",
+		Summary: "Approve a request, optionally with another amount or end; it takes effect when the call returns", Reach: api.OfAccount, Needs: people.RequestApprove, At: api.InHandler}, a.approveRequest)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/deny", ID: "deny-request", Tag: "budgets",
+		Summary: "Deny a request", Reach: api.OfAccount, Needs: people.RequestApprove, At: api.InHandler}, a.denyRequest)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/withdraw", ID: "withdraw-request", Tag: "budgets",
+		Summary: "Withdraw your own request", Reach: api.OfAccount, Needs: people.Write("request"), At: api.InHandler, Keys: true}, a.withdrawRequest)
 }
 
 type createRequestInput struct {
@@ -35,10 +37,10 @@ type createRequestInput struct {
 	Body    client.Request
 }
 
-func (a *API) createRequest(ctx context.Context, in *createRequestInput) (*Response[client.Request], error) {
+func (a *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
-	if key := Caller(ctx).Key(); key != nil && key.Parent != "" {
-		return nil, Forbidden("a child key cannot request more; send the request with its top-level parent key")
+	if key := api.Caller(ctx).Key(); key != nil && key.Parent != "" {
+		return nil, api.Forbidden("a child key cannot request more; send the request with its top-level parent key")
 	}
 	budget, err := a.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
@@ -48,11 +50,11 @@ func (a *API) createRequest(ctx context.Context, in *createRequestInput) (*Respo
 	if of := in.Body.Refusal; amount == 0 && of != nil {
 		amount = of.Used + of.Reserved + of.Requested - of.Limit // what was missing
 	}
-	until, err := RaiseEnd(budget, in.Body.Until)
+	until, err := budgets.RaiseEnd(budget, in.Body.Until)
 	if err != nil {
 		return nil, err
 	}
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	x := request.Request{
 		ID: request.IDPrefix + ulid.Make().String(), Account: in.Account, Assignment: budget.ID, Number: budget.Num,
 		Amount: amount, Until: until, Reason: in.Body.Reason, By: who.Actor().ID, ByType: who.Actor().Type,
@@ -68,11 +70,11 @@ func (a *API) createRequest(ctx context.Context, in *createRequestInput) (*Respo
 
 // askedFor returns the budget that a request is about, if the caller may ask for more of it. He may if
 // it is where he may ask, or above that: what stops him usually lies above.
-func (a *API) askedFor(ctx context.Context, account string, x *client.Request) (*fsm.Assignment, error) {
+func (a *Handlers) askedFor(ctx context.Context, account string, x *client.Request) (*fsm.Assignment, error) {
 	id := x.Assignment
 	if of := x.Refusal; of != nil {
 		if id != "" {
-			return nil, InvalidField("refusal", "or assignment: name one of the two, and not both")
+			return nil, api.InvalidField("refusal", "or assignment: name one of the two, and not both")
 		}
 		if id = of.Assignment; id == "" {
 			a.Machine().View(func(v *fsm.View) {
@@ -83,27 +85,27 @@ func (a *API) askedFor(ctx context.Context, account string, x *client.Request) (
 		}
 	}
 	if id == "" {
-		return nil, InvalidField("assignment", "is required: the id of the budget (asg_…); or send refusal, the denied_by of a refused call")
+		return nil, api.InvalidField("assignment", "is required: the id of the budget (asg_…); or send refusal, the denied_by of a refused call")
 	}
-	if strings.HasPrefix(id, DuePrefix) {
+	if strings.HasPrefix(id, api.DuePrefix) {
 		var err error
 		if id, err = a.dueBudget(ctx, account, id); err != nil {
 			return nil, err
 		}
 	}
-	who := Caller(ctx)
-	found, err := a.Assignment(account, id)
+	who := api.Caller(ctx)
+	found, err := a.budgets.Assignment(account, id)
 	if err == nil && who.Token() == nil {
 		a.Machine().View(func(v *fsm.View) {
 			rights := who.In(account)
 			if anothersBudget(v, &who, &found) {
-				err = NotFound("no budget %q in account %q", id, account)
+				err = api.NotFound("no budget %q in account %q", id, account)
 			} else if who.Key() != nil {
 				if !v.Within(account, who.Key().ID, found.Entity) {
-					err = NotFound("no budget %q in account %q", id, account)
+					err = api.NotFound("no budget %q in account %q", id, account)
 				}
 			} else if !people.Of(v).Meets(v, rights, people.Write("request"), found.Entity) {
-				err = NotFound("no budget %q in account %q", id, account)
+				err = api.NotFound("no budget %q in account %q", id, account)
 			}
 		})
 	}
@@ -122,12 +124,12 @@ type listRequestsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *API) listRequests(ctx context.Context, in *listRequestsInput) (*Response[client.List[client.Request]], error) {
-	who, at := Caller(ctx), Now()
+func (a *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*api.Response[client.List[client.Request]], error) {
+	who, at := api.Caller(ctx), api.Now()
 	var overtaken map[string]bool
 	index, err := a.View(func(v *fsm.View) error {
 		overtaken = request.Of(v).Overtaken(v, in.Account, at)
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
@@ -152,7 +154,7 @@ func (a *API) listRequests(ctx context.Context, in *listRequestsInput) (*Respons
 	if who.Key() != nil {
 		items, next, err = list(in.After, in.Limit)
 	} else {
-		items, next, err = ListPart(ctx, a, in.Account, people.Read("request"), in.After, in.Limit,
+		items, next, err = api.ListPart(ctx, a.API, in.Account, people.Read("request"), in.After, in.Limit,
 			func(v *fsm.View, x *request.Request, may func(string) bool) bool {
 				return own(x) || may(x.Entity) || x.DecidedBy == who.Actor().ID || x.StatusAt(at) == request.Pending && request.AuthorityOf(v, who.In(in.Account), x).Decides()
 			}, list)
@@ -160,8 +162,8 @@ func (a *API) listRequests(ctx context.Context, in *listRequestsInput) (*Respons
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.List[client.Request]]{Index: index}
-	a.Machine().View(func(v *fsm.View) { out.Body = ListOf(items, next, newReviewer(ctx, v, in.Account).wire) })
+	out := &api.Response[client.List[client.Request]]{Index: index}
+	a.Machine().View(func(v *fsm.View) { out.Body = api.ListOf(items, next, newReviewer(ctx, v, in.Account).wire) })
 	return out, nil
 }
 
@@ -170,13 +172,13 @@ type requestInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *API) readRequest(ctx context.Context, account, id string) (*Response[client.Request], error) {
-	var out Response[client.Request]
+func (a *Handlers) readRequest(ctx context.Context, account, id string) (*api.Response[client.Request], error) {
+	var out api.Response[client.Request]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		x := request.Of(v).Request(account, id)
 		if x == nil {
-			return GoneAgain("request", id)
+			return api.GoneAgain("request", id)
 		}
 		out.Body = newReviewer(ctx, v, account).wire(x)
 		return nil
@@ -186,9 +188,9 @@ func (a *API) readRequest(ctx context.Context, account, id string) (*Response[cl
 
 func wireRequest(x *request.Request) client.Request {
 	return client.Request{
-		ID: x.ID, Assignment: x.Assignment, Amount: x.Amount, Until: MomentOrNull(x.Until), Reason: x.Reason, Entity: x.Entity,
-		Capability: x.Capability, Limit: x.Limit, State: string(x.StatusAt(Now())), By: &client.Actor{Type: x.ByType, ID: x.By},
-		DecidedBy: x.DecidedBy, DecidedAt: MomentOrNull(x.DecidedAt), Answer: x.Answer, Raise: x.Raise, CreatedAt: MomentOrNull(x.CreatedAt),
+		ID: x.ID, Assignment: x.Assignment, Amount: x.Amount, Until: api.MomentOrNull(x.Until), Reason: x.Reason, Entity: x.Entity,
+		Capability: x.Capability, Limit: x.Limit, State: string(x.StatusAt(api.Now())), By: &client.Actor{Type: x.ByType, ID: x.By},
+		DecidedBy: x.DecidedBy, DecidedAt: api.MomentOrNull(x.DecidedAt), Answer: x.Answer, Raise: x.Raise, CreatedAt: api.MomentOrNull(x.CreatedAt),
 		ByCall: x.ByCall, Call: (*client.RefusedCall)(x.Call),
 	}
 }

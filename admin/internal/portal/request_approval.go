@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -18,8 +20,8 @@ type approveRequestInput struct {
 	Body    client.Approval
 }
 
-func (a *API) approveRequest(ctx context.Context, in *approveRequestInput) (*Response[client.Request], error) {
-	d := request.Decide{To: request.Approved, Raise: RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
+func (a *Handlers) approveRequest(ctx context.Context, in *approveRequestInput) (*api.Response[client.Request], error) {
+	d := request.Decide{To: request.Approved, Raise: budgets.RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
 	if in.Body.Until != nil {
 		d.Until = in.Body.Until.UnixMilli()
 	}
@@ -32,30 +34,30 @@ type denyRequestInput struct {
 	Body    client.Denied
 }
 
-func (a *API) denyRequest(ctx context.Context, in *denyRequestInput) (*Response[client.Request], error) {
+func (a *Handlers) denyRequest(ctx context.Context, in *denyRequestInput) (*api.Response[client.Request], error) {
 	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Denied, Answer: in.Body.Reason})
 }
 
-func (a *API) withdrawRequest(ctx context.Context, in *requestInput) (*Response[client.Request], error) {
+func (a *Handlers) withdrawRequest(ctx context.Context, in *requestInput) (*api.Response[client.Request], error) {
 	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
 }
 
 // decideRequest ends a pending request. An approver decides it, or its requester withdraws it.
-func (a *API) decideRequest(ctx context.Context, account, id string, d request.Decide) (*Response[client.Request], error) {
+func (a *Handlers) decideRequest(ctx context.Context, account, id string, d request.Decide) (*api.Response[client.Request], error) {
 	var x *request.Request
 	if _, err := a.View(func(v *fsm.View) error {
 		x = request.Of(v).Request(account, id)
-		return MustHaveAccount(v, account)
+		return api.MustHaveAccount(v, account)
 	}); err != nil {
 		return nil, err
 	}
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	var err error
 	switch {
 	case x != nil && x.AskedBy(who.Actor().ID) && who.Is(who.Actor().ID): // the command says what he may do with his own
 		who.MarkJudged()
 	case x == nil || who.Key() != nil || d.To == request.Withdrawn && who.Token() == nil:
-		return nil, NotFound("no request %q in account %q", id, account)
+		return nil, api.NotFound("no request %q in account %q", id, account)
 	default:
 		var lead bool
 		a.Machine().View(func(v *fsm.View) {
@@ -89,9 +91,9 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		format := func(n int64) string {
 			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
 		}
-		return d, Forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
+		return d, api.Forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
 	}
-	_, end := v.AssignmentByNum(x.Number).Cadence.Period(Now())
+	_, end := v.AssignmentByNum(x.Number).Cadence.Period(api.Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)
 	return d, nil
 }

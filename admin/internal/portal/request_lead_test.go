@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -14,48 +15,48 @@ import (
 )
 
 func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	lead, asker := w.Ada(people.ProjectAdmin, "search"), w.Token(fsm.RoleAdmin, "acme")
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	_, bob := w.Colleague("bob", "search")
 	zedID, zed := w.Colleague("zed", "zebra")
 	ask := func(budget string, amount int) string {
 		until := time.Now().AddDate(0, 1, 0).Format(time.RFC3339)
-		return RequestsPath + "/" + w.Call(asker, "POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":%d,"until":%q}`, budget, amount, until)).JSON["id"].(string)
+		return admintest.RequestsPath + "/" + w.Call(asker, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":%d,"until":%q}`, budget, amount, until)).JSON["id"].(string)
 	}
 	first, other := ask(bob, 8), ask(zed, 1)
-	WantStatus(t, "without an approval limit", w.Call(lead, "POST", first+"/approve", ""), 403)
+	admintest.WantStatus(t, "without an approval limit", w.Call(lead, "POST", first+"/approve", ""), 403)
 
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(EachMember, "{", `{"approval_limits":{"usd":10},`, 1))
-	seen := Decoded[client.List[client.Request]](t, w.Call(lead, "GET", RequestsPath+"?order=desc", "").Body).Items
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(admintest.EachMember, "{", `{"approval_limits":{"usd":10},`, 1))
+	seen := admintest.Decoded[client.List[client.Request]](t, w.Call(lead, "GET", admintest.RequestsPath+"?order=desc", "").Body).Items
 	if len(seen) != 1 || !seen[0].Review.MayDecide || seen[0].Review.ApprovalLimit != 10 {
 		t.Fatalf("the lead sees %+v", seen)
 	}
-	WantStatus(t, "another project's member", w.Call(lead, "POST", other+"/approve", ""), 403)
+	admintest.WantStatus(t, "another project's member", w.Call(lead, "POST", other+"/approve", ""), 403)
 	w.Must("PUT", "/v1/accounts/acme/members/"+zedID+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
-	WantStatus(t, "a member who has no key in the lead's project", w.Call(lead, "POST", other+"/approve", ""), 403)
-	WantStatus(t, "more than the limit", w.Call(lead, "POST", first+"/approve", `{"amount":11}`), 403)
-	WantStatus(t, "within it", w.Call(lead, "POST", first+"/approve", ""), 200)
-	raises := Decoded[client.List[client.Raise]](t, w.Must("GET", "/v1/accounts/acme/assignments/"+bob+"/raises", "").Body).Items
+	admintest.WantStatus(t, "a member who has no key in the lead's project", w.Call(lead, "POST", other+"/approve", ""), 403)
+	admintest.WantStatus(t, "more than the limit", w.Call(lead, "POST", first+"/approve", `{"amount":11}`), 403)
+	admintest.WantStatus(t, "within it", w.Call(lead, "POST", first+"/approve", ""), 200)
+	raises := admintest.Decoded[client.List[client.Raise]](t, w.Must("GET", "/v1/accounts/acme/assignments/"+bob+"/raises", "").Body).Items
 	if len(raises) != 1 || time.Until(*raises[0].Until) > 24*time.Hour {
 		t.Errorf("a lead's raise outlasts the period: %+v", raises)
 	}
 	w.Must("POST", "/v1/accounts/acme/assignments/"+bob+"/raises", `{"amount":-5}`)
 	second := ask(bob, 8)
-	WantStatus(t, "more than the period has left", w.Call(lead, "POST", second+"/approve", `{"amount":3}`), 403)
-	WantStatus(t, "what it has left", w.Call(lead, "POST", second+"/approve", `{"amount":2}`), 200)
-	WantStatus(t, "once that is gone", w.Call(lead, "POST", ask(bob, 1)+"/deny", ""), 403)
+	admintest.WantStatus(t, "more than the period has left", w.Call(lead, "POST", second+"/approve", `{"amount":3}`), 403)
+	admintest.WantStatus(t, "what it has left", w.Call(lead, "POST", second+"/approve", `{"amount":2}`), 200)
+	admintest.WantStatus(t, "once that is gone", w.Call(lead, "POST", ask(bob, 1)+"/deny", ""), 403)
 
 	for _, wrong := range []string{`"approval_limits":{"tokens":1},`, `"approval_limits":{"usd":0},`} {
-		if r := w.Call(asker, "PUT", "/v1/accounts/acme/defaults/each", strings.Replace(EachMember, "{", "{"+wrong, 1)); r.Status/100 != 4 || !strings.Contains(string(r.Body), "approval_limits.") {
+		if r := w.Call(asker, "PUT", "/v1/accounts/acme/defaults/each", strings.Replace(admintest.EachMember, "{", "{"+wrong, 1)); r.Status/100 != 4 || !strings.Contains(string(r.Body), "approval_limits.") {
 			t.Errorf("%s: %d %s", wrong, r.Status, r.Body)
 		}
 	}
 }
 
 func TestARequestOfWaitingCallsEndsWithItsLimitOrItsWithdrawal(t *testing.T) {
-	w := NewWalk(t)
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	bob, id := w.Colleague("bob", "search")
 	budget, _ := w.Machine.Assignment("acme", id)
 	file := func(name, key string, limit int64) {
@@ -66,11 +67,11 @@ func TestARequestOfWaitingCallsEndsWithItsLimitOrItsWithdrawal(t *testing.T) {
 	}
 	expect := func(pending string, expired ...string) {
 		t.Helper()
-		home := Decoded[client.Activity](t, w.Must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body).Pending
-		if got := w.Must("GET", RequestsPath+"?state=pending&limit=1", "").Items("id"); !slices.Equal(got, []string{pending}) || len(home) != 1 || home[0].ID != pending {
+		home := admintest.Decoded[client.Activity](t, w.Must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body).Pending
+		if got := w.Must("GET", admintest.RequestsPath+"?state=pending&limit=1", "").Items("id"); !slices.Equal(got, []string{pending}) || len(home) != 1 || home[0].ID != pending {
 			t.Errorf("pending are %v, and on the member's page %+v; want %s", got, home, pending)
 		}
-		if got := w.Must("GET", RequestsPath+"?state=expired", "").Items("id"); !slices.Equal(got, expired) {
+		if got := w.Must("GET", admintest.RequestsPath+"?state=expired", "").Items("id"); !slices.Equal(got, expired) {
 			t.Errorf("expired are %v, want %v", got, expired)
 		}
 	}
@@ -86,30 +87,30 @@ func TestARequestOfWaitingCallsEndsWithItsLimitOrItsWithdrawal(t *testing.T) {
 }
 
 func TestAPersonsActivityIsForThemAndForWhoReadsAllTheirPlaces(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	lead := w.Ada(people.ProjectAdmin, "search")
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	bob, _ := w.Colleague("bob", "search")
 	zed, _ := w.Colleague("zed", "zebra")
 	w.Spent("bob@acme.test", "large", 7, 2)
 	w.Spent("bob@acme.test", "small", 3, 0)
 	w.Spent("zed@acme.test", "small", 5, 0)
-	got := Decoded[client.Activity](t, w.Call(lead, "GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body)
+	got := admintest.Decoded[client.Activity](t, w.Call(lead, "GET", "/v1/accounts/acme/members/"+bob+"/activity", "").Body)
 	if got.Month.Total.Usage["usd"] != 10 || len(got.Month.Series) != 2 || got.Spend.Today["usd"] != 3 || len(got.Calls) != 2 || got.Calls[0].Model != "small" {
 		t.Errorf("%+v", got)
 	}
-	WantStatus(t, "of another project's member", w.Call(lead, "GET", "/v1/accounts/acme/members/"+zed+"/activity", ""), 404)
+	admintest.WantStatus(t, "of another project's member", w.Call(lead, "GET", "/v1/accounts/acme/members/"+zed+"/activity", ""), 404)
 	plain := w.Ada(people.Ordinary, "search")
-	WantStatus(t, "of a colleague", w.Call(plain, "GET", "/v1/accounts/acme/members/"+bob+"/activity", ""), 404)
-	WantStatus(t, "their own", w.Call(plain, "GET", "/v1/accounts/acme/members/mem_test/activity", ""), 200)
+	admintest.WantStatus(t, "of a colleague", w.Call(plain, "GET", "/v1/accounts/acme/members/"+bob+"/activity", ""), 404)
+	admintest.WantStatus(t, "their own", w.Call(plain, "GET", "/v1/accounts/acme/members/mem_test/activity", ""), 200)
 	if found := w.Must("GET", "/v1/accounts/acme/members?search=BOB@", "").Items("id"); !slices.Equal(found, []string{bob}) {
 		t.Errorf("the search finds %v", found)
 	}
 }
 
 func TestMembersBudgetsRankWithTheRestAndEndedKeysDoNot(t *testing.T) {
-	w := NewWalk(t)
-	w.Must("PUT", "/v1/accounts/acme/defaults/each", EachMember)
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/accounts/acme/defaults/each", admintest.EachMember)
 	_, id := w.Colleague("bob", "search")
 	budget, _ := w.Machine.Assignment("acme", id)
 	w.Settle("nearly", budget, 19)
@@ -125,13 +126,13 @@ func TestMembersBudgetsRankWithTheRestAndEndedKeysDoNot(t *testing.T) {
 }
 
 func TestATeamHasMembersWhoseKeysAreItsOwn(t *testing.T) {
-	w := NewWalk(t)
+	w := admintest.NewWalk(t)
 	w.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ranking","type":"team","parent":"search"},{"id":"crawl","type":"team","parent":"search"}]}`)
 	w.Ada(people.Ordinary, "search")
 	w.Must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"ranking"}]}`)
 	ada := w.Ada(people.Ordinary, "ranking")
 	for entity, want := range map[string]int{"ranking": 200, "crawl": 403, "search": 403} {
-		WantStatus(t, "a key for "+entity, w.Call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity)), want)
+		admintest.WantStatus(t, "a key for "+entity, w.Call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity)), want)
 	}
 }

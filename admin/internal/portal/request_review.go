@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"cmp"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -14,17 +16,17 @@ import (
 
 // dueBudget returns the id of the caller's budget that an id with DuePrefix stands for. It makes the
 // budget, as the first call would.
-func (a *API) dueBudget(ctx context.Context, account, due string) (string, error) {
-	who := Caller(ctx)
-	find := func() (found HeldBudget) {
+func (a *Handlers) dueBudget(ctx context.Context, account, due string) (string, error) {
+	who := api.Caller(ctx)
+	find := func() (found api.HeldBudget) {
 		a.Machine().View(func(v *fsm.View) {
-			var all []HeldBudget
+			var all []api.HeldBudget
 			if who.Key() != nil {
-				all = HeldByKey(v, who.Key())
+				all = api.HeldByKey(v, who.Key())
 			} else if h := homeOf(v, &who, account); h != nil {
 				all = slices.Concat(h.lists...)
 			}
-			if i := slices.IndexFunc(all, func(h HeldBudget) bool { return h.DueID() == due }); i >= 0 {
+			if i := slices.IndexFunc(all, func(h api.HeldBudget) bool { return h.DueID() == due }); i >= 0 {
 				found = all[i]
 			}
 		})
@@ -40,22 +42,22 @@ func (a *API) dueBudget(ctx context.Context, account, due string) (string, error
 	}
 	switch {
 	case h.Assignment == nil:
-		return "", NotFound("no budget %q in account %q", due, account)
+		return "", api.NotFound("no budget %q in account %q", due, account)
 	case h.ID == "":
-		return "", Conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
+		return "", api.Conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
 	}
 	return h.ID, nil
 }
 
 // anothersBudget reports whether a budget is that of a subject's value, and the caller has nothing to do
 // with that value. A key that is nobody's calls for any member and any subject.
-func anothersBudget(v *fsm.View, who *Identity, x *fsm.Assignment) bool {
+func anothersBudget(v *fsm.View, who *api.Identity, x *fsm.Assignment) bool {
 	member := who.Actor().ID
 	if who.Key() != nil {
 		member = who.Key().Member
 	}
-	owner := WireOwner(v, x.Account, member)
-	if owner == nil || !strings.HasPrefix(x.Subject, MemberPrefix) || x.Spender() == MemberAt(x.Entity, owner) {
+	owner := api.WireOwner(v, x.Account, member)
+	if owner == nil || !strings.HasPrefix(x.Subject, api.MemberPrefix) || x.Spender() == api.MemberAt(x.Entity, owner) {
 		return false
 	}
 	j := people.Of(v).Judge(v, who.In(x.Account), people.Read("assignment"), x.Entity)
@@ -65,14 +67,14 @@ func anothersBudget(v *fsm.View, who *Identity, x *fsm.Assignment) bool {
 // reviewer converts the requests of an account for one caller. Use it inside one view.
 type reviewer struct {
 	v          *fsm.View
-	who        Identity
+	who        api.Identity
 	account    string
 	candidates []*people.Member // who may approve somewhere
-	met        []HeldBudget     // the budgets of the caller's home; nil: not looked up yet
+	met        []api.HeldBudget // the budgets of the caller's home; nil: not looked up yet
 }
 
 func newReviewer(ctx context.Context, v *fsm.View, account string) *reviewer {
-	r := &reviewer{v: v, who: Caller(ctx), account: account}
+	r := &reviewer{v: v, who: api.Caller(ctx), account: account}
 	// An embedded view and a key that is nobody's are in the hands of outsiders.
 	if r.who.Actor().Type != fsm.ActorEmbed && (r.who.Key() == nil || r.who.Key().Member != "") {
 		r.candidates = people.Of(v).Holding(account, people.RequestApprove)
@@ -85,7 +87,7 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	budget := r.v.AssignmentByNum(x.Number)
 	out.BudgetName = r.budgetName(x, budget)
 	out.ByName, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
-	if out.State = string(x.StatusIn(r.v, Now())); out.State != string(request.Pending) {
+	if out.State = string(x.StatusIn(r.v, api.Now())); out.State != string(request.Pending) {
 		return out
 	}
 	mine := x.AskedBy(r.who.Actor().ID)
@@ -98,12 +100,12 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 		out.Review.MayRaise = true
 	}
 	for _, m := range request.Approvers(r.v, r.candidates, x) {
-		out.Review.Approvers = append(out.Review.Approvers, *WireOwner(r.v, r.account, m.ID))
+		out.Review.Approvers = append(out.Review.Approvers, *api.WireOwner(r.v, r.account, m.ID))
 	}
 	if budget != nil && !budget.Unlimited && (out.Review.MayDecide || r.reads(budget)) {
-		start, _ := budget.Cadence.Period(Now())
+		start, _ := budget.Cadence.Period(api.Now())
 		b := r.v.Budget(budget, start)
-		out.Review.Remaining, out.Review.RemainingAfter = new(Remaining(b.Limit, b.Used)), new(Remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
+		out.Review.Remaining, out.Review.RemainingAfter = new(budgets.Remaining(b.Limit, b.Used)), new(budgets.Remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
 		out.Review.Overage = max(0, b.Used-b.Limit)
 	}
 	return out
@@ -119,17 +121,17 @@ func (r *reviewer) reads(budget *fsm.Assignment) bool {
 		return true
 	}
 	if r.met == nil {
-		r.met = []HeldBudget{}
+		r.met = []api.HeldBudget{}
 		if h := homeOf(r.v, &r.who, r.account); h != nil {
 			r.met = append(r.met, slices.Concat(h.lists...)...)
 		}
 	}
-	return slices.ContainsFunc(r.met, func(h HeldBudget) bool { return h.ID == budget.ID })
+	return slices.ContainsFunc(r.met, func(h api.HeldBudget) bool { return h.ID == budget.ID })
 }
 
 func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string {
 	if budget != nil && budget.Subject != "" {
-		email, ok := strings.CutPrefix(budget.Subject, MemberPrefix)
+		email, ok := strings.CutPrefix(budget.Subject, api.MemberPrefix)
 		if !ok {
 			return budget.Subject
 		}
@@ -146,7 +148,7 @@ func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string
 
 // name returns what people call a member, a key or an access token, or "".
 func (r *reviewer) name(id string) string {
-	if name := MemberOrKeyName(r.v, r.account, id); name != "" {
+	if name := api.MemberOrKeyName(r.v, r.account, id); name != "" {
 		return name
 	}
 	if t := r.v.Token(id); t != nil && r.who.KnowsToken(t, r.account) {
@@ -156,19 +158,19 @@ func (r *reviewer) name(id string) string {
 }
 
 // pendingRequests lists the requests that the calls of the caller's key would wait for.
-func (a *API) pendingRequests(ctx context.Context, _ *Nothing) (*Response[items[client.PendingRequest]], error) {
-	key, out := Caller(ctx).Key(), new(Response[items[client.PendingRequest]])
+func (a *Handlers) pendingRequests(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.PendingRequest]], error) {
+	key, out := api.Caller(ctx).Key(), new(api.Response[items[client.PendingRequest]])
 	a.Machine().View(func(v *fsm.View) {
-		out.Index, out.Body.Items = v.Index(), pendingOf(ctx, v, key.Account, HeldByKey(v, key))
+		out.Index, out.Body.Items = v.Index(), pendingOf(ctx, v, key.Account, api.HeldByKey(v, key))
 	})
 	return out, nil
 }
 
 // pendingOf returns the undecided requests that calls have filed for some budgets.
-func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []HeldBudget) []client.PendingRequest {
+func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []api.HeldBudget) []client.PendingRequest {
 	all := []client.PendingRequest{}
 	for _, h := range budgets {
-		x := request.Of(v).Awaited(v, h.Assignment, "", "", Now())
+		x := request.Of(v).Awaited(v, h.Assignment, "", "", api.Now())
 		if x == nil || x.Status != request.Pending || !x.ByCall || slices.ContainsFunc(all, func(p client.PendingRequest) bool { return p.ID == x.ID }) {
 			continue
 		}
@@ -177,7 +179,7 @@ func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []HeldB
 			p.Call = (*client.RefusedCall)(x.Call)
 		}
 		for _, m := range request.Approvers(v, newReviewer(ctx, v, account).candidates, x) {
-			p.Approvers = append(p.Approvers, MemberOrKeyName(v, account, m.ID))
+			p.Approvers = append(p.Approvers, api.MemberOrKeyName(v, account, m.ID))
 		}
 		all = append(all, p)
 	}

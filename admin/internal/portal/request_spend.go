@@ -1,9 +1,11 @@
-package admin
+package portal
 
 import (
 	"context"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -15,23 +17,23 @@ const requestModels = 5
 
 // getRequestSpend shows what the holder of a request's budget has spent. Somebody who may decide the request sees that
 // without ledger:read, but only while it is pending.
-func (a *API) getRequestSpend(ctx context.Context, in *requestInput) (*Response[client.RequestSpend], error) {
-	who := Caller(ctx)
-	q := TopUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
+func (a *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.Response[client.RequestSpend], error) {
+	who := api.Caller(ctx)
+	q := ledger.TopUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
 	var zone string
 	index, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, in.Account); err != nil {
+		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
 		x := request.Of(v).Request(in.Account, in.ID)
 		if x == nil || v.AssignmentByNum(x.Number) == nil || !seesSpendOf(v, &who, x) {
-			return NotFound("no request %q in account %q whose spend you may read", Shown(in.ID), in.Account)
+			return api.NotFound("no request %q in account %q whose spend you may read", api.Shown(in.ID), in.Account)
 		}
 		budget := v.AssignmentByNum(x.Number)
 		if zone, q.Capability = v.Account(in.Account).Zone(), x.Capability; budget.Entity != in.Account {
 			q.Entity = budget.Entity
 		}
-		if email, ok := strings.CutPrefix(budget.Subject, MemberPrefix); ok {
+		if email, ok := strings.CutPrefix(budget.Subject, api.MemberPrefix); ok {
 			q.Member = email
 		} else {
 			q.Subject = budget.Subject
@@ -41,11 +43,11 @@ func (a *API) getRequestSpend(ctx context.Context, in *requestInput) (*Response[
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.RequestSpend]{Index: index}
+	out := &api.Response[client.RequestSpend]{Index: index}
 	for every, into := range map[fsm.Every]*client.Top{fsm.EveryDay: &out.Body.Today, fsm.EveryMonth: &out.Body.Month} {
-		from, to := fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(Now())
-		q.From, q.To = Moment(from), Moment(to)
-		top, err := a.TopUsage(ctx, &q)
+		from, to := fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
+		q.From, q.To = api.Moment(from), api.Moment(to)
+		top, err := a.ledger.TopUsage(ctx, &q)
 		if err != nil {
 			return nil, err
 		}
@@ -54,7 +56,7 @@ func (a *API) getRequestSpend(ctx context.Context, in *requestInput) (*Response[
 	return out, nil
 }
 
-func seesSpendOf(v *fsm.View, who *Identity, x *request.Request) bool {
+func seesSpendOf(v *fsm.View, who *api.Identity, x *request.Request) bool {
 	if who.Actor().Type == fsm.ActorEmbed { // it may be kept from dollars and models
 		return false
 	}
@@ -62,5 +64,5 @@ func seesSpendOf(v *fsm.View, who *Identity, x *request.Request) bool {
 	if j := people.Of(v).Judge(v, rights, people.Read("ledger"), x.Entity); j.Allowed() {
 		return true
 	}
-	return x.StatusIn(v, Now()) == request.Pending && !x.AskedBy(who.Actor().ID) && request.AuthorityOf(v, rights, x).Decides()
+	return x.StatusIn(v, api.Now()) == request.Pending && !x.AskedBy(who.Actor().ID) && request.AuthorityOf(v, rights, x).Decides()
 }

@@ -1,4 +1,4 @@
-package admin
+package portal
 
 import (
 	"fmt"
@@ -7,31 +7,32 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestARequestIsApprovedBySomebodyElseAndMakesARaise(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	lead, boss := p.Token(fsm.RoleAdmin, "acme"), p.Token(fsm.RoleAdmin, "acme")
 	budget := p.Assignment("team-a", "tokens").ID
-	made := p.Call(lead, "POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":5000,"reason":"launch week"}`, budget))
+	made := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":5000,"reason":"launch week"}`, budget))
 	id, _ := made.JSON["id"].(string)
 	if made.Status != 200 || !strings.HasPrefix(id, "req_") || made.JSON["state"] != "pending" || made.JSON["limit"] != 10000.0 || made.JSON["until"] == nil {
 		t.Fatalf("POST: %d %s", made.Status, made.Body)
 	}
-	if r := p.Call(lead, "POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)); r.Status != 409 || !strings.Contains(string(r.Body), id) {
+	if r := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)); r.Status != 409 || !strings.Contains(string(r.Body), id) {
 		t.Errorf("a second one: %d %s, want a 409 that names the first", r.Status, r.Body)
 	}
 	for _, what := range []string{"approve", "deny"} {
-		if r := p.Call(lead, "POST", RequestsPath+"/"+id+"/"+what, ""); r.Status != 409 {
+		if r := p.Call(lead, "POST", admintest.RequestsPath+"/"+id+"/"+what, ""); r.Status != 409 {
 			t.Errorf("%s one's own: %d %s", what, r.Status, r.Body)
 		}
 	}
-	if r := p.Call(boss, "POST", RequestsPath+"/"+id+"/withdraw", ""); r.Status != 409 {
+	if r := p.Call(boss, "POST", admintest.RequestsPath+"/"+id+"/withdraw", ""); r.Status != 409 {
 		t.Errorf("withdraw another's: %d %s", r.Status, r.Body)
 	}
-	done := p.Call(boss, "POST", RequestsPath+"/"+id+"/approve", `{"amount":3000}`)
+	done := p.Call(boss, "POST", admintest.RequestsPath+"/"+id+"/approve", `{"amount":3000}`)
 	if done.Status != 200 || done.JSON["state"] != "approved" || done.JSON["raise"] == nil || done.JSON["decided_by"] == nil {
 		t.Fatalf("approve: %d %s", done.Status, done.Body)
 	}
@@ -41,11 +42,11 @@ func TestARequestIsApprovedBySomebodyElseAndMakesARaise(t *testing.T) {
 	if r := p.Must("GET", "/v1/accounts/acme/assignments/"+budget+"/raises", ""); !slices.Equal(r.Items("request"), []string{id}) {
 		t.Errorf("raises: %s", r.Body)
 	}
-	if r := p.Call(boss, "POST", RequestsPath+"/"+id+"/deny", ""); r.Status != 409 {
+	if r := p.Call(boss, "POST", admintest.RequestsPath+"/"+id+"/deny", ""); r.Status != 409 {
 		t.Errorf("deny what is approved: %d %s", r.Status, r.Body)
 	}
 	for state, want := range map[string][]string{"?state=approved": {id}, "?state=pending": {}, "": {id}} {
-		if r := p.Must("GET", RequestsPath+state, ""); !slices.Equal(r.Items("id"), want) {
+		if r := p.Must("GET", admintest.RequestsPath+state, ""); !slices.Equal(r.Items("id"), want) {
 			t.Errorf("GET %s: %s", state, r.Body)
 		}
 	}
@@ -62,40 +63,40 @@ func TestARequestIsApprovedBySomebodyElseAndMakesARaise(t *testing.T) {
 }
 
 func TestARequestIsNotApprovedOnceTheBudgetHasChanged(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	lead := p.Token(fsm.RoleAdmin, "acme")
 	budget := p.Assignment("team-a", "tokens").ID
-	id := p.Call(lead, "POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":5000}`, budget)).JSON["id"].(string)
+	id := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":5000}`, budget)).JSON["id"].(string)
 	p.Must("POST", "/v1/accounts/acme/assignments/"+budget+"/raises", `{"amount":5000}`)
-	if r := p.Call(p.Root, "POST", RequestsPath+"/"+id+"/approve", ""); r.Status != 409 || !strings.Contains(string(r.Body), "15000") {
+	if r := p.Call(p.Root, "POST", admintest.RequestsPath+"/"+id+"/approve", ""); r.Status != 409 || !strings.Contains(string(r.Body), "15000") {
 		t.Errorf("approve: %d %s, want a 409 with the limits", r.Status, r.Body)
 	}
-	if r := p.Must("POST", RequestsPath+"/"+id+"/deny", `{"reason":"you have it"}`); r.JSON["state"] != "denied" || r.JSON["answer"] != "you have it" {
+	if r := p.Must("POST", admintest.RequestsPath+"/"+id+"/deny", `{"reason":"you have it"}`); r.JSON["state"] != "denied" || r.JSON["answer"] != "you have it" {
 		t.Errorf("deny: %s", r.Body)
 	}
-	if r := p.Call(lead, "POST", RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)); r.Status != 200 {
+	if r := p.Call(lead, "POST", admintest.RequestsPath, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)); r.Status != 200 {
 		t.Errorf("another one: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAnAPIKeyAsksForItsOwnChainAndForNothingElse(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	key := p.Must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice"}`)
 	secret := key.JSON["secret"].(string)
 	refusal := `{"refusal":{"entity":"team-a","type":"team","capability":"tokens","scope":[],"cadence":{"every":"month","timezone":"UTC"},
 		"limit":10000,"used":9000,"reserved":500,"requested":700,"resets_at":"2030-01-01T00:00:00Z"}}`
-	made := p.Call(secret, "POST", RequestsPath, refusal)
+	made := p.Call(secret, "POST", admintest.RequestsPath, refusal)
 	if made.Status != 200 || made.JSON["amount"] != 200.0 || made.JSON["assignment"] != p.Assignment("team-a", "tokens").ID {
 		t.Fatalf("POST: %d %s, want the 200 that were missing", made.Status, made.Body)
 	}
 	other := fmt.Sprintf(`{"assignment":%q,"amount":1,"until":"2099-01-01T00:00:00Z"}`, p.Assignment("team-b", "tokens").ID)
-	if r := p.Call(secret, "POST", RequestsPath, other); r.Status != 404 {
+	if r := p.Call(secret, "POST", admintest.RequestsPath, other); r.Status != 404 {
 		t.Errorf("for another team: %d %s", r.Status, r.Body)
 	}
-	p.Must("POST", RequestsPath, other)
-	if r := p.Call(secret, "GET", RequestsPath, ""); !slices.Equal(r.Items("id"), []string{made.JSON["id"].(string)}) {
+	p.Must("POST", admintest.RequestsPath, other)
+	if r := p.Call(secret, "GET", admintest.RequestsPath, ""); !slices.Equal(r.Items("id"), []string{made.JSON["id"].(string)}) {
 		t.Errorf("GET: %s, want its own alone", r.Body)
 	}
 	for _, path := range []string{"/v1/accounts/acme", "/v1/me", "/v1/accounts/acme/balances", "/v1/accounts"} {
@@ -103,17 +104,17 @@ func TestAnAPIKeyAsksForItsOwnChainAndForNothingElse(t *testing.T) {
 			t.Errorf("GET %s: %d %s", path, r.Status, r.Body)
 		}
 	}
-	if r := p.Call(secret, "POST", RequestsPath+"/"+made.JSON["id"].(string)+"/withdraw", ""); r.JSON["state"] != "withdrawn" {
+	if r := p.Call(secret, "POST", admintest.RequestsPath+"/"+made.JSON["id"].(string)+"/withdraw", ""); r.JSON["state"] != "withdrawn" {
 		t.Errorf("withdraw: %d %s", r.Status, r.Body)
 	}
 	p.Must("DELETE", "/v1/accounts/acme/keys/"+key.JSON["id"].(string), "")
-	if r := p.Call(secret, "GET", RequestsPath, ""); r.Status != 401 {
+	if r := p.Call(secret, "GET", admintest.RequestsPath, ""); r.Status != 401 {
 		t.Errorf("a revoked key: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestAnEmbeddedViewReadsItsEntityAndWritesBelowIt(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	maker := p.Token(fsm.RoleAdmin, "acme")
 	asked := time.Now().Truncate(time.Second)
@@ -152,7 +153,7 @@ func TestAnEmbeddedViewReadsItsEntityAndWritesBelowIt(t *testing.T) {
 }
 
 func TestSitesThatMayFrameTheEmbeddedView(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	if r := p.Must("PUT", "/v1/accounts/acme", `{"embed_origins":["https://app.example"]}`); fmt.Sprint(r.JSON["embed_origins"]) != "[https://app.example]" || r.JSON["name"] != "Acme" {
 		t.Errorf("PUT: %s", r.Body)
 	}

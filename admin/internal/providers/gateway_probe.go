@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -23,9 +24,9 @@ const (
 
 // The console may call no other origin than its own, so the control plane makes its test call. The route
 // needs account:write because the call may come from a node's address, which a policy might not expect.
-func (a *API) gatewayTestRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/gateway/test", ID: "test-gateway", Tag: "providers",
-		Summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", Reach: OfAccount, Needs: "account:write"}, a.testGateway)
+func (a *Handlers) gatewayTestRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/gateway/test", ID: "test-gateway", Tag: "providers",
+		Summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", Reach: api.OfAccount, Needs: "account:write"}, a.testGateway)
 }
 
 type testGatewayInput struct {
@@ -33,10 +34,10 @@ type testGatewayInput struct {
 	Body    client.GatewayTrial
 }
 
-func (a *API) testGateway(ctx context.Context, in *testGatewayInput) (*Response[client.GatewayTest], error) {
+func (a *Handlers) testGateway(ctx context.Context, in *testGatewayInput) (*api.Response[client.GatewayTest], error) {
 	index, err := a.View(func(v *fsm.View) error {
-		if who, ok := KeyCaller(v, in.Body.Key); !ok || who.In(in.Account) == nil {
-			return InvalidField("key", "is not an active API key of account %q", in.Account)
+		if who, ok := api.KeyCaller(v, in.Body.Key); !ok || who.In(in.Account) == nil {
+			return api.InvalidField("key", "is not an active API key of account %q", in.Account)
 		}
 		return nil
 	})
@@ -56,14 +57,14 @@ func (a *API) testGateway(ctx context.Context, in *testGatewayInput) (*Response[
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxTrialAnswer)) // the status says enough without it
-	return &Response[client.GatewayTest]{Index: index, Body: client.GatewayTest{
-		OK: resp.StatusCode == http.StatusOK, Status: resp.StatusCode, Code: resp.Header.Get(client.HeaderCode), Text: Shown(textOfReply(body)),
+	return &api.Response[client.GatewayTest]{Index: index, Body: client.GatewayTest{
+		OK: resp.StatusCode == http.StatusOK, Status: resp.StatusCode, Code: resp.Header.Get(client.HeaderCode), Text: api.Shown(textOfReply(body)),
 		Event: resp.Header.Get(client.HeaderEvent), CostUSD: resp.Header.Get(client.HeaderCost),
 	}}, nil
 }
 
 // callGateway calls the gateway that --gateway-url names, unless this node has one of its own.
-func (a *API) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
+func (a *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
 	path, limit := "/v1/chat/completions", "max_completion_tokens"
 	if t.API == "anthropic" {
 		path, limit = "/v1/messages", "max_tokens"
@@ -77,14 +78,14 @@ func (a *API) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Re
 		transport, base = http.DefaultTransport, a.Outside().GatewayURL // the operator's choice, so it may be private
 	}
 	if base == "" {
-		return nil, Conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
+		return nil, api.Conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, base+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	r.RemoteAddr = BrowserOf(ctx).Request().RemoteAddr
-	r.Header.Set("Content-Type", TypeJSON)
+	r.RemoteAddr = api.BrowserOf(ctx).Request().RemoteAddr
+	r.Header.Set("Content-Type", api.TypeJSON)
 	r.Header.Set("Authorization", "Bearer "+t.Key)
 	if t.API == "anthropic" {
 		r.Header.Set("Anthropic-Version", "2023-06-01")
@@ -93,9 +94,9 @@ func (a *API) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Re
 	if err == nil {
 		return resp, nil
 	}
-	p := Conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", a.Outside().GatewayURL)
+	p := api.Conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", a.Outside().GatewayURL)
 	if ctx.Err() != nil {
-		p = Conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
+		p = api.Conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
 	}
 	return nil, p.WithCause(err)
 }

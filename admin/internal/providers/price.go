@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"cmp"
@@ -10,19 +10,20 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-func (a *API) priceRoutes() {
+func (a *Handlers) priceRoutes() {
 	const path = "/v1/prices"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "get-prices", Tag: "prices",
-		Summary: "The imported prices: the version effective now, or another, and a list of all", Reach: OfAny, Needs: AnyMember}, a.getPrices)
-	Handle(a, Route{Method: http.MethodPut, Path: path, ID: "put-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
-		Summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", Reach: OfAll}, a.putPrices)
-	Handle(a, Route{Method: http.MethodPatch, Path: path, ID: "merge-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
-		Summary: "Merge a price map into the imported prices; the models that it does not name stay", Reach: OfAll}, a.mergePrices)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-prices", Tag: "prices",
+		Summary: "The imported prices: the version effective now, or another, and a list of all", Reach: api.OfAny, Needs: api.AnyMember}, a.getPrices)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
+		Summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", Reach: api.OfAll}, a.putPrices)
+	api.Handle(a.API, api.Route{Method: http.MethodPatch, Path: path, ID: "merge-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
+		Summary: "Merge a price map into the imported prices; the models that it does not name stay", Reach: api.OfAll}, a.mergePrices)
 	a.priceLayerRoutes()
 }
 
@@ -64,15 +65,15 @@ func effectiveAt(t time.Time) int64 {
 	return max(1, t.UnixMilli())
 }
 
-func (a *API) putPrices(ctx context.Context, in *putPricesInput) (*Response[client.StoredPrices], error) {
+func (a *Handlers) putPrices(ctx context.Context, in *putPricesInput) (*api.Response[client.StoredPrices], error) {
 	return a.importPrices(ctx, in, false)
 }
 
-func (a *API) mergePrices(ctx context.Context, in *putPricesInput) (*Response[client.StoredPrices], error) {
+func (a *Handlers) mergePrices(ctx context.Context, in *putPricesInput) (*api.Response[client.StoredPrices], error) {
 	return a.importPrices(ctx, in, true)
 }
 
-func (a *API) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*Response[client.StoredPrices], error) {
+func (a *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*api.Response[client.StoredPrices], error) {
 	m, err := fsm.ParsePrices(in.Body)
 	if err != nil {
 		return nil, err
@@ -100,7 +101,7 @@ func (a *API) importPrices(ctx context.Context, in *putPricesInput, merge bool) 
 	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := &Response[client.StoredPrices]{Index: a.Applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
+	out := &api.Response[client.StoredPrices]{Index: a.Applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
 	for i, ignored := range m.Ignored {
 		out.Body.Ignored[i] = client.IgnoredPrice(ignored)
 	}
@@ -143,8 +144,8 @@ func withoutPrice(entries []price.Entry, book *price.Book) []string {
 }
 
 // importedAt returns the version that is in force at a time, or now if that is 0, with its entries.
-func (a *API) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
-	a.Machine().View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, PriceTime(v))) })
+func (a *Handlers) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
+	a.Machine().View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, api.PriceTime(v))) })
 	if version.Version != 0 {
 		entries, err = a.Machine().PriceMap(version.Version)
 	}
@@ -159,16 +160,16 @@ type getPricesInput struct {
 	Model   string `query:"model" doc:"only the entry that prices this model; without version it may be from any layer"`
 }
 
-func (a *API) getPrices(_ context.Context, in *getPricesInput) (*Response[client.PriceBook], error) {
-	out := &Response[client.PriceBook]{}
+func (a *Handlers) getPrices(_ context.Context, in *getPricesInput) (*api.Response[client.PriceBook], error) {
+	out := &api.Response[client.PriceBook]{}
 	var version fsm.PriceVersion
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		all := v.PriceVersions()
-		version, _, _ = v.PricesAt(PriceTime(v))
+		version, _, _ = v.PricesAt(api.PriceTime(v))
 		if n := in.Version; n != 0 {
 			if n > uint64(len(all)) {
-				return NotFound("the price book has no version %d", n)
+				return api.NotFound("the price book has no version %d", n)
 			}
 			version = all[n-1]
 		}
@@ -200,24 +201,24 @@ func (a *API) getPrices(_ context.Context, in *getPricesInput) (*Response[client
 }
 
 // pricesOfModel returns the entry that has a model's price.
-func (a *API) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
+func (a *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
 	if in.Version != 0 {
 		book, err := a.Machine().PriceBook(version)
 		if m := priceOf(book, in.Model); m != nil || err != nil {
 			return m, err
 		}
-		return nil, NotFound("version %d of the price book has no model %q", version.Version, in.Model)
+		return nil, api.NotFound("version %d of the price book has no model %q", version.Version, in.Model)
 	}
 	book, err := a.BookAt(0)
 	if m := priceOf(book, in.Model); m != nil || err != nil {
 		return m, err
 	}
-	return nil, NotFound("the price book has no model %q; give it a price with: bursar prices set", in.Model)
+	return nil, api.NotFound("the price book has no model %q; give it a price with: bursar prices set", in.Model)
 }
 
 func wirePriceVersion(v fsm.PriceVersion) client.PriceVersion {
 	return client.PriceVersion{
-		Version: v.Version, EffectiveAt: MomentOrNull(v.EffectiveAt), CreatedAt: Moment(v.CreatedAt),
+		Version: v.Version, EffectiveAt: api.MomentOrNull(v.EffectiveAt), CreatedAt: api.Moment(v.CreatedAt),
 		Models: v.Models, Digest: hex.EncodeToString(v.Digest[:]),
 	}
 }

@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"context"
@@ -8,21 +8,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-func (a *API) priceLayerRoutes() {
+func (a *Handlers) priceLayerRoutes() {
 	const override = "/v1/prices/overrides/{model}"
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/prices/layers", ID: "get-price-layers", Tag: "prices",
-		Summary: "Summarize the price book's three sources: overrides, imported and built-in prices", Reach: OfAny, Needs: AnyMember}, a.getPriceLayers)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/prices/models", ID: "list-model-prices", Tag: "prices",
-		Summary: "List current prices by model, each with its source", Reach: OfAny, Needs: AnyMember}, a.listModelPrices)
-	Handle(a, Route{Method: http.MethodPut, Path: override, Rest: true, ID: "put-price-override", Tag: "prices",
-		Summary: "Set a model's prices, above the imported and built-in ones", Reach: OfAll}, a.putPriceOverride)
-	Handle(a, Route{Method: http.MethodDelete, Path: override, Rest: true, ID: "delete-price-override", Tag: "prices",
-		Summary: "Remove a model's override; the imported or built-in prices apply again", Reach: OfAll}, a.deletePriceOverride)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/prices/layers", ID: "get-price-layers", Tag: "prices",
+		Summary: "Summarize the price book's three sources: overrides, imported and built-in prices", Reach: api.OfAny, Needs: api.AnyMember}, a.getPriceLayers)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/prices/models", ID: "list-model-prices", Tag: "prices",
+		Summary: "List current prices by model, each with its source", Reach: api.OfAny, Needs: api.AnyMember}, a.listModelPrices)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: override, Rest: true, ID: "put-price-override", Tag: "prices",
+		Summary: "Set a model's prices, above the imported and built-in ones", Reach: api.OfAll}, a.putPriceOverride)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: override, Rest: true, ID: "delete-price-override", Tag: "prices",
+		Summary: "Remove a model's override; the imported or built-in prices apply again", Reach: api.OfAll}, a.deletePriceOverride)
 }
 
 // priceOf returns the entry that prices a model, or nil.
@@ -31,10 +32,10 @@ func priceOf(book *price.Book, model string) *price.Model {
 	return m
 }
 
-func (a *API) getPriceLayers(context.Context, *Nothing) (*Response[client.PriceLayers], error) {
-	out := &Response[client.PriceLayers]{}
+func (a *Handlers) getPriceLayers(context.Context, *api.Nothing) (*api.Response[client.PriceLayers], error) {
+	out := &api.Response[client.PriceLayers]{}
 	out.Index, _ = a.View(func(v *fsm.View) error {
-		at := PriceTime(v)
+		at := api.PriceTime(v)
 		catalog, overrides := v.PriceLayersAt(at)
 		out.Body = client.PriceLayers{Revision: v.PriceEditionAt(at).Revision, Overrides: len(overrides)}
 		if version, _, ok := v.PricesAt(at); ok {
@@ -42,7 +43,7 @@ func (a *API) getPriceLayers(context.Context, *Nothing) (*Response[client.PriceL
 		}
 		if catalog != nil && catalog.Catalog.Models > 0 {
 			c := catalog.Catalog
-			out.Body.Builtin = &client.PriceCatalog{Serial: c.Serial, Source: c.Source, Models: c.Models, CreatedAt: Moment(catalog.CreatedAt)}
+			out.Body.Builtin = &client.PriceCatalog{Serial: c.Serial, Source: c.Source, Models: c.Models, CreatedAt: api.Moment(catalog.CreatedAt)}
 		}
 		return nil
 	})
@@ -66,7 +67,7 @@ func (in *listModelPricesInput) matches(m *price.Model) bool {
 	return in.Source == "" || in.Source == m.Layer().String()
 }
 
-func (a *API) listModelPrices(_ context.Context, in *listModelPricesInput) (*Response[client.List[client.ModelPrice]], error) {
+func (a *Handlers) listModelPrices(_ context.Context, in *listModelPricesInput) (*api.Response[client.List[client.ModelPrice]], error) {
 	index := a.Applied()
 	book, err := a.BookAt(0)
 	if err != nil {
@@ -83,7 +84,7 @@ func (a *API) listModelPrices(_ context.Context, in *listModelPricesInput) (*Res
 	if len(names) > in.Limit {
 		names, next = names[:in.Limit], names[in.Limit-1]
 	}
-	return &Response[client.List[client.ModelPrice]]{Index: index, Body: ListOf(names, next, func(name *string) client.ModelPrice {
+	return &api.Response[client.List[client.ModelPrice]]{Index: index, Body: api.ListOf(names, next, func(name *string) client.ModelPrice {
 		m := layers[*name][0]
 		w := client.ModelPrice{Model: m.Name, Source: m.Layer().String(), Hides: []string{}, Prices: m.Entry().AppendJSON(nil)}
 		for _, lower := range layers[*name][1:] {
@@ -103,7 +104,7 @@ type putOverrideInput struct {
 	Body        priceEntry `verbatim:"true"`
 }
 
-func (a *API) putPriceOverride(ctx context.Context, in *putOverrideInput) (*Response[client.PriceOverride], error) {
+func (a *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (*api.Response[client.PriceOverride], error) {
 	entry, err := fsm.ParsePriceOverride(in.Model, in.Body)
 	if err != nil {
 		return nil, err
@@ -119,30 +120,30 @@ func (a *API) putPriceOverride(ctx context.Context, in *putOverrideInput) (*Resp
 		return nil, err
 	}
 	if entry.AliasOf != "" && (entry.AliasOf == entry.Name || !book.Has(entry.AliasOf)) {
-		return nil, InvalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
+		return nil, api.InvalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
 	}
 	had := priceOf(book, in.Model)
 	put := fsm.PutPriceOverride{Entry: entry, EffectiveAt: effectiveAt(in.EffectiveAt), First: !entry.Glob() && (had == nil || !had.Entry().Priced())}
 	if err := a.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := &Response[client.PriceOverride]{}
+	out := &api.Response[client.PriceOverride]{}
 	out.Index, err = a.View(func(v *fsm.View) error {
 		r := v.LatestPriceOverride(in.Model)
 		if r == nil || r.Override == nil {
-			return NotFound("the override of %q was deleted meanwhile", in.Model)
+			return api.NotFound("the override of %q was deleted meanwhile", in.Model)
 		}
 		out.Body = client.PriceOverride{
-			Model: r.Model, Revision: r.Revision, EffectiveAt: MomentOrNull(r.EffectiveAt), CreatedAt: Moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),
+			Model: r.Model, Revision: r.Revision, EffectiveAt: api.MomentOrNull(r.EffectiveAt), CreatedAt: api.Moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),
 		}
 		return nil
 	})
 	return out, err
 }
 
-func (a *API) deletePriceOverride(ctx context.Context, in *overrideInput) (*Done, error) {
+func (a *Handlers) deletePriceOverride(ctx context.Context, in *overrideInput) (*api.Done, error) {
 	if err := a.Propose(ctx, fsm.DeletePriceOverride{Model: in.Model}); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }

@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"encoding/json"
@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // priceSources lists a page of models, each with its layer and those that it hides.
-func (p *Plane) priceSources(query string) string {
+func priceSources(p *admintest.Plane, query string) string {
 	p.T.Helper()
 	var page client.List[client.ModelPrice]
 	if err := json.Unmarshal(p.Must("GET", "/v1/prices/models"+query, "").Body, &page); err != nil {
@@ -28,7 +29,7 @@ func (p *Plane) priceSources(query string) string {
 }
 
 func TestLayersOfThePriceBook(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Apply(fsm.PutPriceCatalog{Serial: 3, Source: "test", Text: "@acme in=1\n\ta\n\tb\n"})
 	if r := p.Must("GET", "/v1/prices", ""); r.JSON["version"] != nil {
 		t.Errorf("the catalog is a version: %s", r.Body)
@@ -49,7 +50,7 @@ func TestLayersOfThePriceBook(t *testing.T) {
 		"?q=ACME":          "a:builtin[]",
 		"?after=b&limit=1": "c:imported[] next=c",
 	} {
-		if got := p.priceSources(query); got != want {
+		if got := priceSources(p, query); got != want {
 			t.Errorf("%q: %s, want %s", query, got, want)
 		}
 	}
@@ -65,7 +66,7 @@ func TestLayersOfThePriceBook(t *testing.T) {
 	if r := p.Must("PUT", "/v1/prices", `{"d": {"input_cost_per_token": 2}}`); r.JSON["dropped"] != 2.0 || r.JSON["unpriced"] != 1.0 {
 		t.Errorf("replaced: %s", r.Body)
 	}
-	if got := p.priceSources(""); got != "a:builtin[] b:builtin[] d:imported[]" {
+	if got := priceSources(p, ""); got != "a:builtin[] b:builtin[] d:imported[]" {
 		t.Error(got)
 	}
 	if r := p.Must("GET", "/v1/audit?action=price_override.delete", ""); len(r.Items("target")) != 2 {
@@ -74,7 +75,7 @@ func TestLayersOfThePriceBook(t *testing.T) {
 }
 
 func TestBadOverridesAreRefusedByField(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	for body, field := range map[string]string{
 		`{}`: "m", `{"mode": "chat"}`: "m", `[]`: "body", `{"alias_of": "nothing"}`: "alias_of",
 		`{"input_cost_per_tokn": 1}`:                    "m.input_cost_per_tokn",
@@ -91,11 +92,11 @@ func TestBadOverridesAreRefusedByField(t *testing.T) {
 }
 
 func TestPriceMapMayBeLargerThanOtherBodies(t *testing.T) {
-	NewPlane(t).Must("PATCH", "/v1/prices", `{"x":`+strings.Repeat(" ", maxBodyBytes)+`{}}`)
+	admintest.NewPlane(t).Must("PATCH", "/v1/prices", `{"x":`+strings.Repeat(" ", 4<<20)+`{}}`) // the limit of other bodies
 }
 
 func TestAnImportNamesTheEntriesWithoutAPrice(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Apply(fsm.PutPriceCatalog{Serial: 3, Source: "test", Text: "@acme in=1\n\tmini\n"})
 	r := p.Must("PATCH", "/v1/prices", `{"mini": {"input": 0.15}, "empty": {}, "own": {"input_cost_per_token": 2}, "free": {"input_cost_per_token": 0}}`)
 	if !strings.Contains(string(r.Body), `"without_price":["mini","empty"]`) {

@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -22,9 +23,9 @@ const onePriceStored = `{"claude-*":{"output_cost_per_token":1},"gpt":{"litellm_
 	`"search_context_cost_per_query":{"search_context_size_low":0.01}}}`
 
 func TestPricesAreAnsweredAsStored(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	r := p.Must("GET", "/v1/prices", "")
-	if r.JSON["version"] != nil || len(r.Items("version")) != 0 || string(MustJSON(t, r.JSON["prices"])) != "{}" {
+	if r.JSON["version"] != nil || len(r.Items("version")) != 0 || string(admintest.MustJSON(t, r.JSON["prices"])) != "{}" {
 		t.Errorf("before any: %s", r.Body)
 	}
 	r = p.Must("PUT", "/v1/prices", onePrice)
@@ -50,7 +51,7 @@ func TestPricesAreAnsweredAsStored(t *testing.T) {
 	if *book.Version != 1 || string(book.Prices.Prices) != onePriceStored || len(book.Versions) != 2 || book.Versions[0].Version != 2 {
 		t.Errorf("GET: %s", r.Body)
 	}
-	if r = p.Must("GET", "/v1/prices?version=2", ""); string(MustJSON(t, r.JSON["prices"])) != `{"gpt":{}}` {
+	if r = p.Must("GET", "/v1/prices?version=2", ""); string(admintest.MustJSON(t, r.JSON["prices"])) != `{"gpt":{}}` {
 		t.Errorf("version 2: %s", r.Body)
 	}
 	for query, name := range map[string]string{"openai/gpt": "gpt", "claude-9": "claude-*"} {
@@ -70,7 +71,7 @@ func TestPricesAreAnsweredAsStored(t *testing.T) {
 }
 
 func TestMalformedPricesAreRefusedByModelAndField(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Must("PUT", "/v1/prices", onePrice)
 	for _, tc := range []struct{ name, query, body, field string }{
 		{"nothing", "", "", "prices"},
@@ -100,11 +101,11 @@ func TestMalformedPricesAreRefusedByModelAndField(t *testing.T) {
 }
 
 func TestRealPriceMapGoesInAndComesOut(t *testing.T) {
-	data, err := os.ReadFile("../fsm/price/testdata/model_prices.json")
+	data, err := os.ReadFile("../../../fsm/price/testdata/model_prices.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	if r := p.Must("PUT", "/v1/prices", string(data)); r.JSON["models"] != 218.0 {
 		t.Fatalf("%.500s", r.Body)
 	}
@@ -126,7 +127,7 @@ func TestRealPriceMapGoesInAndComesOut(t *testing.T) {
 }
 
 func TestPricesAreForAllAccountsTogether(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Company()
 	for _, tc := range []struct {
 		role    fsm.Role

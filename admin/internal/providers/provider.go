@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"context"
@@ -8,51 +8,52 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *API) providerRoutes() {
+func (a *Handlers) providerRoutes() {
 	const all, own = "/v1/providers", "/v1/accounts/{account}/providers"
-	Handle(a, Route{Method: http.MethodGet, Path: all, ID: "list-providers", Tag: "providers",
-		Summary: "List the providers for all accounts, without their credentials", Reach: OfAll},
-		func(_ context.Context, _ *struct{}) (*Response[client.List[client.Provider]], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: all, ID: "list-providers", Tag: "providers",
+		Summary: "List the providers for all accounts, without their credentials", Reach: api.OfAll},
+		func(_ context.Context, _ *struct{}) (*api.Response[client.List[client.Provider]], error) {
 			return a.listProviders("")
 		})
-	Handle(a, Route{Method: http.MethodGet, Path: all + "/{id}", ID: "get-provider", Tag: "providers",
-		Summary: "Get a provider of the cluster, without its credential", Reach: OfAll},
-		func(_ context.Context, in *IDInput) (*Response[client.Provider], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: all + "/{id}", ID: "get-provider", Tag: "providers",
+		Summary: "Get a provider of the cluster, without its credential", Reach: api.OfAll},
+		func(_ context.Context, in *api.IDInput) (*api.Response[client.Provider], error) {
 			return a.getProvider("", in.ID)
 		})
-	Handle(a, Route{Method: http.MethodPut, Path: all + "/{id}", ID: "put-provider", Tag: "providers",
-		Summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", Reach: OfAll},
-		func(ctx context.Context, in *putProviderInput) (*Response[client.Provider], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: all + "/{id}", ID: "put-provider", Tag: "providers",
+		Summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", Reach: api.OfAll},
+		func(ctx context.Context, in *putProviderInput) (*api.Response[client.Provider], error) {
 			return a.putProvider(ctx, "", in.ID, &in.Body)
 		})
-	Handle(a, Route{Method: http.MethodDelete, Path: all + "/{id}", ID: "delete-provider", Tag: "providers",
-		Summary: "Delete a provider of the cluster", Reach: OfAll},
-		func(ctx context.Context, in *IDInput) (*Done, error) { return a.deleteProvider(ctx, "", in.ID) })
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: all + "/{id}", ID: "delete-provider", Tag: "providers",
+		Summary: "Delete a provider of the cluster", Reach: api.OfAll},
+		func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return a.deleteProvider(ctx, "", in.ID) })
 
-	Handle(a, Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
-		Summary: "List an account's own providers, which are tried before the cluster's", Reach: OfAccount, Needs: "provider:read"},
-		func(_ context.Context, in *AccountInput) (*Response[client.List[client.Provider]], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
+		Summary: "List an account's own providers, which are tried before the cluster's", Reach: api.OfAccount, Needs: "provider:read"},
+		func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Provider]], error) {
 			return a.listProviders(in.Account)
 		})
-	Handle(a, Route{Method: http.MethodGet, Path: own + "/{id}", ID: "get-account-provider", Tag: "providers",
-		Summary: "Get an account's own provider, without its credential", Reach: OfAccount, Needs: "provider:read"},
-		func(_ context.Context, in *ObjectInput) (*Response[client.Provider], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: own + "/{id}", ID: "get-account-provider", Tag: "providers",
+		Summary: "Get an account's own provider, without its credential", Reach: api.OfAccount, Needs: "provider:read"},
+		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Provider], error) {
 			return a.getProvider(in.Account, in.ID)
 		})
-	Handle(a, Route{Method: http.MethodPut, Path: own + "/{id}", ID: "put-account-provider", Tag: "providers",
-		Summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", Reach: OfAccount, Needs: "provider:write"},
-		func(ctx context.Context, in *putAccountProviderInput) (*Response[client.Provider], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: own + "/{id}", ID: "put-account-provider", Tag: "providers",
+		Summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", Reach: api.OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *putAccountProviderInput) (*api.Response[client.Provider], error) {
 			return a.putProvider(ctx, in.Account, in.ID, &in.Body)
 		})
-	Handle(a, Route{Method: http.MethodDelete, Path: own + "/{id}", ID: "delete-account-provider", Tag: "providers",
-		Summary: "Delete an account's own provider", Reach: OfAccount, Needs: "provider:write"},
-		func(ctx context.Context, in *ObjectInput) (*Done, error) {
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: own + "/{id}", ID: "delete-account-provider", Tag: "providers",
+		Summary: "Delete an account's own provider", Reach: api.OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 			return a.deleteProvider(ctx, in.Account, in.ID)
 		})
 }
@@ -76,27 +77,27 @@ type putAccountProviderInput struct {
 	Body    client.Provider
 }
 
-func (a *API) listProviders(account string) (*Response[client.List[client.Provider]], error) {
-	out := &Response[client.List[client.Provider]]{Body: client.List[client.Provider]{Items: []client.Provider{}}}
+func (a *Handlers) listProviders(account string) (*api.Response[client.List[client.Provider]], error) {
+	out := &api.Response[client.List[client.Provider]]{Body: client.List[client.Provider]{Items: []client.Provider{}}}
 	index, err := a.View(func(v *fsm.View) error {
 		for _, p := range stored.Of(v).Providers(account) {
 			out.Body.Items = append(out.Body.Items, wireProvider(p))
 		}
-		return MustHaveAccountOrNone(v, account)
+		return api.MustHaveAccountOrNone(v, account)
 	})
 	out.Index = index
 	return out, err
 }
 
-func (a *API) getProvider(account, id string) (*Response[client.Provider], error) {
-	out := new(Response[client.Provider])
+func (a *Handlers) getProvider(account, id string) (*api.Response[client.Provider], error) {
+	out := new(api.Response[client.Provider])
 	index, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccountOrNone(v, account); err != nil {
+		if err := api.MustHaveAccountOrNone(v, account); err != nil {
 			return err
 		}
 		p := stored.Of(v).Provider(account, id)
 		if p == nil {
-			return NotFound("no provider %q", id)
+			return api.NotFound("no provider %q", id)
 		}
 		out.Body = wireProvider(p)
 		return nil
@@ -115,7 +116,7 @@ func gatewayProvider(id string, x *client.Provider) gateway.Provider {
 	}
 }
 
-func (a *API) putProvider(ctx context.Context, account, id string, x *client.Provider) (*Response[client.Provider], error) {
+func (a *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {
 	check := gatewayProvider(id, x)
 	check.Own = account != ""
 	if err := check.Validate(); err != nil {
@@ -145,11 +146,11 @@ func (a *API) putProvider(ctx context.Context, account, id string, x *client.Pro
 	return a.getProvider(account, id)
 }
 
-func (a *API) deleteProvider(ctx context.Context, account, id string) (*Done, error) {
+func (a *Handlers) deleteProvider(ctx context.Context, account, id string) (*api.Done, error) {
 	if err := a.Propose(ctx, stored.Body(stored.Command{DeleteProvider: &stored.Name{Account: account, ID: id}})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // fieldsOf converts what the gateway says of a provider or a sink, "provider ID: FIELD: MESSAGE" line by line.
@@ -162,13 +163,13 @@ func fieldsOf(err error) error {
 		}
 		fields = append(fields, client.FieldError{Field: parts[1], Message: parts[2]})
 	}
-	return InvalidFields(fields)
+	return api.InvalidFields(fields)
 }
 
 func wireProvider(p *stored.Provider) client.Provider {
 	x := client.Provider{
-		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: OrNone(p.Models), Aliases: p.Aliases,
-		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: MomentOrNull(p.CreatedAt), UpdatedAt: MomentOrNull(p.UpdatedAt),
+		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: api.OrNone(p.Models), Aliases: p.Aliases,
+		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt),
 		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, HeaderNames: p.Headers,
 		Weight: int(p.Weight), Region: p.Region, Project: p.Project, AliasesOnly: p.AliasesOnly,
 		FirstByteTimeoutMS: p.FirstByteTimeoutMS, Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,

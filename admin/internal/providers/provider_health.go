@@ -1,35 +1,36 @@
-package admin
+package providers
 
 import (
 	"context"
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *API) providerHealthRoutes() {
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/provider-health", ID: "list-provider-health", Tag: "providers",
-		Summary: "Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory", Reach: OfAll},
-		func(ctx context.Context, _ *struct{}) (*Response[client.List[client.ProviderHealth]], error) {
+func (a *Handlers) providerHealthRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/provider-health", ID: "list-provider-health", Tag: "providers",
+		Summary: "Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory", Reach: api.OfAll},
+		func(ctx context.Context, _ *struct{}) (*api.Response[client.List[client.ProviderHealth]], error) {
 			return a.providerHealth(ctx, "")
 		})
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/provider-health", ID: "list-account-provider-health", Tag: "providers",
-		Summary: "Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory", Reach: OfAccount, Needs: "provider:read"},
-		func(ctx context.Context, in *AccountInput) (*Response[client.List[client.ProviderHealth]], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/provider-health", ID: "list-account-provider-health", Tag: "providers",
+		Summary: "Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory", Reach: api.OfAccount, Needs: "provider:read"},
+		func(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.ProviderHealth]], error) {
 			return a.providerHealth(ctx, in.Account)
 		})
 }
 
-func (a *API) providerHealth(ctx context.Context, account string) (*Response[client.List[client.ProviderHealth]], error) {
+func (a *Handlers) providerHealth(ctx context.Context, account string) (*api.Response[client.List[client.ProviderHealth]], error) {
 	return listHealth(ctx, a, account, "", wireProviderHealth)
 }
 
 // listHealth lists the health of one kind of service, as client.ProviderReport names it; "": of providers.
-func listHealth[W any](ctx context.Context, a *API, account, service string, wire func(*enforcer.ProviderStats) W) (*Response[client.List[W]], error) {
-	index, err := a.View(func(v *fsm.View) error { return MustHaveAccountOrNone(v, account) })
+func listHealth[W any](ctx context.Context, a *Handlers, account, service string, wire func(*enforcer.ProviderStats) W) (*api.Response[client.List[W]], error) {
+	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccountOrNone(v, account) })
 	if err != nil {
 		return nil, err
 	}
@@ -37,16 +38,16 @@ func listHealth[W any](ctx context.Context, a *API, account, service string, wir
 	if a.providerStats != nil {
 		all = slices.DeleteFunc(a.providerStats(ctx, account), func(s enforcer.ProviderStats) bool { return s.Service != service })
 	}
-	return &Response[client.List[W]]{Index: index, Body: ListOf(all, "", wire)}, nil
+	return &api.Response[client.List[W]]{Index: index, Body: api.ListOf(all, "", wire)}, nil
 }
 
 func wireProviderHealth(s *enforcer.ProviderStats) client.ProviderHealth {
 	h := client.ProviderHealth{
 		Provider: s.Provider, Own: s.Own, Status: "ok", Requests: s.Requests, Errors: s.Errors,
-		LatencyP50MS: s.Latencies.QuantileMS(0.5), LatencyP95MS: s.Latencies.QuantileMS(0.95), LastError: s.Cause, LastErrorAt: MomentOrNull(s.CauseAt),
+		LatencyP50MS: s.Latencies.QuantileMS(0.5), LatencyP95MS: s.Latencies.QuantileMS(0.95), LastError: s.Cause, LastErrorAt: api.MomentOrNull(s.CauseAt),
 	}
-	if s.PausedUntil > Now() {
-		h.Status, h.PausedUntil = "paused", MomentOrNull(s.PausedUntil)
+	if s.PausedUntil > api.Now() {
+		h.Status, h.PausedUntil = "paused", api.MomentOrNull(s.PausedUntil)
 	} else if s.Failing {
 		h.Status = "failing"
 	}

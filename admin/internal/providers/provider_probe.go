@@ -1,10 +1,11 @@
-package admin
+package providers
 
 import (
 	"context"
 	"net/http"
 	"sync"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
@@ -24,19 +25,19 @@ func (t *trials) begin(account string) (end func(), err error) {
 	case places <- struct{}{}:
 		return func() { <-places }, nil
 	default:
-		return nil, NewProblem(http.StatusTooManyRequests, CodeOverloaded, "%d tests are running already; retry when one has ended", maxTrials)
+		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%d tests are running already; retry when one has ended", maxTrials)
 	}
 }
 
-func (a *API) providerTestRoutes() {
+func (a *Handlers) providerTestRoutes() {
 	const summary = "Test the connection to a provider, stored or not yet saved, and name the cause of a failure"
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/providers/{id}/test", ID: "test-provider", Tag: "providers", Summary: summary, Reach: OfAll},
-		func(ctx context.Context, in *testProviderInput) (*Response[client.ProviderTest], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/providers/{id}/test", ID: "test-provider", Tag: "providers", Summary: summary, Reach: api.OfAll},
+		func(ctx context.Context, in *testProviderInput) (*api.Response[client.ProviderTest], error) {
 			return a.testProvider(ctx, "", in.ID, in.Body.Provider)
 		})
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/providers/{id}/test", ID: "test-account-provider", Tag: "providers",
-		Summary: summary, Reach: OfAccount, Needs: "provider:write"},
-		func(ctx context.Context, in *testAccountProviderInput) (*Response[client.ProviderTest], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/providers/{id}/test", ID: "test-account-provider", Tag: "providers",
+		Summary: summary, Reach: api.OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *testAccountProviderInput) (*api.Response[client.ProviderTest], error) {
 			return a.testProvider(ctx, in.Account, in.ID, in.Body.Provider)
 		})
 }
@@ -52,14 +53,14 @@ type testAccountProviderInput struct {
 	Body    client.ProviderTrial
 }
 
-func (a *API) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*Response[client.ProviderTest], error) {
+func (a *Handlers) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*api.Response[client.ProviderTest], error) {
 	var old *stored.Provider
 	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.Provider(account, id) })
 	if err != nil {
 		return nil, err
 	}
 	if unsaved == nil && old == nil {
-		return nil, NotFound("no provider %q", id)
+		return nil, api.NotFound("no provider %q", id)
 	}
 	if unsaved == nil {
 		unsaved = new(wireProvider(old))
@@ -77,11 +78,11 @@ func (a *API) testProvider(ctx context.Context, account, id string, unsaved *cli
 		return nil, err
 	}
 	defer end()
-	return &Response[client.ProviderTest]{Index: index, Body: probe.Test(ctx, &p)}, nil
+	return &api.Response[client.ProviderTest]{Index: index, Body: probe.Test(ctx, &p)}, nil
 }
 
 // addStoredSecrets gives p the secrets that it leaves out.
-func (a *API) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
+func (a *Handlers) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
 	if old == nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"io"
@@ -7,13 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAProviderGetsItsKindsOnHangup(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	for body, want := range map[string]string{
 		`{"kind":"demo"}`:                        "cancel",
 		`{"kind":"demo","on_hangup":"drain"}`:    "drain",
@@ -30,13 +31,13 @@ func TestAProviderGetsItsKindsOnHangup(t *testing.T) {
 
 func TestTheDocumentHasTheGatewaysKinds(t *testing.T) {
 	want := `"enum":["` + strings.Join(gateway.Kinds(), `","`) + `"]`
-	if r := NewFront(t).Must(http.MethodGet, "/openapi.json", ""); !strings.Contains(string(r.Body), want) {
+	if r := admintest.NewFront(t).Must(http.MethodGet, "/openapi.json", ""); !strings.Contains(string(r.Body), want) {
 		t.Errorf("the document lacks %s", want)
 	}
 }
 
 func TestAConnectionTestSendsStoredSecretsOnlyToTheirServer(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	listing := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer sk-stored" || r.Header.Get("X-Team") != "blue" {
 			w.WriteHeader(http.StatusUnauthorized)

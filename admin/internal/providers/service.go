@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/client/gateway/credential"
@@ -31,7 +32,7 @@ type serviceKind[S, W any] struct {
 	removal func(*stored.Name) stored.Command
 }
 
-func (a *API) serviceRoutes() {
+func (a *Handlers) serviceRoutes() {
 	servers := &serviceKind[stored.MCPServer, client.MCPServer]{
 		name: "mcp-server", path: "/mcp-servers", noun: "MCP server", resource: "provider",
 		all: (*stored.State).MCPServers, one: (*stored.State).MCPServer, wire: server.WireMCPServer, put: a.putMCPServer,
@@ -61,12 +62,12 @@ type putAccountServiceInput[W any] struct {
 }
 
 // routes returns the routes that list, get, put and delete, below a path.
-func (k *serviceKind[S, W]) routes(below, scope, whose string, reach Reach) (list, get, put, remove Route) {
-	of := func(method, path, verb, plural, summary string, needs people.Permission) Route {
-		if reach == OfAll {
+func (k *serviceKind[S, W]) routes(below, scope, whose string, reach api.Reach) (list, get, put, remove api.Route) {
+	of := func(method, path, verb, plural, summary string, needs people.Permission) api.Route {
+		if reach == api.OfAll {
 			needs = ""
 		}
-		return Route{Method: method, Path: below + k.path + path, ID: verb + "-" + scope + k.name + plural, Tag: "providers", Summary: summary, Reach: reach, Needs: needs}
+		return api.Route{Method: method, Path: below + k.path + path, ID: verb + "-" + scope + k.name + plural, Tag: "providers", Summary: summary, Reach: reach, Needs: needs}
 	}
 	read, write := people.Read(k.resource), people.Write(k.resource)
 	return of(http.MethodGet, "", "list", "s", "List "+whose+" "+k.noun+"s, without their secrets", read),
@@ -75,48 +76,52 @@ func (k *serviceKind[S, W]) routes(below, scope, whose string, reach Reach) (lis
 		of(http.MethodDelete, "/{id}", "delete", "", "Delete one of "+whose+" "+k.noun+"s", write)
 }
 
-func (k *serviceKind[S, W]) clusterRoutes(a *API) {
-	list, get, put, remove := k.routes("/v1", "", "the cluster's", OfAll)
-	Handle(a, list, func(context.Context, *struct{}) (*Response[client.List[W]], error) { return k.list(a, "") })
-	Handle(a, get, func(_ context.Context, in *IDInput) (*Response[W], error) { return k.get(a, "", in.ID) })
-	Handle(a, put, func(ctx context.Context, in *putServiceInput[W]) (*Response[W], error) {
+func (k *serviceKind[S, W]) clusterRoutes(a *Handlers) {
+	list, get, put, remove := k.routes("/v1", "", "the cluster's", api.OfAll)
+	api.Handle(a.API, list, func(context.Context, *struct{}) (*api.Response[client.List[W]], error) { return k.list(a, "") })
+	api.Handle(a.API, get, func(_ context.Context, in *api.IDInput) (*api.Response[W], error) { return k.get(a, "", in.ID) })
+	api.Handle(a.API, put, func(ctx context.Context, in *putServiceInput[W]) (*api.Response[W], error) {
 		return k.write(ctx, a, "", in.ID, &in.Body)
 	})
-	Handle(a, remove, func(ctx context.Context, in *IDInput) (*Done, error) { return k.remove(ctx, a, "", in.ID) })
+	api.Handle(a.API, remove, func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return k.remove(ctx, a, "", in.ID) })
 }
 
-func (k *serviceKind[S, W]) accountRoutes(a *API, scope string) {
-	list, get, put, remove := k.routes("/v1/accounts/{account}", scope, "an account's", OfAccount)
-	Handle(a, list, func(_ context.Context, in *AccountInput) (*Response[client.List[W]], error) {
+func (k *serviceKind[S, W]) accountRoutes(a *Handlers, scope string) {
+	list, get, put, remove := k.routes("/v1/accounts/{account}", scope, "an account's", api.OfAccount)
+	api.Handle(a.API, list, func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[W]], error) {
 		return k.list(a, in.Account)
 	})
-	Handle(a, get, func(_ context.Context, in *ObjectInput) (*Response[W], error) { return k.get(a, in.Account, in.ID) })
-	Handle(a, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*Response[W], error) {
+	api.Handle(a.API, get, func(_ context.Context, in *api.ObjectInput) (*api.Response[W], error) {
+		return k.get(a, in.Account, in.ID)
+	})
+	api.Handle(a.API, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*api.Response[W], error) {
 		return k.write(ctx, a, in.Account, in.ID, &in.Body)
 	})
-	Handle(a, remove, func(ctx context.Context, in *ObjectInput) (*Done, error) { return k.remove(ctx, a, in.Account, in.ID) })
+	api.Handle(a.API, remove, func(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+		return k.remove(ctx, a, in.Account, in.ID)
+	})
 }
 
-func (k *serviceKind[S, W]) list(a *API, account string) (_ *Response[client.List[W]], err error) {
-	out := &Response[client.List[W]]{Body: client.List[W]{Items: []W{}}}
+func (k *serviceKind[S, W]) list(a *Handlers, account string) (_ *api.Response[client.List[W]], err error) {
+	out := &api.Response[client.List[W]]{Body: client.List[W]{Items: []W{}}}
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, x := range k.all(stored.Of(v), account) {
 			out.Body.Items = append(out.Body.Items, k.wire(x))
 		}
-		return MustHaveAccountOrNone(v, account)
+		return api.MustHaveAccountOrNone(v, account)
 	})
 	return out, err
 }
 
-func (k *serviceKind[S, W]) get(a *API, account, id string) (_ *Response[W], err error) {
-	out := new(Response[W])
+func (k *serviceKind[S, W]) get(a *Handlers, account, id string) (_ *api.Response[W], err error) {
+	out := new(api.Response[W])
 	out.Index, err = a.View(func(v *fsm.View) error {
-		if err := MustHaveAccountOrNone(v, account); err != nil {
+		if err := api.MustHaveAccountOrNone(v, account); err != nil {
 			return err
 		}
 		x := k.one(stored.Of(v), account, id)
 		if x == nil {
-			return NotFound("no %s %q", k.noun, id)
+			return api.NotFound("no %s %q", k.noun, id)
 		}
 		out.Body = k.wire(x)
 		return nil
@@ -124,7 +129,7 @@ func (k *serviceKind[S, W]) get(a *API, account, id string) (_ *Response[W], err
 	return out, err
 }
 
-func (k *serviceKind[S, W]) write(ctx context.Context, a *API, account, id string, x *W) (*Response[W], error) {
+func (k *serviceKind[S, W]) write(ctx context.Context, a *Handlers, account, id string, x *W) (*api.Response[W], error) {
 	command, err := k.put(ctx, account, id, x)
 	if err == nil {
 		err = a.Propose(ctx, stored.Body(command))
@@ -135,14 +140,14 @@ func (k *serviceKind[S, W]) write(ctx context.Context, a *API, account, id strin
 	return k.get(a, account, id)
 }
 
-func (k *serviceKind[S, W]) remove(ctx context.Context, a *API, account, id string) (*Done, error) {
+func (k *serviceKind[S, W]) remove(ctx context.Context, a *Handlers, account, id string) (*api.Done, error) {
 	if err := a.Propose(ctx, stored.Body(k.removal(&stored.Name{Account: account, ID: id}))); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
+func (a *Handlers) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
 	m, err := checkMCPServer(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
@@ -167,7 +172,7 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 	return m, checkService(&f, &m.Service, x.Headers)
 }
 
-func (a *API) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
+func (a *Handlers) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
 	g, err := checkGuardrail(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
@@ -218,7 +223,7 @@ func checkService(f *fsm.Faults, s *stored.Service, headers map[string]string) e
 }
 
 // sealService encrypts the secrets of a service.
-func (a *API) sealService(ctx context.Context, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
+func (a *Handlers) sealService(ctx context.Context, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
 	if secret != "" {
 		s.Sealed, err = a.Seal(ctx, secret, s.Account, secretField)
 	}

@@ -1,10 +1,11 @@
-package admin
+package providers
 
 import (
 	"context"
 	"encoding/json"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/enforcer"
@@ -13,39 +14,39 @@ import (
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *API) serviceTestRoutes() {
+func (a *Handlers) serviceTestRoutes() {
 	const summary = "Test the connection to an MCP server, stored or not yet saved, and list its tools"
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/mcp-servers/{id}/test", ID: "test-mcp-server", Tag: "providers", Summary: summary, Reach: OfAll},
-		func(ctx context.Context, in *putServiceInput[client.MCPServerTrial]) (*Response[client.ServiceTest], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/mcp-servers/{id}/test", ID: "test-mcp-server", Tag: "providers", Summary: summary, Reach: api.OfAll},
+		func(ctx context.Context, in *putServiceInput[client.MCPServerTrial]) (*api.Response[client.ServiceTest], error) {
 			return a.testMCPServer(ctx, "", in.ID, in.Body.MCPServer)
 		})
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/mcp-servers/{id}/test", ID: "test-account-mcp-server", Tag: "providers",
-		Summary: summary, Reach: OfAccount, Needs: "provider:write"},
-		func(ctx context.Context, in *putAccountServiceInput[client.MCPServerTrial]) (*Response[client.ServiceTest], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/mcp-servers/{id}/test", ID: "test-account-mcp-server", Tag: "providers",
+		Summary: summary, Reach: api.OfAccount, Needs: "provider:write"},
+		func(ctx context.Context, in *putAccountServiceInput[client.MCPServerTrial]) (*api.Response[client.ServiceTest], error) {
 			return a.testMCPServer(ctx, in.Account, in.ID, in.Body.MCPServer)
 		})
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/guardrails/{id}/test", ID: "test-guardrail", Tag: "providers",
-		Summary: "Test the connection to a guardrail's service, stored or not yet saved, with one harmless text", Reach: OfAccount, Needs: "content:write"},
-		func(ctx context.Context, in *putAccountServiceInput[client.GuardrailTrial]) (*Response[client.ServiceTest], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/guardrails/{id}/test", ID: "test-guardrail", Tag: "providers",
+		Summary: "Test the connection to a guardrail's service, stored or not yet saved, with one harmless text", Reach: api.OfAccount, Needs: "content:write"},
+		func(ctx context.Context, in *putAccountServiceInput[client.GuardrailTrial]) (*api.Response[client.ServiceTest], error) {
 			return a.testGuardrail(ctx, in.Account, in.ID, in.Body.Guardrail)
 		})
 }
 
-func (a *API) serviceHealthRoutes() {
-	type list = Response[client.List[client.ServiceHealth]]
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/mcp-server-health", ID: "list-mcp-server-health", Tag: "providers",
-		Summary: "Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory", Reach: OfAll},
+func (a *Handlers) serviceHealthRoutes() {
+	type list = api.Response[client.List[client.ServiceHealth]]
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/mcp-server-health", ID: "list-mcp-server-health", Tag: "providers",
+		Summary: "Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory", Reach: api.OfAll},
 		func(ctx context.Context, _ *struct{}) (*list, error) {
 			return listHealth(ctx, a, "", client.ServiceMCPServer, wireServiceHealth)
 		})
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/mcp-server-health", ID: "list-account-mcp-server-health", Tag: "providers",
-		Summary: "Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory", Reach: OfAccount, Needs: "provider:read"},
-		func(ctx context.Context, in *AccountInput) (*list, error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/mcp-server-health", ID: "list-account-mcp-server-health", Tag: "providers",
+		Summary: "Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory", Reach: api.OfAccount, Needs: "provider:read"},
+		func(ctx context.Context, in *api.AccountInput) (*list, error) {
 			return listHealth(ctx, a, in.Account, client.ServiceMCPServer, wireServiceHealth)
 		})
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/guardrail-health", ID: "list-guardrail-health", Tag: "providers",
-		Summary: "Errors and latency of an account's guardrails in the last hour; nodes keep them in memory", Reach: OfAccount, Needs: "content:read"},
-		func(ctx context.Context, in *AccountInput) (*list, error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/guardrail-health", ID: "list-guardrail-health", Tag: "providers",
+		Summary: "Errors and latency of an account's guardrails in the last hour; nodes keep them in memory", Reach: api.OfAccount, Needs: "content:read"},
+		func(ctx context.Context, in *api.AccountInput) (*list, error) {
 			return listHealth(ctx, a, in.Account, client.ServiceGuardrail, wireServiceHealth)
 		})
 }
@@ -58,14 +59,14 @@ func wireServiceHealth(s *enforcer.ProviderStats) client.ServiceHealth {
 	}
 }
 
-func (a *API) testMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (*Response[client.ServiceTest], error) {
+func (a *Handlers) testMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (*api.Response[client.ServiceTest], error) {
 	var old *stored.MCPServer
 	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.MCPServer(account, id) })
 	switch {
 	case err != nil:
 		return nil, err
 	case x == nil && old == nil:
-		return nil, NotFound("no MCP server %q", id)
+		return nil, api.NotFound("no MCP server %q", id)
 	case x == nil:
 		x = new(server.WireMCPServer(old))
 	}
@@ -83,14 +84,14 @@ func (a *API) testMCPServer(ctx context.Context, account, id string, x *client.M
 	})
 }
 
-func (a *API) testGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (*Response[client.ServiceTest], error) {
+func (a *Handlers) testGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (*api.Response[client.ServiceTest], error) {
 	var old *stored.Guardrail
 	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.Guardrail(account, id) })
 	switch {
 	case err != nil:
 		return nil, err
 	case x == nil && old == nil:
-		return nil, NotFound("no guardrail %q", id)
+		return nil, api.NotFound("no guardrail %q", id)
 	case x == nil:
 		x = new(server.WireGuardrail(old))
 	}
@@ -108,24 +109,24 @@ func (a *API) testGuardrail(ctx context.Context, account, id string, x *client.G
 }
 
 // probeFor returns the probe for the caller, and has find look at the stored providers and services.
-func (a *API) probeFor(ctx context.Context, account string, find func(*stored.State)) (probe gateway.Probe, index uint64, err error) {
+func (a *Handlers) probeFor(ctx context.Context, account string, find func(*stored.State)) (probe gateway.Probe, index uint64, err error) {
 	probe = gateway.Probe{Allow: a.Outside().Allow, AllowShared: a.Outside().ProviderAllow}
 	index, err = a.View(func(v *fsm.View) error {
-		who := Caller(ctx)
+		who := api.Caller(ctx)
 		probe.Discreet = !who.Operates(v)
 		find(stored.Of(v))
-		return MustHaveAccountOrNone(v, account)
+		return api.MustHaveAccountOrNone(v, account)
 	})
 	return probe, index, err
 }
 
-func (a *API) runServiceTest(account string, index uint64, test func() client.ServiceTest) (*Response[client.ServiceTest], error) {
+func (a *Handlers) runServiceTest(account string, index uint64, test func() client.ServiceTest) (*api.Response[client.ServiceTest], error) {
 	end, err := a.trials.begin(account)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
-	return &Response[client.ServiceTest]{Index: index, Body: test()}, nil
+	return &api.Response[client.ServiceTest]{Index: index, Body: test()}, nil
 }
 
 // keptSecrets are the stored secrets of a provider or a service that is tested.
@@ -137,13 +138,13 @@ type keptSecrets struct {
 
 // addTo fills in the secrets that a test leaves out. As in a PUT, they never go to another server: a test would hand
 // them to whoever chooses it.
-func (k keptSecrets) addTo(vault *Vault, credential *string, headers *map[string]string) (err error) {
+func (k keptSecrets) addTo(vault *api.Vault, credential *string, headers *map[string]string) (err error) {
 	keepsCredential, keepsHeaders := *credential == "" && len(k.of.Sealed) > 0, *headers == nil && len(k.of.Headers) > 0
 	switch {
 	case keepsCredential && k.moved:
-		return InvalidField("credential", "is required: the stored one is not sent to another server or kind")
+		return api.InvalidField("credential", "is required: the stored one is not sent to another server or kind")
 	case keepsHeaders && k.moved:
-		return InvalidField("headers", "are required: the stored ones are not sent to another server or kind; give them again, or {} for none")
+		return api.InvalidField("headers", "are required: the stored ones are not sent to another server or kind; give them again, or {} for none")
 	}
 	if keepsCredential {
 		if *credential, err = vault.Open(k.of.Sealed, k.of.Account, k.credentialField); err != nil {

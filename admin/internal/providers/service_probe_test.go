@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"io"
@@ -7,12 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAServicesTestSendsStoredSecretsOnlyToTheirAddress(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/stored" {
 			t.Errorf("%s got %v", r.URL.Path, r.Header)

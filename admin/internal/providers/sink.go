@@ -1,4 +1,4 @@
-package admin
+package providers
 
 import (
 	"context"
@@ -7,25 +7,26 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *API) sinkRoutes() {
+func (a *Handlers) sinkRoutes() {
 	const path = "/v1/accounts/{account}/sinks"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-sinks", Tag: "providers",
-		Summary: "List an account's log exports (sinks)", Reach: OfAccount, Needs: "content:read"}, a.listSinks)
-	Handle(a, Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-sink", Tag: "providers",
-		Summary: "Get a sink, without the values of its headers", Reach: OfAccount, Needs: "content:read"},
-		func(_ context.Context, in *ObjectInput) (*Response[client.Sink], error) {
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-sinks", Tag: "providers",
+		Summary: "List an account's log exports (sinks)", Reach: api.OfAccount, Needs: "content:read"}, a.listSinks)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-sink", Tag: "providers",
+		Summary: "Get a sink, without the values of its headers", Reach: api.OfAccount, Needs: "content:read"},
+		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Sink], error) {
 			return a.getSink(in.Account, in.ID)
 		})
-	Handle(a, Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-sink", Tag: "providers",
-		Summary: "Create or change a log export (sink): metadata, and content only with privacy false", Reach: OfAccount, Needs: "content:write"}, a.putSink)
-	Handle(a, Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-sink", Tag: "providers",
-		Summary: "Delete a log export (sink)", Reach: OfAccount, Needs: "content:write"}, a.deleteSink)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-sink", Tag: "providers",
+		Summary: "Create or change a log export (sink): metadata, and content only with privacy false", Reach: api.OfAccount, Needs: "content:write"}, a.putSink)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-sink", Tag: "providers",
+		Summary: "Delete a log export (sink)", Reach: api.OfAccount, Needs: "content:write"}, a.deleteSink)
 }
 
 type putSinkInput struct {
@@ -34,27 +35,27 @@ type putSinkInput struct {
 	Body    client.Sink
 }
 
-func (a *API) listSinks(_ context.Context, in *AccountInput) (*Response[client.List[client.Sink]], error) {
-	out := &Response[client.List[client.Sink]]{Body: client.List[client.Sink]{Items: []client.Sink{}}}
+func (a *Handlers) listSinks(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Sink]], error) {
+	out := &api.Response[client.List[client.Sink]]{Body: client.List[client.Sink]{Items: []client.Sink{}}}
 	index, err := a.View(func(v *fsm.View) error {
 		for _, s := range stored.Of(v).Sinks(in.Account) {
 			out.Body.Items = append(out.Body.Items, wireSink(s))
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
 	out.Index = index
 	return out, err
 }
 
-func (a *API) getSink(account, id string) (*Response[client.Sink], error) {
-	out := new(Response[client.Sink])
+func (a *Handlers) getSink(account, id string) (*api.Response[client.Sink], error) {
+	out := new(api.Response[client.Sink])
 	index, err := a.View(func(v *fsm.View) error {
-		if err := MustHaveAccount(v, account); err != nil {
+		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
 		s := stored.Of(v).Sink(account, id)
 		if s == nil {
-			return NotFound("no sink %q in account %q", id, account)
+			return api.NotFound("no sink %q in account %q", id, account)
 		}
 		out.Body = wireSink(s)
 		return nil
@@ -66,7 +67,7 @@ func (a *API) getSink(account, id string) (*Response[client.Sink], error) {
 // million is what a sample of 1 is stored as.
 const million = 1_000_000
 
-func (a *API) putSink(ctx context.Context, in *putSinkInput) (*Response[client.Sink], error) {
+func (a *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response[client.Sink], error) {
 	x := &in.Body
 	s := &stored.Sink{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, Sample: million, Content: x.Privacy != nil && !*x.Privacy}
 	if x.Entity != nil {
@@ -92,7 +93,7 @@ func (a *API) putSink(ctx context.Context, in *putSinkInput) (*Response[client.S
 }
 
 // sealHeaders encrypts the headers of a sink or a provider, and returns their names.
-func (a *API) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
+func (a *Handlers) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
 	text, err := json.Marshal(headers)
 	if err != nil {
 		return nil, nil, err
@@ -101,17 +102,17 @@ func (a *API) sealHeaders(ctx context.Context, headers map[string]string, accoun
 	return sealed, slices.Sorted(maps.Keys(headers)), err
 }
 
-func (a *API) deleteSink(ctx context.Context, in *ObjectInput) (*Done, error) {
+func (a *Handlers) deleteSink(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	if err := a.Propose(ctx, stored.Body(stored.Command{DeleteSink: &stored.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 func wireSink(s *stored.Sink) client.Sink {
 	sample, privacy := float64(s.Sample)/million, !s.Content
 	return client.Sink{
-		ID: s.ID, Type: s.Type, URL: s.URL, HeaderNames: OrNone(s.Headers), Entity: OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
-		CreatedAt: MomentOrNull(s.CreatedAt), UpdatedAt: MomentOrNull(s.UpdatedAt),
+		ID: s.ID, Type: s.Type, URL: s.URL, HeaderNames: api.OrNone(s.Headers), Entity: api.OrNull(s.Entity), Sample: &sample, Privacy: &privacy,
+		CreatedAt: api.MomentOrNull(s.CreatedAt), UpdatedAt: api.MomentOrNull(s.UpdatedAt),
 	}
 }

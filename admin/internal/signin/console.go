@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin/console"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -15,15 +16,15 @@ import (
 
 // sessionPath signs an access token in to the console. Its session is as a person's: the same cookie, good
 // at every node. So the page does not store the token. It ends when the token is revoked.
-const sessionPath = ConsolePath + "session"
+const sessionPath = api.ConsolePath + "session"
 
 // consoleRoutes serve the console's files and its sessions.
-func (a *API) consoleRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+ConsolePath, http.StripPrefix(ConsolePath, console.Handler(a.frames)))
-	mux.HandleFunc("GET /console", func(w http.ResponseWriter, r *http.Request) { LeadTo(w, "console/") })
+func (a *Handlers) consoleRoutes(mux *http.ServeMux) {
+	mux.Handle("GET "+api.ConsolePath, http.StripPrefix(api.ConsolePath, console.Handler(a.frames)))
+	mux.HandleFunc("GET /console", func(w http.ResponseWriter, r *http.Request) { api.LeadTo(w, "console/") })
 	mux.HandleFunc("GET "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
 		_, err := a.Identify(r) // an answer either way: a browser reports every 401 as an error of the page
-		w.Header().Set("Content-Type", TypeJSON)
+		w.Header().Set("Content-Type", api.TypeJSON)
 		fmt.Fprintf(w, `{"signed_in":%t}`+"\n", err == nil)
 	})
 	mux.HandleFunc("POST "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
@@ -42,7 +43,7 @@ func (a *API) consoleRoutes(mux *http.ServeMux) {
 	})
 }
 
-func (a *API) signInToken(w http.ResponseWriter, r *http.Request) error {
+func (a *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
 	who, err := a.Identify(r)
 	switch {
 	case err != nil:
@@ -50,27 +51,27 @@ func (a *API) signInToken(w http.ResponseWriter, r *http.Request) error {
 	case who.Confined() != nil:
 		return who.Confined()
 	case who.Token() == nil || r.Header.Get("Authorization") == "":
-		return Forbidden("this is for access tokens of the cluster; a person signs in with POST /v1/session")
+		return api.Forbidden("this is for access tokens of the cluster; a person signs in with POST /v1/session")
 	}
 	ctx := a.InBrowser(w, r)
-	b := BrowserOf(ctx)
-	secret, digest := NewSecret("")
-	ends := time.Now().Add(SessionTTL).UnixMilli()
+	b := api.BrowserOf(ctx)
+	secret, digest := api.NewSecret("")
+	ends := time.Now().Add(api.SessionTTL).UnixMilli()
 	if who.Token().ExpiresAt != 0 {
 		ends = min(ends, who.Token().ExpiresAt)
 	}
-	err = a.Propose(AsActor(ctx, who.Actor()), people.Body(people.SignIn{Session: people.Session{
+	err = a.Propose(api.AsActor(ctx, who.Actor()), people.Body(people.SignIn{Session: people.Session{
 		Digest: digest, ID: "ses_" + ulid.Make().String(), Token: who.Token().ID, IP: b.IP(), Agent: b.Agent(), ExpiresAt: ends,
 	}}))
 	if err == nil {
-		b.SetCookie(CookieSession, secret, SessionTTL)
+		b.SetCookie(api.CookieSession, secret, api.SessionTTL)
 	}
 	return err
 }
 
 // frames returns the sites whose pages may show an account's governance view, which the browser is told
 // with the page. What the view may show is decided by its token.
-func (a *API) frames(account string) (origins []string) {
+func (a *Handlers) frames(account string) (origins []string) {
 	a.Machine().View(func(v *fsm.View) { origins = embed.Of(v).Origins(account) })
 	return origins
 }

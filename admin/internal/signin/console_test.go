@@ -1,13 +1,15 @@
-package admin
+package signin
 
 import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 )
 
 func TestABrowserFindsTheConsole(t *testing.T) {
-	p := NewPlane(t)
+	p := admintest.NewPlane(t)
 	p.Server.Client().CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	for _, path := range []string{"/", "/console"} {
 		if r := p.CallWith("", "GET", path, "", map[string]string{"Accept": "text/html,*/*;q=0.8"}); r.Status != http.StatusFound || r.Header.Get("Location") != "console/" {

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -43,43 +44,45 @@ func (e *oauthError) Error() string { return e.Code + ": " + e.Description }
 
 func badGrant(status int, why string) error { return &oauthError{status, "invalid_grant", why} }
 
-func (a *API) oauthRoutes(mux *http.ServeMux) {
-	mux.HandleFunc("GET "+OAuthMetadataPath, a.oauth(oauthMetadata))
-	mux.HandleFunc("POST "+OAuthDevicePath, a.oauth(a.requestLogin))
-	mux.HandleFunc("POST "+OAuthTokenPath, a.oauth(a.grant))
-	mux.HandleFunc("POST "+OAuthRevokePath, a.oauth(a.revokeLogin))
+// RegisterOAuth adds the routes of OAuth alone, as gateways reach them. Register adds them, too.
+func (a *Handlers) RegisterOAuth() {
+	mux := a.Mux()
+	mux.HandleFunc("GET "+api.OAuthMetadataPath, a.oauth(oauthMetadata))
+	mux.HandleFunc("POST "+api.OAuthDevicePath, a.oauth(a.requestLogin))
+	mux.HandleFunc("POST "+api.OAuthTokenPath, a.oauth(a.grant))
+	mux.HandleFunc("POST "+api.OAuthRevokePath, a.oauth(a.revokeLogin))
 }
 
 // oauth serves a handler that returns a JSON document.
-func (a *API) oauth(f func(context.Context, *oauthRequest) (any, error)) http.HandlerFunc {
+func (a *Handlers) oauth(f func(context.Context, *oauthRequest) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body any
 		params, err := readOAuthParams(w, r)
 		if err == nil {
-			within, _ := ViaGateway(r.Context())
+			within, _ := api.ViaGateway(r.Context())
 			body, err = f(r.Context(), &oauthRequest{r, params, within})
 		}
 		status := http.StatusOK
 		if err != nil {
 			e, ok := errors.AsType[*oauthError](err)
 			if !ok {
-				p := ProblemOf(err)
-				a.LogProblem(r.Context(), p, w.Header().Get(HeaderRequestID))
+				p := api.ProblemOf(err)
+				a.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
 				e = &oauthError{http.StatusServiceUnavailable, "temporarily_unavailable", p.Detail}
 			}
 			if body, status = e, e.status; status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 				w.Header().Set("Retry-After", "5")
 			}
 		}
-		w.Header().Set("Content-Type", TypeJSON)
+		w.Header().Set("Content-Type", api.TypeJSON)
 		w.WriteHeader(status)
-		_ = WriteBody(w, body, nil) // fails only if the caller has gone
+		_ = api.WriteBody(w, body, nil) // fails only if the caller has gone
 	}
 }
 
 // readOAuthParams reads a form, or the JSON object that Anthropic's SDKs send.
 func readOAuthParams(w http.ResponseWriter, r *http.Request) (params url.Values, err error) {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(BodyTimeout)) // a gateway's request has none
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(api.BodyTimeout)) // a gateway's request has none
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxOAuthBody))
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	text := strings.TrimSpace(string(body))
@@ -112,7 +115,7 @@ func (r *oauthRequest) origin() string {
 }
 
 func (r *oauthRequest) fromGateway() bool {
-	_, ok := ViaGateway(r.Context())
+	_, ok := api.ViaGateway(r.Context())
 	return ok
 }
 
@@ -120,7 +123,7 @@ func (r *oauthRequest) fromGateway() bool {
 func oauthMetadata(_ context.Context, r *oauthRequest) (any, error) {
 	origin := r.origin()
 	return map[string]any{
-		"issuer": origin, "device_authorization_endpoint": origin + OAuthDevicePath, "token_endpoint": origin + OAuthTokenPath, "revocation_endpoint": origin + OAuthRevokePath,
+		"issuer": origin, "device_authorization_endpoint": origin + api.OAuthDevicePath, "token_endpoint": origin + api.OAuthTokenPath, "revocation_endpoint": origin + api.OAuthRevokePath,
 		"grant_types_supported": []string{grantDevice, grantRefresh, grantJWT}, "scopes_supported": []string{scopeControl}, "response_types_supported": []string{},
 		"token_endpoint_auth_methods_supported": []string{"none"}, "revocation_endpoint_auth_methods_supported": []string{"none"},
 	}, nil
@@ -141,7 +144,7 @@ type tokenResponse struct {
 	Email        string `json:"email,omitempty"`
 }
 
-func (a *API) grant(ctx context.Context, r *oauthRequest) (any, error) {
+func (a *Handlers) grant(ctx context.Context, r *oauthRequest) (any, error) {
 	switch r.params.Get("grant_type") {
 	case grantDevice:
 		return a.beginLogin(ctx, r)
@@ -155,7 +158,7 @@ func (a *API) grant(ctx context.Context, r *oauthRequest) (any, error) {
 
 // exchangeToken answers the JWT bearer grant (RFC 7523) with the trusted token itself. Gateways accept that, so
 // nothing is stored and no key signs anything.
-func (a *API) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
+func (a *Handlers) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
 	token := strings.TrimSpace(r.params.Get("assertion"))
 	id, err := a.IdentifyToken(ctx, token, r.within)
 	if err != nil {
@@ -168,7 +171,7 @@ func (a *API) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
 }
 
 // proposeFor commits a command for a program that has no identity but what the command shows.
-func (a *API) proposeFor(ctx context.Context, r *oauthRequest, actor fsm.Actor, body fsm.Body) error {
-	actor.IP, actor.Agent = SenderOf(r.Request)
-	return a.Propose(AsActor(ctx, actor), body)
+func (a *Handlers) proposeFor(ctx context.Context, r *oauthRequest, actor fsm.Actor, body fsm.Body) error {
+	actor.IP, actor.Agent = api.SenderOf(r.Request)
+	return a.Propose(api.AsActor(ctx, actor), body)
 }

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -14,12 +14,13 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// The device flow (RFC 8628), as the program sees it. logins.go has the person's side.
+// The device flow (RFC 8628), as the program sees it. oauth_login.go has the person's side.
 const (
 	// scopeControl asks for the control plane too. Its token is another than the access token, which coding
 	// agents get, so that an agent cannot raise its own budget with it.
@@ -28,7 +29,7 @@ const (
 	userCodeLetters = "BCDFGHJKLMNPQRSTVWXZ" // no vowels, so no words
 	userCodeLength  = 8                      // 34 bits
 	pollInterval    = 2 * time.Second
-	loginPage       = ConsolePath + "#/login"
+	loginPage       = api.ConsolePath + "#/login"
 )
 
 func newUserCode() string {
@@ -59,27 +60,27 @@ func hostOf(ip string) string {
 }
 
 // controlURL returns where the caller reaches the control plane and its console.
-func (a *API) controlURL(r *oauthRequest) string {
+func (a *Handlers) controlURL(r *oauthRequest) string {
 	switch {
 	case a.Outside().PublicURL != "":
 		return a.Outside().PublicURL
 	case r.fromGateway():
-		return ReachedAt(a.Outside().AdminURL, r.Request)
+		return api.ReachedAt(a.Outside().AdminURL, r.Request)
 	}
 	return r.origin()
 }
 
-func (a *API) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	code, digest := NewSecret(TokenPrefix)
-	ip, agent := SenderOf(r.Request)
+func (a *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	code, digest := api.NewSecret(api.TokenPrefix)
+	ip, agent := api.SenderOf(r.Request)
 	basicUser, _, _ := r.BasicAuth()
 	product, _, _ := strings.Cut(agent, " ")
 	request := access.LoginRequest{Digest: digest, UserCode: newUserCode(), Host: hostOf(ip), Within: r.within, Client: access.Client{
-		Name: ActorName(WithoutSecrets(cmp.Or(r.params.Get("client_id"), basicUser, product, "unnamed"))), IP: ip, Agent: agent,
+		Name: api.ActorName(api.WithoutSecrets(cmp.Or(r.params.Get("client_id"), basicUser, product, "unnamed"))), IP: ip, Agent: agent,
 		Control: slices.Contains(strings.Fields(r.params.Get("scope")), scopeControl),
 	}}
 	room := false
-	if a.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, Now()) }); !room {
+	if a.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, api.Now()) }); !room {
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "too many logins are waiting for approval; retry in a few minutes"}
 	}
 	if err := a.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
@@ -93,11 +94,11 @@ func (a *API) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
 }
 
 // beginLogin answers a poll. Only the one that finds its request approved writes to the log.
-func (a *API) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
+func (a *Handlers) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	if err := a.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	digest := TokenDigest(r.params.Get("device_code"))
+	digest := api.TokenDigest(r.params.Get("device_code"))
 	var request *access.LoginRequest
 	var actor fsm.Actor
 	var wrong *fsm.Error
@@ -109,7 +110,7 @@ func (a *API) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	switch {
 	case request == nil || r.within != "" && r.within != request.Within:
 		return nil, badGrant(http.StatusBadRequest, "the device code is not known, or has been used")
-	case Now() >= request.ExpiresAt():
+	case api.Now() >= request.ExpiresAt():
 		return nil, &oauthError{http.StatusBadRequest, "expired_token", "the code has expired; start the login again"}
 	case request.Denied:
 		return nil, &oauthError{http.StatusBadRequest, "access_denied", "the login was denied"}
@@ -124,12 +125,12 @@ func (a *API) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
 }
 
 // loginOf returns the login of a refresh token, or nil, and its member as an actor.
-func (a *API) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
+func (a *Handlers) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
 	if err := a.Barrier(ctx); err != nil {
 		return nil, actor, err
 	}
 	a.Machine().View(func(v *fsm.View) {
-		if l = access.Of(v).LoginByRefresh(digest, Now()); l != nil && r.within != "" && r.within != l.Account {
+		if l = access.Of(v).LoginByRefresh(digest, api.Now()); l != nil && r.within != "" && r.within != l.Account {
 			l = nil
 		}
 		if l != nil {
@@ -141,12 +142,12 @@ func (a *API) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l 
 
 func memberActor(v *fsm.View, account, member string) fsm.Actor {
 	s := people.Of(v)
-	return fsm.Actor{Type: "member", ID: member, Name: PersonName(s.Person(s.Member(account, member).Person))}
+	return fsm.Actor{Type: "member", ID: member, Name: api.PersonName(s.Person(s.Member(account, member).Person))}
 }
 
 // refreshLogin refuses with 401, at which Claude Code asks for a new login.
-func (a *API) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	digest := TokenDigest(r.params.Get("refresh_token"))
+func (a *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	digest := api.TokenDigest(r.params.Get("refresh_token"))
 	l, actor, err := a.loginOf(ctx, r, digest)
 	if err != nil {
 		return nil, err
@@ -155,10 +156,10 @@ func (a *API) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
 		return nil, badGrant(http.StatusUnauthorized, "this login has ended")
 	}
 	var wrong *fsm.Error
-	switch a.Machine().View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, Now()) }); {
+	switch a.Machine().View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, api.Now()) }); {
 	case wrong != nil:
 		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
-	case l.TooQuick(Now()):
+	case l.TooQuick(api.Now()):
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "this login is refreshed too often; keep each token until it expires"}
 	}
 	return a.issueTokens(ctx, r, actor, http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
@@ -168,12 +169,12 @@ func (a *API) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
 
 // issueTokens makes a login's tokens and commits the command that stores their digests. refused is the status
 // if the command is rejected.
-func (a *API) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
+func (a *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
 	var t access.LoginTokens
 	out := tokenResponse{TokenType: "Bearer"}
-	out.AccessToken, t.Access = NewKeySecret()
-	out.ControlToken, t.Control = NewToken()
-	out.RefreshToken, t.Refresh = NewToken()
+	out.AccessToken, t.Access = api.NewKeySecret()
+	out.ControlToken, t.Control = api.NewToken()
+	out.RefreshToken, t.Refresh = api.NewToken()
 	t.Hint = access.Hint(out.AccessToken)
 	err := a.proposeFor(ctx, r, actor, access.Body(command(t)))
 	if rejected, ok := errors.AsType[*fsm.Error](err); ok && (rejected.Code == fsm.CodeNotFound || rejected.Code == fsm.CodeForbid) {
@@ -183,9 +184,9 @@ func (a *API) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor,
 		return nil, err
 	}
 	_, err = a.View(func(v *fsm.View) error {
-		l := access.Of(v).LoginByRefresh(t.Refresh, Now())
+		l := access.Of(v).LoginByRefresh(t.Refresh, api.Now())
 		if l == nil {
-			return Conflict("the login has just ended or been refreshed again")
+			return api.Conflict("the login has just ended or been refreshed again")
 		}
 		out.Account, out.Email = l.Account, people.Of(v).Email(l.Account, l.Member)
 		out.ExpiresIn = min(access.LoginTokenTTL.Milliseconds(), l.ExpiresAt-l.RefreshedAt) / 1000
@@ -197,15 +198,15 @@ func (a *API) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor,
 		}
 		return nil
 	})
-	if out.GatewayURL = ReachedAt(a.Outside().GatewayURL, r.Request); r.fromGateway() {
+	if out.GatewayURL = api.ReachedAt(a.Outside().GatewayURL, r.Request); r.fromGateway() {
 		out.GatewayURL = r.origin()
 	}
 	return out, err
 }
 
 // revokeLogin ends the login of a refresh token. Any other token is no error (RFC 7009).
-func (a *API) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	l, actor, err := a.loginOf(ctx, r, TokenDigest(r.params.Get("token")))
+func (a *Handlers) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	l, actor, err := a.loginOf(ctx, r, api.TokenDigest(r.params.Get("token")))
 	if l != nil {
 		err = a.proposeFor(ctx, r, actor, access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
 	}

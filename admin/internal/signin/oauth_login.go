@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
@@ -16,18 +17,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) loginRoutes() {
+func (a *Handlers) loginRoutes() {
 	const request, logins = "/v1/me/login-requests/{code}", "/v1/me/logins"
-	Handle(a, Route{Method: http.MethodGet, Path: request, ID: "get-my-login-request", Tag: "signing in",
-		Summary: "Get the login that waits for a code; five wrong codes lock you out temporarily", Reach: OfAny, Needs: AnyMember}, a.getLoginRequest)
-	Handle(a, Route{Method: http.MethodPost, Path: request + "/approve", ID: "approve-my-login", Tag: "signing in",
-		Summary: "Let the program that shows this code act as you", Reach: OfAny, Needs: AnyMember}, a.approveLogin)
-	Handle(a, Route{Method: http.MethodPost, Path: request + "/deny", ID: "deny-my-login", Tag: "signing in",
-		Summary: "Refuse the program that shows this code", Reach: OfAny, Needs: AnyMember}, a.denyLogin)
-	Handle(a, Route{Method: http.MethodGet, Path: logins, ID: "list-my-logins", Tag: "signing in",
-		Summary: "List the programs that are logged in as you, newest first", Reach: OfAny, Needs: AnyMember}, a.listLogins)
-	Handle(a, Route{Method: http.MethodDelete, Path: logins + "/{id}", ID: "delete-my-login", Tag: "signing in",
-		Summary: "End a login and the keys that it has made, on every node when the call returns", Reach: OfAny, Needs: AnyMember}, a.deleteLogin)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: request, ID: "get-my-login-request", Tag: "signing in",
+		Summary: "Get the login that waits for a code; five wrong codes lock you out temporarily", Reach: api.OfAny, Needs: api.AnyMember}, a.getLoginRequest)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: request + "/approve", ID: "approve-my-login", Tag: "signing in",
+		Summary: "Let the program that shows this code act as you", Reach: api.OfAny, Needs: api.AnyMember}, a.approveLogin)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: request + "/deny", ID: "deny-my-login", Tag: "signing in",
+		Summary: "Refuse the program that shows this code", Reach: api.OfAny, Needs: api.AnyMember}, a.denyLogin)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: logins, ID: "list-my-logins", Tag: "signing in",
+		Summary: "List the programs that are logged in as you, newest first", Reach: api.OfAny, Needs: api.AnyMember}, a.listLogins)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: logins + "/{id}", ID: "delete-my-login", Tag: "signing in",
+		Summary: "End a login and the keys that it has made, on every node when the call returns", Reach: api.OfAny, Needs: api.AnyMember}, a.deleteLogin)
 }
 
 type loginRequestInput struct {
@@ -35,7 +36,7 @@ type loginRequestInput struct {
 }
 
 // undecided returns the login request with a user code. It counts a wrong code against the person.
-func (a *API) undecided(ctx context.Context, code string) (r *access.LoginRequest, err error) {
+func (a *Handlers) undecided(ctx context.Context, code string) (r *access.LoginRequest, err error) {
 	_, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
@@ -47,32 +48,32 @@ func (a *API) undecided(ctx context.Context, code string) (r *access.LoginReques
 	if err := a.takeGuess(ctx, key); err != nil {
 		return nil, err
 	}
-	a.Machine().View(func(v *fsm.View) { r = access.Of(v).Undecided(normalUserCode(code), Now()) })
+	a.Machine().View(func(v *fsm.View) { r = access.Of(v).Undecided(normalUserCode(code), api.Now()) })
 	if r == nil {
 		a.report(ctx, key, guess.Wrong)
-		return nil, NotFound("no login is waiting for this code; check it, or start the login again")
+		return nil, api.NotFound("no login is waiting for this code; check it, or start the login again")
 	}
 	a.report(ctx, key, guess.Void) // a right code forgives nothing, because anybody can make one
 	return r, nil
 }
 
-func (a *API) getLoginRequest(ctx context.Context, in *loginRequestInput) (*Response[client.LoginRequest], error) {
+func (a *Handlers) getLoginRequest(ctx context.Context, in *loginRequestInput) (*api.Response[client.LoginRequest], error) {
 	r, err := a.undecided(ctx, in.Code)
 	if err != nil {
 		return nil, err
 	}
-	out := &Response[client.LoginRequest]{Body: client.LoginRequest{
+	out := &api.Response[client.LoginRequest]{Body: client.LoginRequest{
 		Code: shownUserCode(r.UserCode), Client: r.Client.Name, IP: r.Client.IP, Agent: r.Client.Agent, Control: r.Client.Control,
-		Accounts: []client.LoginAccount{}, CreatedAt: Moment(r.CreatedAt), ExpiresAt: Moment(r.ExpiresAt()),
+		Accounts: []client.LoginAccount{}, CreatedAt: api.Moment(r.CreatedAt), ExpiresAt: api.Moment(r.ExpiresAt()),
 	}}
 	out.Index, err = a.View(func(v *fsm.View) error {
-		for _, rights := range Caller(ctx).Rights() {
+		for _, rights := range api.Caller(ctx).Rights() {
 			if r.Within != "" && r.Within != rights.Account {
 				continue
 			}
 			account := client.LoginAccount{ID: rights.Account, Name: v.Account(rights.Account).Name, Places: []client.KeyPlace{}}
 			for _, id := range access.Of(v).SpendingPlaces(v, rights) {
-				account.Places = append(account.Places, WirePlace(v.Entity(rights.Account, id)))
+				account.Places = append(account.Places, api.WirePlace(v.Entity(rights.Account, id)))
 			}
 			out.Body.Accounts = append(out.Body.Accounts, account)
 		}
@@ -86,22 +87,22 @@ type approveLoginInput struct {
 	Body *client.LoginApproval
 }
 
-func (a *API) approveLogin(ctx context.Context, in *approveLoginInput) (*Done, error) {
+func (a *Handlers) approveLogin(ctx context.Context, in *approveLoginInput) (*api.Done, error) {
 	r, err := a.undecided(ctx, in.Code)
 	if err != nil {
 		return nil, err
 	}
-	who, choice := Caller(ctx), cmp.Or(in.Body, &client.LoginApproval{})
+	who, choice := api.Caller(ctx), cmp.Or(in.Body, &client.LoginApproval{})
 	account := cmp.Or(choice.Account, who.Bound())
 	rights := who.In(account)
 	switch {
 	case account == "":
-		return nil, InvalidField("account", "is required, because you belong to several accounts")
+		return nil, api.InvalidField("account", "is required, because you belong to several accounts")
 	case rights == nil:
-		return nil, NoAccount(account)
+		return nil, api.NoAccount(account)
 	}
 	who.MarkJudged() // the command judges the member
-	ctx = ActingIn(ctx, account)
+	ctx = api.ActingIn(ctx, account)
 	approval := &access.Approval{Account: account, Member: rights.ID, Epoch: who.Person().Epoch, Factors: who.Session().Factors, Since: who.Session().CreatedAt}
 	if approval.Key, err = a.signInKey(ctx, rights, choice.Entity); err != nil {
 		return nil, err
@@ -109,18 +110,18 @@ func (a *API) approveLogin(ctx context.Context, in *approveLoginInput) (*Done, e
 	if err := a.Propose(ctx, access.Body(access.DecideLogin{UserCode: r.UserCode, Approval: approval})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // signInKey returns a member's sign-in key at an entity, or at their first place, and makes it if there is none.
 // It returns "" if they may spend nowhere.
-func (a *API) signInKey(ctx context.Context, rights *people.Rights, entity string) (id string, err error) {
+func (a *Handlers) signInKey(ctx context.Context, rights *people.Rights, entity string) (id string, err error) {
 	read := func(v *fsm.View) {
 		if places := access.Of(v).SpendingPlaces(v, rights); entity == "" && len(places) > 0 {
 			entity = places[0]
 		}
 		if entity != "" && !access.MaySpendAt(v, rights, entity) {
-			err = MayNot(people.KeyOwn, entity)
+			err = api.MayNot(people.KeyOwn, entity)
 		} else if k := access.Of(v).SignInKey(rights.Account, rights.ID, entity); k != nil {
 			id = k.ID
 		}
@@ -128,46 +129,46 @@ func (a *API) signInKey(ctx context.Context, rights *people.Rights, entity strin
 	if a.Machine().View(read); err != nil || id != "" || entity == "" {
 		return id, err
 	}
-	_, digest := NewKeySecret()
-	if err := a.Propose(ctx, access.Body(access.NewSignInKey(rights.Account, rights.ID, entity, access.IDPrefix+ulid.Make().String(), digest, NewKeySeed()))); err != nil {
+	_, digest := api.NewKeySecret()
+	if err := a.Propose(ctx, access.Body(access.NewSignInKey(rights.Account, rights.ID, entity, access.IDPrefix+ulid.Make().String(), digest, api.NewKeySeed()))); err != nil {
 		return "", err
 	}
 	a.Machine().View(read)
 	return id, err
 }
 
-func (a *API) denyLogin(ctx context.Context, in *loginRequestInput) (*Done, error) {
+func (a *Handlers) denyLogin(ctx context.Context, in *loginRequestInput) (*api.Done, error) {
 	r, err := a.undecided(ctx, in.Code)
 	if err == nil {
-		err = a.Propose(AsPerson(ctx, Caller(ctx).Person()), access.Body(access.DecideLogin{UserCode: r.UserCode}))
+		err = a.Propose(api.AsPerson(ctx, api.Caller(ctx).Person()), access.Body(access.DecideLogin{UserCode: r.UserCode}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // myLogins returns the caller's logins in the accounts that the caller reaches, newest first.
-func myLogins(v *fsm.View, who *Identity) (all []*access.Login, err error) {
+func myLogins(v *fsm.View, who *api.Identity) (all []*access.Login, err error) {
 	if who.Person() == nil || who.Session() == nil && who.Login() == nil {
-		return nil, Forbidden("this needs a session or a login, not a token: run bursar login")
+		return nil, api.Forbidden("this needs a session or a login, not a token: run bursar login")
 	}
 	for _, r := range who.Rights() {
-		all = append(all, access.Of(v).Logins(r.Account, r.ID, Now())...)
+		all = append(all, access.Of(v).Logins(r.Account, r.ID, api.Now())...)
 	}
 	slices.SortFunc(all, func(a, b *access.Login) int { return cmp.Compare(b.ID, a.ID) })
 	return all, nil
 }
 
-func (a *API) listLogins(ctx context.Context, _ *Nothing) (out *Response[client.List[client.Login]], err error) {
-	who := Caller(ctx)
-	out = &Response[client.List[client.Login]]{Body: client.List[client.Login]{Items: []client.Login{}}}
+func (a *Handlers) listLogins(ctx context.Context, _ *api.Nothing) (out *api.Response[client.List[client.Login]], err error) {
+	who := api.Caller(ctx)
+	out = &api.Response[client.List[client.Login]]{Body: client.List[client.Login]{Items: []client.Login{}}}
 	out.Index, err = a.View(func(v *fsm.View) error {
 		all, err := myLogins(v, &who)
 		for _, l := range all {
 			x := client.Login{
 				ID: l.ID, Account: l.Account, Client: l.Client.Name, IP: l.Client.IP, Agent: l.Client.Agent, Key: l.Key, Control: l.Client.Control,
-				Current: who.Login() != nil && who.Login().ID == l.ID, CreatedAt: Moment(l.CreatedAt), RefreshedAt: Moment(l.RefreshedAt), ExpiresAt: Moment(l.ExpiresAt),
+				Current: who.Login() != nil && who.Login().ID == l.ID, CreatedAt: api.Moment(l.CreatedAt), RefreshedAt: api.Moment(l.RefreshedAt), ExpiresAt: api.Moment(l.ExpiresAt),
 			}
 			if k := access.Of(v).Key(l.Account, l.Key); k != nil {
 				x.Entity = k.Entity
@@ -179,20 +180,20 @@ func (a *API) listLogins(ctx context.Context, _ *Nothing) (out *Response[client.
 	return out, err
 }
 
-func (a *API) deleteLogin(ctx context.Context, in *mineInput) (*Done, error) {
+func (a *Handlers) deleteLogin(ctx context.Context, in *mineInput) (*api.Done, error) {
 	found, err := a.endMyLogins(ctx, func(l *access.Login) bool { return l.ID == in.ID })
 	if err != nil {
 		return nil, err
 	}
 	if !found {
-		return nil, NotFound("you have no such login; it may have ended")
+		return nil, api.NotFound("you have no such login; it may have ended")
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // endMyLogins ends those of the caller's logins that are chosen, and reports whether there were any.
-func (a *API) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) (found bool, err error) {
-	who := Caller(ctx)
+func (a *Handlers) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) (found bool, err error) {
+	who := api.Caller(ctx)
 	var all []*access.Login
 	if a.Machine().View(func(v *fsm.View) { all, err = myLogins(v, &who) }); err != nil {
 		return false, err
@@ -203,7 +204,7 @@ func (a *API) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) 
 			continue
 		}
 		found = true
-		err := a.Propose(ActingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
+		err := a.Propose(api.ActingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
 		if rejected, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || rejected.Code != fsm.CodeNotFound) { // it may have just ended
 			return true, err
 		}

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
@@ -38,23 +39,25 @@ const (
 	resetWindow      = 15 * time.Second
 )
 
-func (a *API) forgotRoutes() {
+func (a *Handlers) forgotRoutes() {
 	requests := make(chan struct{}, maxResetRequests)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/password/forgot", ID: "forgot-password", Tag: "signing in",
-		Summary: "Mail a link to reset a password; the response is the same whether or not the address has one", Reach: OfNobody},
-		func(ctx context.Context, in *forgotInput) (*Done, error) { return a.forgotPassword(ctx, in, requests) })
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/password/reset", ID: "reset-password", Tag: "signing in",
-		Summary: "Set a password by the mailed link; all sessions, personal tokens and passkeys end, and 2FA stays on", Reach: OfNobody}, a.resetPassword)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/password/forgot", ID: "forgot-password", Tag: "signing in",
+		Summary: "Mail a link to reset a password; the response is the same whether or not the address has one", Reach: api.OfNobody},
+		func(ctx context.Context, in *forgotInput) (*api.Done, error) {
+			return a.forgotPassword(ctx, in, requests)
+		})
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/password/reset", ID: "reset-password", Tag: "signing in",
+		Summary: "Set a password by the mailed link; all sessions, personal tokens and passkeys end, and 2FA stays on", Reach: api.OfNobody}, a.resetPassword)
 }
 
 type forgotInput struct{ Body client.ForgotPassword }
 
-func (a *API) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*Done, error) {
+func (a *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*api.Done, error) {
 	if a.Outside().Mail == nil || a.Outside().PublicURL == "" {
-		return nil, Conflict("reset mails need --smtp-url and --public-url on the nodes; ask an operator to run: bursar member reset EMAIL")
+		return nil, api.Conflict("reset mails need --smtp-url and --public-url on the nodes; ask an operator to run: bursar member reset EMAIL")
 	}
 	email := strings.ToLower(strings.TrimSpace(in.Body.Email))
-	if err := a.countReset(ctx, requests, guess.KeyOf("reset-from", BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
+	if err := a.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
 		return nil, err
 	}
 	ticket := resetTicket{EndsAt: time.Now().Add(ticketTTL).UnixMilli()}
@@ -67,15 +70,15 @@ func (a *API) forgotPassword(ctx context.Context, in *forgotInput, requests chan
 		return nil, err
 	}
 	if ticket.Person != "" {
-		go a.MailLink(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
-			Text: "Open this link to choose a new password. It works once, for an hour:\n" + a.Outside().PublicURL + ConsolePath + "#/reset/" + secret +
+		go a.members.MailLink(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
+			Text: "Open this link to choose a new password. It works once, for an hour:\n" + a.Outside().PublicURL + api.ConsolePath + "#/reset/" + secret +
 				"\n\nIf you did not ask for this, ignore it. Your password has not changed.\n"}, "a reset mail could not be sent", "person", ticket.Person)
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // countReset counts a request against the node's limit, and at the leader as a wrong guess at each key.
-func (a *API) countReset(ctx context.Context, requests chan struct{}, keys ...guess.Key) error {
+func (a *Handlers) countReset(ctx context.Context, requests chan struct{}, keys ...guess.Key) error {
 	for _, key := range keys {
 		if wait := a.locks.wait(key); wait > 0 {
 			return tooManyResets(wait)
@@ -89,7 +92,7 @@ func (a *API) countReset(ctx context.Context, requests chan struct{}, keys ...gu
 	}
 	for _, key := range keys {
 		if err := a.takeGuess(ctx, key); err != nil {
-			if p := ProblemOf(err); p.Status == http.StatusTooManyRequests {
+			if p := api.ProblemOf(err); p.Status == http.StatusTooManyRequests {
 				return tooManyResets(p.RetryAfter())
 			}
 			return err
@@ -100,27 +103,27 @@ func (a *API) countReset(ctx context.Context, requests chan struct{}, keys ...gu
 }
 
 func tooManyResets(wait time.Duration) error {
-	p := NewProblem(http.StatusTooManyRequests, CodeOverloaded, "too many reset requests; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
+	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many reset requests; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
 	return p.WithRetryAfter(wait)
 }
 
-func (a *API) sealTicket(ctx context.Context, t resetTicket) (string, error) {
+func (a *Handlers) sealTicket(ctx context.Context, t resetTicket) (string, error) {
 	text, err := json.Marshal(t)
 	if err != nil {
 		return "", err
 	}
-	sealed, err := a.Seal(AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()}), string(text), "", ticketField)
+	sealed, err := a.Seal(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()}), string(text), "", ticketField)
 	return ticketPrefix + base64.RawURLEncoding.EncodeToString(sealed), err
 }
 
 // ticketHolder returns the person whose password a link may set, or nil.
-func (a *API) ticketHolder(secret string) (p *people.Person) {
+func (a *Handlers) ticketHolder(secret string) (p *people.Person) {
 	sealed, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(secret, ticketPrefix))
 	if err != nil || len(sealed) == 0 || a.Vault() == nil {
 		return nil
 	}
 	var t resetTicket
-	if text, err := a.Vault().Open(sealed, "", ticketField); err != nil || json.Unmarshal([]byte(text), &t) != nil || t.EndsAt <= Now() {
+	if text, err := a.Vault().Open(sealed, "", ticketField); err != nil || json.Unmarshal([]byte(text), &t) != nil || t.EndsAt <= api.Now() {
 		return nil
 	}
 	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(t.Person) })
@@ -130,28 +133,28 @@ func (a *API) ticketHolder(secret string) (p *people.Person) {
 	return p
 }
 
-var errResetLink = NotFound("the reset link is invalid, was used, or has expired; request another")
+var errResetLink = api.NotFound("the reset link is invalid, was used, or has expired; request another")
 
 type resetPasswordInput struct{ Body client.PasswordReset }
 
-func (a *API) resetPassword(ctx context.Context, in *resetPasswordInput) (*Done, error) {
+func (a *Handlers) resetPassword(ctx context.Context, in *resetPasswordInput) (*api.Done, error) {
 	p, chosen := a.ticketHolder(in.Body.Token), in.Body.Password
 	if p == nil {
 		return nil, errResetLink
 	}
 	if wrong := a.passwordRule(p, "").Check(chosen); wrong != "" {
-		return nil, InvalidField("password", "%s", wrong)
+		return nil, api.InvalidField("password", "%s", wrong)
 	}
 	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Short: password.Characters(chosen) < people.MinPassword}
 	set.DropPasskeys = len(p.Passkeys) > 0 || a.Machine().Version() >= fsm.Version3 // also one that is being added
 	if err := a.hash(ctx, a.unknown, func() { set.Password = string(password.New(chosen)) }); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(AsPerson(ctx, p), people.Body(set)); err != nil {
-		if ProblemOf(err).Status == http.StatusForbidden { // another use of the link was first
+	if err := a.Propose(api.AsPerson(ctx, p), people.Body(set)); err != nil {
+		if api.ProblemOf(err).Status == http.StatusForbidden { // another use of the link was first
 			err = errResetLink
 		}
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }

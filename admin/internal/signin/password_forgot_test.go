@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/pquerna/otp/totp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/internal/mail"
@@ -24,16 +26,16 @@ func (m resetMails) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func newMailingFront(t *testing.T) (*Front, resetMails) {
+func newMailingFront(t *testing.T) (*admintest.Front, resetMails) {
 	mails := make(resetMails, 100)
-	return NewFront(t, func(o *Outside) { o.Mail = mail.Printer(mails) }), mails
+	return admintest.NewFront(t, func(o *api.Outside) { o.Mail = mail.Printer(mails) }), mails
 }
 
 var resetLink = regexp.MustCompile(`http://localhost:7080/console/#/reset/(rst_[\w-]+)\n`)
 
 const nextPassword = "a phrase that nobody forgets"
 
-func (f *Front) resetToken(mails resetMails, email string) string {
+func resetToken(f *admintest.Front, mails resetMails, email string) string {
 	f.T.Helper()
 	if err := (client.ForgotPassword{Email: email}).Send(f.T.Context(), []string{f.Nodes[0].URL}); err != nil {
 		f.T.Fatal(err)
@@ -41,25 +43,25 @@ func (f *Front) resetToken(mails resetMails, email string) string {
 	return resetLink.FindStringSubmatch(<-mails)[1]
 }
 
-func (f *Front) reset(token, password string) Reply {
+func reset(f *admintest.Front, token, password string) admintest.Reply {
 	return f.NewBrowser().Do(1, "POST", "/v1/password/reset", fmt.Sprintf(`{"token":%q,"password":%q}`, token, password))
 }
 
 func TestAMailedLinkSetsAPasswordOnce(t *testing.T) {
 	f, mails := newMailingFront(t)
 	ada := f.Join("ada@acme.test")
-	token, second := f.resetToken(mails, " Ada@acme.test"), f.resetToken(mails, "ada@acme.test")
-	WantStatus(t, "her session, after asking", ada.Do(0, "GET", "/v1/me", ""), 200)
-	WantStatus(t, "a short password", f.reset(token, "short"), 400)
-	WantStatus(t, "a part of the link", f.reset(token[:len(token)-4], nextPassword), 404)
+	token, second := resetToken(f, mails, " Ada@acme.test"), resetToken(f, mails, "ada@acme.test")
+	admintest.WantStatus(t, "her session, after asking", ada.Do(0, "GET", "/v1/me", ""), 200)
+	admintest.WantStatus(t, "a short password", reset(f, token, "short"), 400)
+	admintest.WantStatus(t, "a part of the link", reset(f, token[:len(token)-4], nextPassword), 404)
 	if err := (client.PasswordReset{Token: token, Password: nextPassword}).Send(t.Context(), []string{f.Nodes[2].URL}); err != nil {
 		t.Fatal(err)
 	}
-	WantStatus(t, "the link again", f.reset(token, GoodPassword), 404)
-	WantStatus(t, "the other link", f.reset(second, GoodPassword), 404)
-	WantStatus(t, "her session", ada.Do(0, "GET", "/v1/me", ""), 401)
-	WantStatus(t, "the old password", ada.Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")), 401)
-	ada.Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", nextPassword, ""))
+	admintest.WantStatus(t, "the link again", reset(f, token, admintest.GoodPassword), 404)
+	admintest.WantStatus(t, "the other link", reset(f, second, admintest.GoodPassword), 404)
+	admintest.WantStatus(t, "her session", ada.Do(0, "GET", "/v1/me", ""), 401)
+	admintest.WantStatus(t, "the old password", ada.Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, "")), 401)
+	ada.Must(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", nextPassword, ""))
 	if logs := f.Logs.String(); strings.Contains(logs, token) {
 		t.Errorf("the link is in the log: %s", logs)
 	}
@@ -73,20 +75,20 @@ func TestAResetLeavesTheSecondFactorOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	ada.Must(0, "POST", "/v1/me/totp/confirm", fmt.Sprintf(`{"code":%q}`, code))
-	if r := f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword); r.Status != 204 || r.Header.Get("Set-Cookie") != "" {
+	if r := reset(f, resetToken(f, mails, "ada@acme.test"), nextPassword); r.Status != 204 || r.Header.Get("Set-Cookie") != "" {
 		t.Errorf("%d %s, cookie %q", r.Status, r.Body, r.Header.Get("Set-Cookie"))
 	}
-	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", nextPassword, "")); r.JSON["code"] != CodeSecondFactor {
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", nextPassword, "")); r.JSON["code"] != api.CodeSecondFactor {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }
 
 func TestAResetLocksOutAPasskeyFromBefore(t *testing.T) {
 	f, mails := newMailingFront(t)
-	device := f.Join("ada@acme.test").newAuthenticator() // of the inviter, who had the link too
-	WantStatus(t, "the reset", f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword), 204)
+	device := newAuthenticator(f.Join("ada@acme.test")) // of the inviter, who had the link too
+	admintest.WantStatus(t, "the reset", reset(f, resetToken(f, mails, "ada@acme.test"), nextPassword), 204)
 	p := f.NewBrowser()
-	WantStatus(t, "the passkey", p.Do(1, "POST", "/v1/session/passkey/finish", device.sign(p, 1)), 401)
+	admintest.WantStatus(t, "the passkey", p.Do(1, "POST", "/v1/session/passkey/finish", device.sign(p, 1)), 401)
 }
 
 func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
@@ -95,7 +97,7 @@ func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 	f.Invite("invited@acme.test", "auditor", "acme")
 	ask := func(node int, email string) string {
 		r := f.NewBrowser().Do(node%3, "POST", "/v1/password/forgot", fmt.Sprintf(`{"email":%q}`, email))
-		return fmt.Sprint(r.Status, r.Header.Get(HeaderIndex), string(r.Body))
+		return fmt.Sprint(r.Status, r.Header.Get(api.HeaderIndex), string(r.Body))
 	}
 	want := ask(0, "nobody@acme.test")
 	for i, email := range []string{"invited@acme.test", "nobody@acme.test", "other@acme.test", "ada@acme.test"} {
@@ -109,11 +111,11 @@ func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 	if got := ask(1, "sixth@acme.test"); !strings.HasPrefix(got, "429") {
 		t.Errorf("the sixth request from one IP address: %s", got)
 	}
-	f.NewBrowser().Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	f.NewBrowser().Must(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
 }
 
 func TestResetRequestsAreLimitedByAddressAndByNode(t *testing.T) {
-	a := NewAPI(NewPlane(t).Config())
+	a := newHandlers(admintest.NewPlane(t).Config())
 	requests := make(chan struct{}, maxResetRequests)
 	taken := func(email func(int) string) (n int) {
 		for i := range 2 * maxResetRequests {
@@ -134,9 +136,9 @@ func TestResetRequestsAreLimitedByAddressAndByNode(t *testing.T) {
 func TestAResetLinkExpires(t *testing.T) {
 	f, _ := newMailingFront(t)
 	f.Join("ada@acme.test")
-	a := NewAPI(f.Configs[0])
+	a := newHandlers(f.Configs[0])
 	p := a.personByEmail("ada@acme.test")
-	for ends, works := range map[int64]bool{Now() - 1: false, Now() + 600_000: true} {
+	for ends, works := range map[int64]bool{api.Now() - 1: false, api.Now() + 600_000: true} {
 		secret, err := a.sealTicket(t.Context(), resetTicket{p.ID, p.Epoch, ends})
 		if err != nil || (a.ticketHolder(secret) != nil) != works {
 			t.Errorf("a link that should work: %t; %v", works, err)
@@ -145,7 +147,7 @@ func TestAResetLinkExpires(t *testing.T) {
 }
 
 func TestWithoutMailAResetRequestSaysWhomToAsk(t *testing.T) {
-	r := NewFront(t).NewBrowser().Do(0, "POST", "/v1/password/forgot", `{"email":"ada@acme.test"}`)
+	r := admintest.NewFront(t).NewBrowser().Do(0, "POST", "/v1/password/forgot", `{"email":"ada@acme.test"}`)
 	if r.Status != 409 || !strings.Contains(string(r.Body), "bursar member reset") {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -26,8 +27,8 @@ const setupPrefix = "bs_"
 // NewSetupLink returns a node's setup link below the console's address, and the command that makes it work.
 // The secret is in the fragment, which a browser sends to no server.
 func NewSetupLink(node, console string) (link string, offer fsm.Body) {
-	secret, digest := NewSecret(setupPrefix)
-	return console + ConsolePath + "#/setup/" + secret,
+	secret, digest := api.NewSecret(setupPrefix)
+	return console + api.ConsolePath + "#/setup/" + secret,
 		people.Body(people.OfferSetup{Link: people.SetupLink{Node: node, Digest: digest, ExpiresAt: time.Now().Add(SetupTTL).UnixMilli()}})
 }
 
@@ -48,8 +49,8 @@ const firstProject = "general"
 func refuseUnpriced(account string) []fsm.Body {
 	const id = "priced-models"
 	return []fsm.Body{
-		access.Body(access.PutPolicy{Policy: access.Policy{Account: account, ID: id, Name: "Priced models only", RefuseUnpriced: true}, Seed: NewKeySeed()}),
-		access.Body(access.BindPolicy{Account: account, ID: id, Entities: []string{account}, Seed: NewKeySeed()}),
+		access.Body(access.PutPolicy{Policy: access.Policy{Account: account, ID: id, Name: "Priced models only", RefuseUnpriced: true}, Seed: api.NewKeySeed()}),
+		access.Body(access.BindPolicy{Account: account, ID: id, Entities: []string{account}, Seed: api.NewKeySeed()}),
 	}
 }
 
@@ -63,30 +64,30 @@ func mailMembers(account string) fsm.Body {
 // privateObjects is the policy that confines a new account's stored objects to their projects.
 const privateObjects = "private-objects"
 
-func (a *API) setupRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/setup", ID: "complete-setup", Tag: "signing in",
-		Summary: "Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner", Reach: OfNobody}, a.completeSetup)
+func (a *Handlers) setupRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/setup", ID: "complete-setup", Tag: "signing in",
+		Summary: "Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner", Reach: api.OfNobody}, a.completeSetup)
 }
 
 type setupInput struct{ Body client.Setup }
 
 // completeSetup takes several commands. Each but the last may be repeated, and the last spends the link. So
 // a request that was cut short can be sent again.
-func (a *API) completeSetup(ctx context.Context, in *setupInput) (*Response[client.SignedIn], error) {
-	x, b := &in.Body, BrowserOf(ctx)
+func (a *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Response[client.SignedIn], error) {
+	x, b := &in.Body, api.BrowserOf(ctx)
 	first := people.FirstOwner{
 		Account: x.Account, Member: "mem_" + ulid.Make().String(), Person: people.Person{ID: "per_" + ulid.Make().String(), Email: x.Email, Name: x.Name},
 	}
 	actor := fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: "setup link", IP: b.IP()}
 	if x.Token != "" {
-		first.Link = TokenDigest(x.Token)
+		first.Link = api.TokenDigest(x.Token)
 	} else {
 		who, err := a.Identify(b.Request())
 		if err != nil {
 			return nil, err
 		}
 		if who.Token() == nil {
-			return nil, Forbidden("setup needs its link, or a root or admin token for all accounts")
+			return nil, api.Forbidden("setup needs its link, or a root or admin token for all accounts")
 		}
 		first.Token, actor = who.Token().ID, who.Actor()
 	}
@@ -95,7 +96,7 @@ func (a *API) completeSetup(ctx context.Context, in *setupInput) (*Response[clie
 		return nil, err
 	}
 	if wrong := a.passwordRule(&first.Person, x.AccountName).Check(x.Password); wrong != "" {
-		return nil, InvalidField("password", "%s", wrong)
+		return nil, api.InvalidField("password", "%s", wrong)
 	}
 	if err := a.hash(ctx, a.unknown, func() { first.Person.Password = string(password.New(x.Password)) }); err != nil {
 		return nil, err
@@ -103,27 +104,27 @@ func (a *API) completeSetup(ctx context.Context, in *setupInput) (*Response[clie
 	var cookies func()
 	first.SignIn, cookies = newSignIn(b, people.Proof{})
 	for _, step := range append(steps, people.Body(first)) {
-		if err := a.Propose(AsActor(ctx, actor), step); err != nil {
+		if err := a.Propose(api.AsActor(ctx, actor), step); err != nil {
 			return nil, err
 		}
 	}
 	cookies()
 	var owner *people.Person
-	a.Machine().View(func(v *fsm.View) { _, owner = people.Of(v).SignedIn(first.SignIn.Session.Digest, Now()) })
+	a.Machine().View(func(v *fsm.View) { _, owner = people.Of(v).SignedIn(first.SignIn.Session.Digest, api.Now()) })
 	if owner == nil {
-		return nil, GoneAgain("session", first.SignIn.Session.ID)
+		return nil, api.GoneAgain("session", first.SignIn.Session.ID)
 	}
 	return a.signedInAs(owner, first.SignIn.Session.ExpiresAt), nil
 }
 
 // beforeFirstOwner checks a setup, and returns the commands that create what is missing for it. What
 // exists stays as it is.
-func (a *API) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
+func (a *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
 	heir, err := a.otherHeir(x)
 	if err != nil {
 		return nil, err
 	}
-	keys, _, err := access.List(a.Machine(), x.Account, "", "", 1, Now())
+	keys, _, err := access.List(a.Machine(), x.Account, "", "", 1, api.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +136,7 @@ func (a *API) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps
 			return err
 		}
 		if heir != "" {
-			return Conflict("the owners of account %q would operate the cluster, and %s could become one; choose another account id, or remove that first", x.Account, heir)
+			return api.Conflict("the owners of account %q would operate the cluster, and %s could become one; choose another account id, or remove that first", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", x.AccountName); f.Err() != nil {
@@ -177,23 +178,23 @@ func confineObjects(v *fsm.View, account string) (steps []fsm.Body) {
 	p := s.Policy(account, privateObjects)
 	if p == nil {
 		p = &access.Policy{ID: privateObjects, Account: account, Name: "Private objects", ConfineObjects: true}
-		steps = append(steps, access.Body(access.PutPolicy{Policy: *p, Seed: NewKeySeed()}))
+		steps = append(steps, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()}))
 	}
 	if p.ConfineObjects && len(s.Bindings(account, p.ID)) == 0 {
-		steps = append(steps, access.Body(access.BindPolicy{Account: account, ID: p.ID, Entities: []string{account}, Seed: NewKeySeed()}))
+		steps = append(steps, access.Body(access.BindPolicy{Account: account, ID: p.ID, Entities: []string{account}, Seed: api.NewKeySeed()}))
 	}
 	return steps
 }
 
 // otherHeir names something that already leads to the role owner in the account of a setup, or returns "". On an
 // upgraded cluster the id may be a tenant's, who would gain the cluster by it.
-func (a *API) otherHeir(x *client.Setup) (heir string, err error) {
+func (a *Handlers) otherHeir(x *client.Setup) (heir string, err error) {
 	for after, more := "", x.Account != ""; more; more = after != "" {
 		var tokens []fsm.Token
 		if tokens, after, err = a.Machine().ListTokens(x.Account, after, fsm.MaxPage); err != nil {
 			return "", err
 		}
-		if i := slices.IndexFunc(tokens, func(t fsm.Token) bool { return TokenPower(t.Role) > 0 }); i >= 0 {
+		if i := slices.IndexFunc(tokens, func(t fsm.Token) bool { return api.TokenPower(t.Role) > 0 }); i >= 0 {
 			return "its admin token " + tokens[i].ID, nil
 		}
 	}

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"fmt"
@@ -10,25 +10,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // setupLink has a node offer a link, and returns its secret.
-func (f *Front) setupLink(node string) string {
+func setupLink(f *admintest.Front, node string) string {
 	link, offer := NewSetupLink(node, "")
 	f.Apply(offer)
 	return strings.TrimPrefix(link, "/console/#/setup/")
 }
 
 func TestSetupLinksWorkOnceOnAllNodesTogether(t *testing.T) {
-	f := NewFront(t)
-	secrets := []string{f.setupLink("n1"), f.setupLink("n2")}
+	f := admintest.NewFront(t)
+	secrets := []string{setupLink(f, "n1"), setupLink(f, "n2")}
 	var made atomic.Int32
 	var all sync.WaitGroup
 	for i := range 3 {
 		all.Go(func() {
-			switch r := f.NewBrowser().Do(i, "POST", "/v1/setup", SetupOf(secrets[i%2], fmt.Sprintf("ada%d@initech.test", i))); r.Status {
+			switch r := f.NewBrowser().Do(i, "POST", "/v1/setup", admintest.SetupOf(secrets[i%2], fmt.Sprintf("ada%d@initech.test", i))); r.Status {
 			case http.StatusOK:
 				made.Add(1)
 			case http.StatusNotFound:
@@ -51,21 +53,21 @@ func TestSetupLinksWorkOnceOnAllNodesTogether(t *testing.T) {
 }
 
 func TestASetupThatIsRefusedCreatesNothing(t *testing.T) {
-	f := NewFront(t)
-	replaced, secret := f.setupLink("n1"), f.setupLink("n1")
-	good := SetupOf(secret, "ada@initech.test")
+	f := admintest.NewFront(t)
+	replaced, secret := setupLink(f, "n1"), setupLink(f, "n1")
+	good := admintest.SetupOf(secret, "ada@initech.test")
 	for _, c := range []struct {
 		token, body string
 		status      int
 		field       string
 	}{
-		{"", SetupOf(replaced, "ada@initech.test"), 404, ""},
-		{"", SetupOf("bs_unknown", "ada@initech.test"), 404, ""},
-		{"", SetupOf("", "ada@initech.test"), 401, ""},
-		{f.Token(fsm.RoleAdmin, "acme"), SetupOf("", "ada@initech.test"), 403, ""},
-		{f.Token(fsm.RoleAuditor, ""), SetupOf("", "ada@initech.test"), 403, ""},
-		{"", SetupOf(secret, "ada"), 400, "email"},
-		{"", strings.Replace(good, GoodPassword, "short", 1), 400, "password"},
+		{"", admintest.SetupOf(replaced, "ada@initech.test"), 404, ""},
+		{"", admintest.SetupOf("bs_unknown", "ada@initech.test"), 404, ""},
+		{"", admintest.SetupOf("", "ada@initech.test"), 401, ""},
+		{f.Token(fsm.RoleAdmin, "acme"), admintest.SetupOf("", "ada@initech.test"), 403, ""},
+		{f.Token(fsm.RoleAuditor, ""), admintest.SetupOf("", "ada@initech.test"), 403, ""},
+		{"", admintest.SetupOf(secret, "ada"), 400, "email"},
+		{"", strings.Replace(good, admintest.GoodPassword, "short", 1), 400, "password"},
 		{"", strings.Replace(good, `"initech"`, `"a b"`, 1), 400, "account"},
 		{"", strings.Replace(good, `"name"`, `"timezone":"Mars/Olympus","name"`, 1), 400, "timezone"},
 	} {
@@ -77,7 +79,7 @@ func TestASetupThatIsRefusedCreatesNothing(t *testing.T) {
 		t.Errorf("accounts %q", got)
 	}
 	opens := func(at time.Time) (ok bool) {
-		f.Machine.View(func(v *fsm.View) { ok = people.Of(v).OpensSetup(TokenDigest(secret), at.UnixMilli()) })
+		f.Machine.View(func(v *fsm.View) { ok = people.Of(v).OpensSetup(api.TokenDigest(secret), at.UnixMilli()) })
 		return ok
 	}
 	if !opens(time.Now()) || opens(time.Now().Add(SetupTTL)) {
@@ -87,14 +89,14 @@ func TestASetupThatIsRefusedCreatesNothing(t *testing.T) {
 	if r := f.Call("", "POST", "/v1/setup", good); r.Status != 404 {
 		t.Errorf("once another account has an owner: %d %s", r.Status, r.Body)
 	}
-	if r := f.Call(f.Root, "POST", "/v1/setup", SetupOf("", "ada@initech.test")); r.Status != 409 {
+	if r := f.Call(f.Root, "POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test")); r.Status != 409 {
 		t.Errorf("the same with a root token: %d %s", r.Status, r.Body)
 	}
 }
 
 func TestTheSetupHasUnpricedModelsRefused(t *testing.T) {
-	f := NewFront(t)
-	f.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+	f := admintest.NewFront(t)
+	f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
 	const path = "/v1/accounts/initech/policies/priced-models"
 	policy, bindings := f.Must("GET", path, ""), f.Must("GET", path+"/bindings", "")
 	if policy.JSON["refuse_unpriced"] != true || !strings.Contains(string(bindings.Body), `"entities":["initech"]`) {
@@ -103,10 +105,10 @@ func TestTheSetupHasUnpricedModelsRefused(t *testing.T) {
 }
 
 func TestOnlyOwnersOfTheFirstAccountOperateTheCluster(t *testing.T) {
-	f := NewFront(t)
-	f.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+	f := admintest.NewFront(t)
+	f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
 	ada := f.NewBrowser()
-	ada.Must(1, "POST", "/v1/session", CredentialsOf("ada@initech.test", GoodPassword, ""))
+	ada.Must(1, "POST", "/v1/session", admintest.CredentialsOf("ada@initech.test", admintest.GoodPassword, ""))
 	ada.Must(1, "PUT", "/v1/providers/demo", `{"kind":"demo"}`)
 	ada.Must(2, "PUT", "/v1/prices/overrides/m", `{"input_cost_per_token":1}`)
 	ada.Must(0, "GET", "/v1/cluster", "")
@@ -132,7 +134,7 @@ func TestOnlyOwnersOfTheFirstAccountOperateTheCluster(t *testing.T) {
 		{"role":"org_admin","entity":"hq"},{"role":"project_admin","entity":"general"},{"role":"member","entity":"general"}]}`)
 	secret := link.JSON["invitation"].(map[string]any)["link"].(string)
 	bo, roles := f.NewBrowser(), "/v1/accounts/initech/members/"+link.JSON["id"].(string)+"/roles"
-	bo.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, secret[strings.LastIndexByte(secret, '/')+1:], GoodPassword))
+	bo.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, secret[strings.LastIndexByte(secret, '/')+1:], admintest.GoodPassword))
 	for _, step := range []struct {
 		role string
 		want int
@@ -147,9 +149,9 @@ func TestOnlyOwnersOfTheFirstAccountOperateTheCluster(t *testing.T) {
 }
 
 func TestASetupDoesNotHandTheClusterToATenant(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Must("PUT", "/v1/accounts/initech", `{"name":"A tenant"}`)
-	setup := SetupOf(f.setupLink("n1"), "ada@initech.test")
+	setup := admintest.SetupOf(setupLink(f, "n1"), "ada@initech.test")
 	invite := func(email string) string {
 		return "/v1/accounts/initech/members/" + f.Must("POST", "/v1/accounts/initech/members", `{"email":"`+email+`","roles":[{"role":"owner","entity":"initech"}]}`).JSON["id"].(string)
 	}
@@ -161,21 +163,21 @@ func TestASetupDoesNotHandTheClusterToATenant(t *testing.T) {
 		if r := f.Call("", "POST", "/v1/setup", setup); r.Status != 409 || !strings.Contains(string(r.Body), path[strings.LastIndexByte(path, '/')+1:]) {
 			t.Fatalf("with %s: %d %s", path, r.Status, r.Body)
 		}
-		WantStatus(t, "without a link", f.Call("", "POST", "/v1/setup", SetupOf("bs_unknown", "ada@initech.test")), 404)
+		admintest.WantStatus(t, "without a link", f.Call("", "POST", "/v1/setup", admintest.SetupOf("bs_unknown", "ada@initech.test")), 404)
 		f.Must("DELETE", path, "")
 	}
 	invite("ada@initech.test")
-	WantStatus(t, "with her own invitation alone", f.Call("", "POST", "/v1/setup", setup), 200)
+	admintest.WantStatus(t, "with her own invitation alone", f.Call("", "POST", "/v1/setup", setup), 200)
 }
 
 func TestSetupConfinesObjectsUnlessTheAccountHasKeys(t *testing.T) {
 	for _, inUse := range []bool{false, true} {
-		f := NewFront(t)
+		f := admintest.NewFront(t)
 		if inUse {
 			f.Must("PUT", "/v1/accounts/initech", `{"name":"Initech"}`)
 			f.Must("POST", "/v1/accounts/initech/keys", `{"name":"k","entity":"initech"}`)
 		}
-		f.Must("POST", "/v1/setup", SetupOf("", "ada@initech.test"))
+		f.Must("POST", "/v1/setup", admintest.SetupOf("", "ada@initech.test"))
 		for path, want := range map[string]string{
 			"/policies/private-objects": `"confine_objects":true`, "/policies/private-objects/bindings": `"entities":["initech"]`, "/audit": `"confine_objects":true`,
 		} {

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
@@ -18,31 +19,31 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) signInRoutes() {
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/session", ID: "sign-in", Tag: "signing in",
-		Summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", Reach: OfNobody}, a.signIn)
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/session", ID: "get-session", Tag: "signing in",
-		Summary: "Get the current session", Reach: OfAny, Needs: AnyMember}, a.getSession)
-	Handle(a, Route{Method: http.MethodDelete, Path: "/v1/session", ID: "sign-out", Tag: "signing in",
-		Summary: "Sign out, on every node when the call returns", Reach: OfNobody}, a.signOut)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/invitations/accept", ID: "accept-invitation", Tag: "signing in",
-		Summary: "Accept an invitation and sign in; an invitation works once", Reach: OfNobody}, a.acceptInvitation)
-	Handle(a, Route{Method: http.MethodPost, Path: "/v1/invitations/inspect", ID: "inspect-invitation", Tag: "signing in", Reads: true,
-		Summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", Reach: OfNobody}, a.inspectInvitation)
+func (a *Handlers) signInRoutes() {
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/session", ID: "sign-in", Tag: "signing in",
+		Summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", Reach: api.OfNobody}, a.signIn)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/session", ID: "get-session", Tag: "signing in",
+		Summary: "Get the current session", Reach: api.OfAny, Needs: api.AnyMember}, a.getSession)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: "/v1/session", ID: "sign-out", Tag: "signing in",
+		Summary: "Sign out, on every node when the call returns", Reach: api.OfNobody}, a.signOut)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/invitations/accept", ID: "accept-invitation", Tag: "signing in",
+		Summary: "Accept an invitation and sign in; an invitation works once", Reach: api.OfNobody}, a.acceptInvitation)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/invitations/inspect", ID: "inspect-invitation", Tag: "signing in", Reads: true,
+		Summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", Reach: api.OfNobody}, a.inspectInvitation)
 }
 
 // The same for an unknown email, a wrong password, a wrong code and a person who is suspended.
-var errBadCredentials = NewProblem(http.StatusUnauthorized, CodeBadCredentials, "email, password or code is wrong")
+var errBadCredentials = api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "email, password or code is wrong")
 
-var errSecondFactor = NewProblem(http.StatusUnauthorized, CodeSecondFactor, "the password is right; now send the code of your authenticator app, or a recovery code, as well")
+var errSecondFactor = api.NewProblem(http.StatusUnauthorized, api.CodeSecondFactor, "the password is right; now send the code of your authenticator app, or a recovery code, as well")
 
 type signInInput struct{ Body client.SignIn }
 
-func (a *API) signIn(ctx context.Context, in *signInInput) (*Response[client.SignedIn], error) {
-	var out *Response[client.SignedIn]
+func (a *Handlers) signIn(ctx context.Context, in *signInInput) (*api.Response[client.SignedIn], error) {
+	var out *api.Response[client.SignedIn]
 	shown := attempt{email: in.Body.Email, password: in.Body.Password, code: in.Body.Code}
 	err := a.prove(ctx, shown, func(p *people.Person, proof people.Proof) (err error) {
-		out, err = a.begin(AsPerson(ctx, p), proof)
+		out, err = a.begin(api.AsPerson(ctx, p), proof)
 		return err
 	})
 	return out, err
@@ -59,9 +60,9 @@ type attempt struct {
 //
 // A browser in which the person has signed in before has guesses of its own. So strangers who guess at the
 // email cannot lock the person out of it.
-func (a *API) prove(ctx context.Context, shown attempt, then func(*people.Person, people.Proof) error) error {
+func (a *Handlers) prove(ctx context.Context, shown attempt, then func(*people.Person, people.Proof) error) error {
 	email := strings.ToLower(strings.TrimSpace(shown.email))
-	b := BrowserOf(ctx)
+	b := api.BrowserOf(ctx)
 	p := a.personByEmail(email)
 	queue, key := a.unknown, guess.KeyOf("email", email)
 	if device := b.Device(); p != nil && p.Knows(device) {
@@ -113,89 +114,89 @@ func refusedProof(err error) error {
 	return err
 }
 
-func (a *API) personByEmail(email string) (p *people.Person) {
+func (a *Handlers) personByEmail(email string) (p *people.Person) {
 	a.Machine().View(func(v *fsm.View) { p = people.Of(v).PersonByEmail(email) })
 	return p
 }
 
 // enters reports whether any account is open to a person.
-func (a *API) enters(p *people.Person) (ok bool) {
-	a.Machine().View(func(v *fsm.View) { ok = len(people.Of(v).Memberships(p.ID, Now())) > 0 })
+func (a *Handlers) enters(p *people.Person) (ok bool) {
+	a.Machine().View(func(v *fsm.View) { ok = len(people.Of(v).Memberships(p.ID, api.Now())) > 0 })
 	return ok
 }
 
 // begin signs a person in: it makes a session, and gives the browser its cookies.
-func (a *API) begin(ctx context.Context, proof people.Proof) (*Response[client.SignedIn], error) {
-	c, cookies := newSignIn(BrowserOf(ctx), proof)
+func (a *Handlers) begin(ctx context.Context, proof people.Proof) (*api.Response[client.SignedIn], error) {
+	c, cookies := newSignIn(api.BrowserOf(ctx), proof)
 	if err := a.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
 	cookies()
-	return a.signedInAs(Caller(ctx).Person(), c.Session.ExpiresAt), nil
+	return a.signedInAs(api.Caller(ctx).Person(), c.Session.ExpiresAt), nil
 }
 
 // newSignIn returns the command that begins a session in a browser, and what gives the browser its cookies.
-func newSignIn(b *Browser, proof people.Proof) (c people.SignIn, cookies func()) {
-	secret, digest := NewSecret("")
+func newSignIn(b *api.Browser, proof people.Proof) (c people.SignIn, cookies func()) {
+	secret, digest := api.NewSecret("")
 	c = people.SignIn{Proof: proof, Device: b.Device(), Session: people.Session{
-		Digest: digest, ID: "ses_" + ulid.Make().String(), IP: b.IP(), Agent: b.Agent(), ExpiresAt: time.Now().Add(SessionTTL).UnixMilli(),
+		Digest: digest, ID: "ses_" + ulid.Make().String(), IP: b.IP(), Agent: b.Agent(), ExpiresAt: time.Now().Add(api.SessionTTL).UnixMilli(),
 	}}
-	device := b.Cookie(CookieDevice)
+	device := b.Cookie(api.CookieDevice)
 	if device == "" {
-		device, c.Device = NewSecret("")
+		device, c.Device = api.NewSecret("")
 	}
 	return c, func() {
-		b.SetCookie(CookieSession, secret, SessionTTL)
-		b.SetCookie(CookieDevice, device, DeviceTTL)
+		b.SetCookie(api.CookieSession, secret, api.SessionTTL)
+		b.SetCookie(api.CookieDevice, device, api.DeviceTTL)
 	}
 }
 
-func (a *API) signedInAs(p *people.Person, ends int64) *Response[client.SignedIn] {
+func (a *Handlers) signedInAs(p *people.Person, ends int64) *api.Response[client.SignedIn] {
 	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(p.ID) }) // his name may be new
-	return &Response[client.SignedIn]{Index: a.Applied(), Body: client.SignedIn{Person: client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, ExpiresAt: Moment(ends)}}
+	return &api.Response[client.SignedIn]{Index: a.Applied(), Body: client.SignedIn{Person: client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, ExpiresAt: api.Moment(ends)}}
 }
 
-func (a *API) getSession(ctx context.Context, _ *Nothing) (*Response[client.SignedIn], error) {
-	who := Caller(ctx)
+func (a *Handlers) getSession(ctx context.Context, _ *api.Nothing) (*api.Response[client.SignedIn], error) {
+	who := api.Caller(ctx)
 	if who.Session() == nil || who.Person() == nil {
-		return nil, NotFound("the request has a token and no session; GET /v1/me says whose it is")
+		return nil, api.NotFound("the request has a token and no session; GET /v1/me says whose it is")
 	}
 	return a.signedInAs(who.Person(), who.Session().ExpiresAt), nil
 }
 
 // signOut ends the session of the request's cookie. Without one there is nothing to end.
-func (a *API) signOut(ctx context.Context, _ *Nothing) (*Done, error) {
-	b := BrowserOf(ctx)
+func (a *Handlers) signOut(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
+	b := api.BrowserOf(ctx)
 	x, p := a.SessionOf(b)
 	if x != nil {
 		end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.IP()}
 		if p != nil {
-			end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, PersonName(p)
+			end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, api.PersonName(p)
 		}
-		err := a.Propose(AsActor(ctx, actor), people.Body(end))
+		err := a.Propose(api.AsActor(ctx, actor), people.Body(end))
 		if e, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || e.Code != fsm.CodeNotFound) {
 			return nil, err
 		}
 	}
-	b.SetCookie(CookieSession, "", 0)
-	return &Done{Index: a.Applied()}, nil
+	b.SetCookie(api.CookieSession, "", 0)
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 type acceptInvitationInput struct{ Body client.Acceptance }
 
 // acceptInvitation makes somebody a member. There are three ways: his session, the password that he has, or
 // a new name and password if he has never signed in.
-func (a *API) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (*Response[client.SignedIn], error) {
+func (a *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (*api.Response[client.SignedIn], error) {
 	x := &in.Body
-	accept := people.AcceptInvitation{Invitation: TokenDigest(x.Token), Name: x.Name}
+	accept := people.AcceptInvitation{Invitation: api.TokenDigest(x.Token), Name: x.Name}
 	p, account := a.invited(accept.Invitation)
 	if p == nil {
-		return nil, NotFound("the invitation is unknown, was already used, or has expired; ask for another")
+		return nil, api.NotFound("the invitation is unknown, was already used, or has expired; ask for another")
 	}
-	b := BrowserOf(ctx)
+	b := api.BrowserOf(ctx)
 	if session, owner := a.SessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
 		accept.Name, accept.SignIn.Proof = "", people.Proof{Person: p.ID, Epoch: p.Epoch}
-		if err := a.Propose(AsPerson(ctx, p), people.Body(accept)); err != nil {
+		if err := a.Propose(api.AsPerson(ctx, p), people.Body(accept)); err != nil {
 			return nil, err
 		}
 		return a.signedInAs(p, session.ExpiresAt), nil
@@ -203,7 +204,7 @@ func (a *API) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 	finish := func(p *people.Person, proof people.Proof) error {
 		var cookies func()
 		accept.SignIn, cookies = newSignIn(b, proof)
-		err := a.Propose(AsPerson(ctx, p), people.Body(accept))
+		err := a.Propose(api.AsPerson(ctx, p), people.Body(accept))
 		if err == nil {
 			cookies()
 		}
@@ -215,7 +216,7 @@ func (a *API) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 		err = a.proveInvited(ctx, p, x, finish)
 	} else {
 		if wrong := a.passwordRule(p, account).Check(x.Password); wrong != "" {
-			return nil, InvalidField("password", "%s", wrong)
+			return nil, api.InvalidField("password", "%s", wrong)
 		}
 		if err = a.hash(ctx, a.unknown, func() { accept.Password = string(password.New(x.Password)) }); err == nil {
 			err = finish(p, people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPassword}})
@@ -228,60 +229,60 @@ func (a *API) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 }
 
 // proveInvited has somebody who has signed in before show his password.
-func (a *API) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
+func (a *Handlers) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
 	if x.Password == "" {
-		return NewProblem(http.StatusUnauthorized, CodeBadCredentials, "you have signed in before: sign in as %s and accept then, or send your password", p.Email)
+		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "you have signed in before: sign in as %s and accept then, or send your password", p.Email)
 	}
 	return a.prove(ctx, attempt{p.Email, x.Password, x.Code, true}, then)
 }
 
 // invited returns the person whom an invitation is for, and the name of the account. It may be the link by
 // which somebody chooses another password, for no account in particular.
-func (a *API) invited(digest [32]byte) (p *people.Person, account string) {
+func (a *Handlers) invited(digest [32]byte) (p *people.Person, account string) {
 	a.Machine().View(func(v *fsm.View) {
-		if m := people.Of(v).Invited(digest); m != nil && m.Invitation.ExpiresAt > Now() && v.Account(m.Account) != nil {
+		if m := people.Of(v).Invited(digest); m != nil && m.Invitation.ExpiresAt > api.Now() && v.Account(m.Account) != nil {
 			p, account = people.Of(v).Person(m.Person), v.Account(m.Account).Name
 			return
 		}
-		p = people.Of(v).Resetting(digest, Now())
+		p = people.Of(v).Resetting(digest, api.Now())
 	})
 	return p, account
 }
 
 // hash waits for a place to hash a password that is not compared with any.
-func (a *API) hash(ctx context.Context, q *password.Queue, f func()) error {
+func (a *Handlers) hash(ctx context.Context, q *password.Queue, f func()) error {
 	err := q.Do(ctx, func() bool { f(); return true })
 	if errors.Is(err, password.ErrBusy) {
-		return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "%v; retry in a moment", err)
+		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%v; retry in a moment", err)
 	}
 	return err
 }
 
 type inspectInvitationInput struct{ Body client.InvitationQuery }
 
-func (a *API) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*Response[client.InvitationDetails], error) {
-	var out Response[client.InvitationDetails]
+func (a *Handlers) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*api.Response[client.InvitationDetails], error) {
+	var out api.Response[client.InvitationDetails]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
-		s, digest := people.Of(v), TokenDigest(in.Body.Token)
-		if p := s.Resetting(digest, Now()); p != nil {
-			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: Moment(p.Reset.ExpiresAt)}
+		s, digest := people.Of(v), api.TokenDigest(in.Body.Token)
+		if p := s.Resetting(digest, api.Now()); p != nil {
+			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: api.Moment(p.Reset.ExpiresAt)}
 			return nil
 		}
 		m := s.Invited(digest)
-		if m == nil || m.Invitation.ExpiresAt <= Now() {
-			return NotFound("the invitation has expired, was already used, or does not exist; ask for another")
+		if m == nil || m.Invitation.ExpiresAt <= api.Now() {
+			return api.NotFound("the invitation has expired, was already used, or does not exist; ask for another")
 		}
 		p := s.Person(m.Person)
 		out.Body = client.InvitationDetails{
-			Email: p.Email, Name: p.Name, Account: EntityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: Moment(m.Invitation.ExpiresAt),
+			Email: p.Email, Name: p.Name, Account: api.EntityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: api.Moment(m.Invitation.ExpiresAt),
 		}
 		if by := s.Member(m.Account, m.Invitation.By); by != nil {
 			out.Body.InvitedBy = cmp.Or(s.Person(by.Person).Name, s.Person(by.Person).Email)
 		}
 		for _, g := range m.Grants {
 			if role := s.Role(m.Account, g.Role); role != nil {
-				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: EntityName(v, m.Account, g.Entity)})
+				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: api.EntityName(v, m.Account, g.Entity)})
 			}
 		}
 		return nil

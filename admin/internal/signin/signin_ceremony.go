@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -31,13 +32,13 @@ const (
 	maxCeremonyBytes = 3 << 10 // browsers take cookies of 4 KiB
 )
 
-var errCeremony = Forbidden("this sign-in was started in another browser, was already used, or has expired; start again")
+var errCeremony = api.Forbidden("this sign-in was started in another browser, was already used, or has expired; start again")
 
 func ceremonyField(kind string) string { return "ceremony/" + kind }
 
 // beginCeremony gives the browser a ceremony to carry.
-func (a *API) beginCeremony(ctx context.Context, kind string, data any) error {
-	id, _ := NewSecret("")
+func (a *Handlers) beginCeremony(ctx context.Context, kind string, data any) error {
+	id, _ := api.NewSecret("")
 	c := ceremony{ID: id, EndsAt: time.Now().Add(ceremonyTTL).UnixMilli()}
 	var err error
 	if c.Data, err = json.Marshal(data); err != nil {
@@ -47,23 +48,23 @@ func (a *API) beginCeremony(ctx context.Context, kind string, data any) error {
 	if err != nil {
 		return err
 	}
-	sealed, err := a.Seal(AsActor(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}), string(text), "", ceremonyField(kind))
+	sealed, err := a.Seal(api.AsActor(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}), string(text), "", ceremonyField(kind))
 	if err != nil {
 		return err
 	}
-	BrowserOf(ctx).SetCookie(CookieSession+kind, base64.RawURLEncoding.EncodeToString(sealed), ceremonyTTL)
+	api.BrowserOf(ctx).SetCookie(api.CookieSession+kind, base64.RawURLEncoding.EncodeToString(sealed), ceremonyTTL)
 	return nil
 }
 
 // finishCeremony takes the ceremony from the browser and reads its data. Only the entry of the log that has
 // it spends it.
-func (a *API) finishCeremony(b *Browser, kind string, data any) (*people.Ceremony, error) {
-	value := b.Cookie(CookieSession + kind)
-	b.SetCookie(CookieSession+kind, "", 0)
+func (a *Handlers) finishCeremony(b *api.Browser, kind string, data any) (*people.Ceremony, error) {
+	value := b.Cookie(api.CookieSession + kind)
+	b.SetCookie(api.CookieSession+kind, "", 0)
 	return a.readCeremony(value, kind, data)
 }
 
-func (a *API) readCeremony(value, kind string, data any) (*people.Ceremony, error) {
+func (a *Handlers) readCeremony(value, kind string, data any) (*people.Ceremony, error) {
 	sealed, err := base64.RawURLEncoding.DecodeString(value)
 	if err != nil || len(sealed) == 0 || len(sealed) > maxCeremonyBytes || a.Vault() == nil {
 		return nil, errCeremony
@@ -73,8 +74,8 @@ func (a *API) readCeremony(value, kind string, data any) (*people.Ceremony, erro
 		return nil, errCeremony
 	}
 	var c ceremony
-	if json.Unmarshal([]byte(text), &c) != nil || c.EndsAt <= Now() || json.Unmarshal(c.Data, data) != nil {
+	if json.Unmarshal([]byte(text), &c) != nil || c.EndsAt <= api.Now() || json.Unmarshal(c.Data, data) != nil {
 		return nil, errCeremony
 	}
-	return &people.Ceremony{Digest: TokenDigest(c.ID), EndsAt: c.EndsAt}, nil
+	return &people.Ceremony{Digest: api.TokenDigest(c.ID), EndsAt: c.EndsAt}, nil
 }

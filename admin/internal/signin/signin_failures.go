@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -27,7 +28,7 @@ const (
 )
 
 // failed counts a failed sign-in. person is empty for an email that nobody has.
-func (a *API) failed(person, ip string) {
+func (a *Handlers) failed(person, ip string) {
 	f := &a.failures
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -46,7 +47,7 @@ func (a *API) failed(person, ip string) {
 	}
 }
 
-func (a *API) writeFailures() {
+func (a *Handlers) writeFailures() {
 	f := &a.failures
 	f.mu.Lock()
 	c := people.CountFailures{Unknown: f.unknown}
@@ -57,7 +58,7 @@ func (a *API) writeFailures() {
 	f.counts, f.unknown, f.planned = nil, 0, false
 	f.mu.Unlock()
 	slices.SortFunc(c.Failures, func(a, b people.Failure) int { return cmp.Or(cmp.Compare(a.Person, b.Person), cmp.Compare(a.IP, b.IP)) })
-	ctx, cancel := context.WithTimeout(context.Background(), WriteWait)
+	ctx, cancel := context.WithTimeout(context.Background(), api.WriteWait)
 	defer cancel()
 	if _, err := a.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}, people.Body(c)); err != nil {
 		a.Log().Warn("failed sign-ins are not in the audit trail", "count", c.Unknown+int64(len(c.Failures)), "error", err)

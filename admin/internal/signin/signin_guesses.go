@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
@@ -59,13 +60,13 @@ func (l *locks) news(key guess.Key) bool {
 
 // errLocked is the same for an email that nobody has.
 func errLocked(wait time.Duration) error {
-	p := NewProblem(http.StatusTooManyRequests, CodeOverloaded, "too many failed attempts; retry in %v", wait.Round(time.Second)+time.Second)
+	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many failed attempts; retry in %v", wait.Round(time.Second)+time.Second)
 	return p.WithRetryAfter(wait)
 }
 
 // guess has a password looked at: it waits for a place to hash at, takes a guess from the leader, and calls
 // look. The caller reports how the guess went, whatever guess returns without an error.
-func (a *API) guess(ctx context.Context, q *password.Queue, key guess.Key, look func()) error {
+func (a *Handlers) guess(ctx context.Context, q *password.Queue, key guess.Key, look func()) error {
 	if wait := a.locks.wait(key); wait > 0 {
 		return errLocked(wait)
 	}
@@ -78,7 +79,7 @@ func (a *API) guess(ctx context.Context, q *password.Queue, key guess.Key, look 
 		return true
 	})
 	if err == password.ErrBusy {
-		return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "%v; retry in a moment", err)
+		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%v; retry in a moment", err)
 	}
 	if err == nil {
 		err = failed
@@ -87,7 +88,7 @@ func (a *API) guess(ctx context.Context, q *password.Queue, key guess.Key, look 
 }
 
 // takeGuess asks the leader for a guess. It waits while as many as are free are under way.
-func (a *API) takeGuess(ctx context.Context, key guess.Key) error {
+func (a *Handlers) takeGuess(ctx context.Context, key guess.Key) error {
 	for end := time.Now().Add(maxBusy); ; {
 		answer, err := a.Cluster().Guess(ctx, guess.Request{Key: key, Step: guess.Take})
 		switch {
@@ -99,7 +100,7 @@ func (a *API) takeGuess(ctx context.Context, key guess.Key) error {
 		case answer.Wait == 0:
 			return nil
 		case time.Now().After(end):
-			return NewProblem(http.StatusTooManyRequests, CodeOverloaded, "other sign-ins for this person are in progress; retry in a moment")
+			return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "other sign-ins for this person are in progress; retry in a moment")
 		}
 		select {
 		case <-time.After(answer.Wait):
@@ -110,8 +111,8 @@ func (a *API) takeGuess(ctx context.Context, key guess.Key) error {
 }
 
 // report tells the leader how a guess went. If it cannot be told, the guess counts as wrong.
-func (a *API) report(ctx context.Context, key guess.Key, step guess.Step) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), BarrierWait)
+func (a *Handlers) report(ctx context.Context, key guess.Key, step guess.Step) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.BarrierWait)
 	defer cancel()
 	if _, err := a.Cluster().Guess(ctx, guess.Request{Key: key, Step: step}); err != nil {
 		a.Log().Warn("a sign-in's outcome could not be reported to the leader", "error", err)
@@ -120,11 +121,11 @@ func (a *API) report(ctx context.Context, key guess.Key, step guess.Step) {
 
 // tellLocked adds an alert to each account of a person at whose password somebody guesses too often. A node
 // calls it when it hears of the lock, so there are at most as many log entries as nodes for each lock.
-func (a *API) tellLocked(p *people.Person) {
-	ctx, cancel := context.WithTimeout(context.Background(), WriteWait)
+func (a *Handlers) tellLocked(p *people.Person) {
+	ctx, cancel := context.WithTimeout(context.Background(), api.WriteWait)
 	defer cancel()
 	var members []*people.Member
-	a.Machine().View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, Now()) })
+	a.Machine().View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, api.Now()) })
 	for _, m := range members {
 		report := notice.Report{Alert: fsm.Alert{Event: fsm.EventMemberLocked, Account: m.Account, Target: m.ID}}
 		if _, err := a.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: a.NodeName(), Name: a.NodeName()}, notice.Body(notice.Command{Report: &report})); err != nil {

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -7,13 +7,15 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // rightGuesses is a cluster that remembers what was guessed right.
 type rightGuesses struct {
-	*FakeCluster
+	*admintest.FakeCluster
 	keys map[guess.Key]bool
 }
 
@@ -27,22 +29,22 @@ func (c rightGuesses) Guess(ctx context.Context, r guess.Request) (guess.Answer,
 // A right guess forgives the wrong ones under its key. So two secrets must never share a key: whoever knows one
 // could guess at the other without end.
 func TestEachSecretHasItsOwnCountOfGuesses(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	shared := f.Join("ada@acme.test")
-	shared.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.Invite("eve@acme.test", "auditor", "acme"), GoodPassword))
+	shared.Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.Invite("eve@acme.test", "auditor", "acme"), admintest.GoodPassword))
 	config, right := f.Config(), rightGuesses{f.Cluster, map[guess.Key]bool{}}
 	config.Cluster = right
-	a := NewAPI(config)
+	a := newHandlers(config)
 	err := errors.New("the guard has refused the browser")
-	Handle(a, Route{Method: "POST", Path: "/guess", ID: "guess", Reach: OfAny, Needs: AnyMember}, func(ctx context.Context, _ *Nothing) (*Done, error) {
+	api.Handle(a.API, api.Route{Method: "POST", Path: "/guess", ID: "guess", Reach: api.OfAny, Needs: api.AnyMember}, func(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
 		ada, then := a.personByEmail("ada@acme.test"), func(*people.Person, people.Proof) error { return nil }
 		err = errors.Join(
-			a.prove(ctx, attempt{email: "ada@acme.test", password: GoodPassword}, then),
-			a.prove(ctx, attempt{email: "eve@acme.test", password: GoodPassword}, then),
-			a.checkOld(ctx, ada, GoodPassword),
+			a.prove(ctx, attempt{email: "ada@acme.test", password: admintest.GoodPassword}, then),
+			a.prove(ctx, attempt{email: "eve@acme.test", password: admintest.GoodPassword}, then),
+			a.checkOld(ctx, ada, admintest.GoodPassword),
 			a.guessCode(ctx, ada, "", &people.Proof{}),
 		)
-		return &Done{}, nil
+		return &api.Done{}, nil
 	})
 	r := httptest.NewRequest("POST", f.Nodes[0].URL+"/guess", nil)
 	for _, c := range shared.Jar.Cookies(r.URL) {

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/password"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
@@ -15,29 +16,29 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) myRoutes() {
+func (a *Handlers) myRoutes() {
 	const sessions, tokens = "/v1/me/sessions", "/v1/me/tokens"
-	Handle(a, Route{Method: http.MethodPut, Path: "/v1/me/password", ID: "put-my-password", Tag: "signing in",
-		Summary: "Change your password; all other sessions, all logins and all personal tokens end", Reach: OfAny, Needs: AnyMember}, a.putPassword)
-	Handle(a, Route{Method: http.MethodGet, Path: sessions, ID: "list-my-sessions", Tag: "signing in",
-		Summary: "List your sessions", Reach: OfAny, Needs: AnyMember}, a.listSessions)
-	Handle(a, Route{Method: http.MethodDelete, Path: sessions, ID: "end-my-sessions", Tag: "signing in",
-		Summary: "Sign out of all sessions, including this one, and end your logins", Reach: OfAny, Needs: AnyMember}, a.endSessions)
-	Handle(a, Route{Method: http.MethodDelete, Path: sessions + "/{id}", ID: "end-my-session", Tag: "signing in",
-		Summary: "Sign out of one session", Reach: OfAny, Needs: AnyMember}, a.endSession)
-	Handle(a, Route{Method: http.MethodPost, Path: tokens, ID: "create-my-token", Tag: "signing in",
-		Summary: "Create a personal token; its secret is returned only once", Reach: OfAny, Needs: AnyMember}, a.createMyToken)
-	Handle(a, Route{Method: http.MethodGet, Path: tokens, ID: "list-my-tokens", Tag: "signing in",
-		Summary: "List your personal tokens, without their secrets", Reach: OfAny, Needs: AnyMember}, a.listMyTokens)
-	Handle(a, Route{Method: http.MethodDelete, Path: tokens + "/{id}", ID: "delete-my-token", Tag: "signing in",
-		Summary: "Revoke a personal token, on every node when the call returns", Reach: OfAny, Needs: AnyMember}, a.deleteMyToken)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: "/v1/me/password", ID: "put-my-password", Tag: "signing in",
+		Summary: "Change your password; all other sessions, all logins and all personal tokens end", Reach: api.OfAny, Needs: api.AnyMember}, a.putPassword)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: sessions, ID: "list-my-sessions", Tag: "signing in",
+		Summary: "List your sessions", Reach: api.OfAny, Needs: api.AnyMember}, a.listSessions)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: sessions, ID: "end-my-sessions", Tag: "signing in",
+		Summary: "Sign out of all sessions, including this one, and end your logins", Reach: api.OfAny, Needs: api.AnyMember}, a.endSessions)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: sessions + "/{id}", ID: "end-my-session", Tag: "signing in",
+		Summary: "Sign out of one session", Reach: api.OfAny, Needs: api.AnyMember}, a.endSession)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: tokens, ID: "create-my-token", Tag: "signing in",
+		Summary: "Create a personal token; its secret is returned only once", Reach: api.OfAny, Needs: api.AnyMember}, a.createMyToken)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: tokens, ID: "list-my-tokens", Tag: "signing in",
+		Summary: "List your personal tokens, without their secrets", Reach: api.OfAny, Needs: api.AnyMember}, a.listMyTokens)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: tokens + "/{id}", ID: "delete-my-token", Tag: "signing in",
+		Summary: "Revoke a personal token, on every node when the call returns", Reach: api.OfAny, Needs: api.AnyMember}, a.deleteMyToken)
 }
 
 // mySession returns the session that asks, and its person.
 func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
-	who := Caller(ctx)
+	who := api.Caller(ctx)
 	if who.Person() == nil || who.Session() == nil {
-		return nil, nil, Forbidden("this needs a session, not a token: sign in with POST /v1/session")
+		return nil, nil, api.Forbidden("this needs a session, not a token: sign in with POST /v1/session")
 	}
 	return who.Session(), who.Person(), nil
 }
@@ -47,20 +48,20 @@ func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
 func me(ctx context.Context) (*people.Session, *people.Person, error) {
 	session, p, err := mySession(ctx)
 	if err == nil && !people.Himself(session.Factors) {
-		return nil, nil, Forbidden("you signed in with SSO, which is valid only for its account; sign in with your password or a passkey")
+		return nil, nil, api.Forbidden("you signed in with SSO, which is valid only for its account; sign in with your password or a passkey")
 	}
 	return session, p, err
 }
 
 type putPasswordInput struct{ Body client.NewPassword }
 
-func (a *API) putPassword(ctx context.Context, in *putPasswordInput) (*Done, error) {
+func (a *Handlers) putPassword(ctx context.Context, in *putPasswordInput) (*api.Done, error) {
 	session, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if wrong := a.passwordRule(p, "").Check(in.Body.New); wrong != "" {
-		return nil, InvalidField("new", "%s", wrong)
+		return nil, api.InvalidField("new", "%s", wrong)
 	}
 	if err := a.checkOld(ctx, p, in.Body.Old); err != nil {
 		return nil, err
@@ -69,39 +70,39 @@ func (a *API) putPassword(ctx context.Context, in *putPasswordInput) (*Done, err
 	if err := a.hash(ctx, a.known, func() { set.Password = string(password.New(in.Body.New)) }); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(AsPerson(ctx, p), people.Body(set)); err != nil {
+	if err := a.Propose(api.AsPerson(ctx, p), people.Body(set)); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // checkOld has a person show the password that he has. Guesses at it are counted for this session alone.
-func (a *API) checkOld(ctx context.Context, p *people.Person, old string) error {
+func (a *Handlers) checkOld(ctx context.Context, p *people.Person, old string) error {
 	if p.Password == "" {
 		return nil
 	}
-	session := Caller(ctx).Session()
+	session := api.Caller(ctx).Session()
 	key, matches := guess.KeyOf("session", hex.EncodeToString(session.Digest[:])), false
 	if err := a.guess(ctx, a.known, key, func() { matches = password.Hash(p.Password).Matches(old) }); err != nil {
 		return err
 	}
 	if !matches {
 		a.report(ctx, key, guess.Wrong)
-		a.failed(p.ID, BrowserOf(ctx).IP())
-		return NewProblem(http.StatusUnauthorized, CodeBadCredentials, "the current password is wrong")
+		a.failed(p.ID, api.BrowserOf(ctx).IP())
+		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "the current password is wrong")
 	}
 	a.report(ctx, key, guess.Right)
 	return nil
 }
 
 // passwordRule returns which passwords are good for a person who is to belong to an account, too.
-func (a *API) passwordRule(p *people.Person, account string) password.Rule {
+func (a *Handlers) passwordRule(p *people.Person, account string) password.Rule {
 	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, account}, Advice: "; with 2FA, 8 are enough"}
 	if p.HasSecondFactor() {
 		r.Min, r.Advice = people.MinSecondPassword, ""
 	}
 	a.Machine().View(func(v *fsm.View) {
-		for _, m := range people.Of(v).Memberships(p.ID, Now()) {
+		for _, m := range people.Of(v).Memberships(p.ID, api.Now()) {
 			if x := v.Account(m.Account); x != nil { // it may be being purged
 				r.Taken = append(r.Taken, x.ID, x.Name)
 			}
@@ -110,35 +111,35 @@ func (a *API) passwordRule(p *people.Person, account string) password.Rule {
 	return r
 }
 
-func (a *API) listSessions(ctx context.Context, _ *Nothing) (*Response[client.List[client.Session]], error) {
+func (a *Handlers) listSessions(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.Session]], error) {
 	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*people.Session
-	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, Now()); return nil })
+	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, api.Now()); return nil })
 	out := client.List[client.Session]{Items: []client.Session{}}
 	for _, x := range all {
 		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
 			continue
 		}
 		out.Items = append(out.Items, client.Session{
-			ID: x.ID, Factors: OrNone(x.Factors), IP: x.IP, Agent: x.Agent, Current: x.ID == own.ID, CreatedAt: Moment(x.CreatedAt), ExpiresAt: Moment(x.ExpiresAt),
+			ID: x.ID, Factors: api.OrNone(x.Factors), IP: x.IP, Agent: x.Agent, Current: x.ID == own.ID, CreatedAt: api.Moment(x.CreatedAt), ExpiresAt: api.Moment(x.ExpiresAt),
 		})
 	}
-	return &Response[client.List[client.Session]]{Index: index, Body: out}, nil
+	return &api.Response[client.List[client.Session]]{Index: index, Body: out}, nil
 }
 
 type mineInput struct {
 	ID string `path:"id"`
 }
 
-func (a *API) endSession(ctx context.Context, in *mineInput) (*Done, error) {
+func (a *Handlers) endSession(ctx context.Context, in *mineInput) (*api.Done, error) {
 	return a.endMine(ctx, in.ID)
 }
 
 // endSessions ends the logins first, so that the caller can still repeat the request if it fails between the two.
-func (a *API) endSessions(ctx context.Context, _ *Nothing) (*Done, error) {
+func (a *Handlers) endSessions(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
 	if _, _, err := mySession(ctx); err != nil {
 		return nil, err
 	}
@@ -148,30 +149,30 @@ func (a *API) endSessions(ctx context.Context, _ *Nothing) (*Done, error) {
 	return a.endMine(ctx, "")
 }
 
-func (a *API) endMine(ctx context.Context, id string) (*Done, error) {
+func (a *Handlers) endMine(ctx context.Context, id string) (*api.Done, error) {
 	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.Propose(AsPerson(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
+		err = a.Propose(api.AsPerson(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 type createMyTokenInput struct{ Body client.PersonalToken }
 
 // createMyToken makes a token. Somebody whom an identity provider has signed in may have one, too: it opens
 // what his session opens.
-func (a *API) createMyToken(ctx context.Context, in *createMyTokenInput) (*Response[client.PersonalToken], error) {
-	who, x := Caller(ctx), &in.Body
+func (a *Handlers) createMyToken(ctx context.Context, in *createMyTokenInput) (*api.Response[client.PersonalToken], error) {
+	who, x := api.Caller(ctx), &in.Body
 	if who.Person() == nil || who.Session() == nil {
-		return nil, Forbidden("this needs a session, not a token: sign in with POST /v1/session")
+		return nil, api.Forbidden("this needs a session, not a token: sign in with POST /v1/session")
 	}
 	if who.In(x.Account) == nil {
-		return nil, NoAccount(x.Account)
+		return nil, api.NoAccount(x.Account)
 	}
-	secret, digest := NewToken()
+	secret, digest := api.NewToken()
 	make := people.MakeToken{By: who.By(x.Account), Epoch: who.Person().Epoch, Token: people.Token{
 		Digest: digest, ID: "tok_" + ulid.Make().String(), Person: who.Person().ID, Factors: who.Session().Factors, Account: x.Account, Name: x.Name,
 	}}
@@ -179,24 +180,24 @@ func (a *API) createMyToken(ctx context.Context, in *createMyTokenInput) (*Respo
 		make.Token.Permissions = append(make.Token.Permissions, people.Permission(p))
 	}
 	if x.ExpiresAt != nil {
-		make.Token.ExpiresAt = ExpiryOf(*x.ExpiresAt)
+		make.Token.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
 	if err := a.Propose(ctx, people.Body(make)); err != nil {
 		return nil, err
 	}
-	make.Token.CreatedAt = Now()
-	out := Response[client.PersonalToken]{Index: a.Applied(), Body: wireMyToken(&make.Token)}
+	make.Token.CreatedAt = api.Now()
+	out := api.Response[client.PersonalToken]{Index: a.Applied(), Body: wireMyToken(&make.Token)}
 	out.Body.Token = secret
 	return &out, nil
 }
 
-func (a *API) listMyTokens(ctx context.Context, _ *Nothing) (*Response[client.List[client.PersonalToken]], error) {
+func (a *Handlers) listMyTokens(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.PersonalToken]], error) {
 	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*people.Token
-	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, Now()); return nil })
+	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, api.Now()); return nil })
 	out := client.List[client.PersonalToken]{Items: []client.PersonalToken{}}
 	for _, x := range all {
 		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
@@ -204,24 +205,24 @@ func (a *API) listMyTokens(ctx context.Context, _ *Nothing) (*Response[client.Li
 		}
 		out.Items = append(out.Items, wireMyToken(x))
 	}
-	return &Response[client.List[client.PersonalToken]]{Index: index, Body: out}, nil
+	return &api.Response[client.List[client.PersonalToken]]{Index: index, Body: out}, nil
 }
 
 func wireMyToken(x *people.Token) client.PersonalToken {
-	out := client.PersonalToken{ID: x.ID, Name: x.Name, Account: x.Account, Permissions: []string{}, ExpiresAt: MomentOrNull(x.ExpiresAt), CreatedAt: MomentOrNull(x.CreatedAt)}
+	out := client.PersonalToken{ID: x.ID, Name: x.Name, Account: x.Account, Permissions: []string{}, ExpiresAt: api.MomentOrNull(x.ExpiresAt), CreatedAt: api.MomentOrNull(x.CreatedAt)}
 	for _, p := range x.Permissions {
 		out.Permissions = append(out.Permissions, string(p))
 	}
 	return out
 }
 
-func (a *API) deleteMyToken(ctx context.Context, in *mineInput) (*Done, error) {
+func (a *Handlers) deleteMyToken(ctx context.Context, in *mineInput) (*api.Done, error) {
 	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.Propose(AsPerson(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
+		err = a.Propose(api.AsPerson(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }

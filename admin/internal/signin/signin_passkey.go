@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -13,38 +13,39 @@ import (
 	"github.com/go-webauthn/webauthn/protocol"
 	"github.com/go-webauthn/webauthn/webauthn"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) passkeyRoutes() {
+func (a *Handlers) passkeyRoutes() {
 	const mine, session = "/v1/me/passkeys", "/v1/session/passkey"
-	Handle(a, Route{Method: http.MethodPost, Path: mine + "/begin", ID: "begin-my-passkey", Tag: "signing in",
-		Summary: "Begin to add a passkey: the response is for navigator.credentials.create", Reach: OfAny, Needs: AnyMember}, a.beginNewPasskey)
-	Handle(a, Route{Method: http.MethodPost, Path: mine + "/finish", ID: "finish-my-passkey", Tag: "signing in",
-		Summary: "Add a passkey: the body is the browser's credential, with an optional name", Reach: OfAny, Needs: AnyMember}, a.finishNewPasskey)
-	Handle(a, Route{Method: http.MethodGet, Path: mine, ID: "list-my-passkeys", Tag: "signing in",
-		Summary: "List your passkeys", Reach: OfAny, Needs: AnyMember}, a.listPasskeys)
-	Handle(a, Route{Method: http.MethodDelete, Path: mine + "/{id}", ID: "delete-my-passkey", Tag: "signing in",
-		Summary: "Remove one of your passkeys", Reach: OfAny, Needs: AnyMember}, a.deletePasskey)
-	Handle(a, Route{Method: http.MethodPost, Path: session + "/begin", ID: "begin-passkey", Tag: "signing in",
-		Summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", Reach: OfNobody}, a.beginPasskey)
-	Handle(a, Route{Method: http.MethodPost, Path: session + "/finish", ID: "finish-passkey", Tag: "signing in",
-		Summary: "Sign in with a passkey: the body is the browser's credential", Reach: OfNobody}, a.finishPasskey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: mine + "/begin", ID: "begin-my-passkey", Tag: "signing in",
+		Summary: "Begin to add a passkey: the response is for navigator.credentials.create", Reach: api.OfAny, Needs: api.AnyMember}, a.beginNewPasskey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: mine + "/finish", ID: "finish-my-passkey", Tag: "signing in",
+		Summary: "Add a passkey: the body is the browser's credential, with an optional name", Reach: api.OfAny, Needs: api.AnyMember}, a.finishNewPasskey)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: mine, ID: "list-my-passkeys", Tag: "signing in",
+		Summary: "List your passkeys", Reach: api.OfAny, Needs: api.AnyMember}, a.listPasskeys)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: mine + "/{id}", ID: "delete-my-passkey", Tag: "signing in",
+		Summary: "Remove one of your passkeys", Reach: api.OfAny, Needs: api.AnyMember}, a.deletePasskey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: session + "/begin", ID: "begin-passkey", Tag: "signing in",
+		Summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", Reach: api.OfNobody}, a.beginPasskey)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: session + "/finish", ID: "finish-passkey", Tag: "signing in",
+		Summary: "Sign in with a passkey: the body is the browser's credential", Reach: api.OfNobody}, a.finishPasskey)
 }
 
 // webAuthn is a document whose form the WebAuthn standard and the browser agree on.
 type webAuthn map[string]any
 
 // passkeys returns what checks passkeys, which belong to the host that people have in their browsers.
-func (a *API) passkeys() (*webauthn.WebAuthn, error) {
+func (a *Handlers) passkeys() (*webauthn.WebAuthn, error) {
 	u, err := url.Parse(a.Outside().PublicURL)
 	if err != nil || u.Host == "" {
-		return nil, StartedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
+		return nil, api.StartedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return nil, Conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
+		return nil, api.Conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
 	}
 	return webauthn.New(&webauthn.Config{RPID: u.Hostname(), RPDisplayName: "Bursar", RPOrigins: []string{u.Scheme + "://" + u.Host}})
 }
@@ -67,7 +68,7 @@ func (k keyHolder) WebAuthnCredentials() (all []webauthn.Credential) {
 	return all
 }
 
-func (a *API) beginNewPasskey(ctx context.Context, _ *Nothing) (*Response[webAuthn], error) {
+func (a *Handlers) beginNewPasskey(ctx context.Context, _ *api.Nothing) (*api.Response[webAuthn], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -84,7 +85,7 @@ func (a *API) beginNewPasskey(ctx context.Context, _ *Nothing) (*Response[webAut
 }
 
 // offer gives the browser a ceremony, and answers with what its passkey has to sign.
-func (a *API) offer(ctx context.Context, kind string, options any, data *webauthn.SessionData, err error) (*Response[webAuthn], error) {
+func (a *Handlers) offer(ctx context.Context, kind string, options any, data *webauthn.SessionData, err error) (*api.Response[webAuthn], error) {
 	if err == nil {
 		err = a.beginCeremony(ctx, kind, data)
 	}
@@ -95,14 +96,14 @@ func (a *API) offer(ctx context.Context, kind string, options any, data *webauth
 	if err != nil {
 		return nil, err
 	}
-	out := Response[webAuthn]{Index: a.Applied()}
+	out := api.Response[webAuthn]{Index: a.Applied()}
 	return &out, json.Unmarshal(text, &out.Body)
 }
 
 // offered takes back from the browser what offer has given it, with what checks the passkey's answer.
-func (a *API) offered(ctx context.Context, kind string) (w *webauthn.WebAuthn, data webauthn.SessionData, spent *people.Ceremony, err error) {
+func (a *Handlers) offered(ctx context.Context, kind string) (w *webauthn.WebAuthn, data webauthn.SessionData, spent *people.Ceremony, err error) {
 	if w, err = a.passkeys(); err == nil {
-		spent, err = a.finishCeremony(BrowserOf(ctx), kind, &data)
+		spent, err = a.finishCeremony(api.BrowserOf(ctx), kind, &data)
 	}
 	return w, data, spent, err
 }
@@ -112,7 +113,7 @@ type webAuthnInput struct {
 	Body    webAuthn
 }
 
-func (a *API) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*Response[client.Passkey], error) {
+func (a *Handlers) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*api.Response[client.Passkey], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -137,11 +138,11 @@ func (a *API) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*Respons
 	if add.Passkey.Credential, err = json.Marshal(credential); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(AsPerson(ctx, p), people.Body(add)); err != nil {
+	if err := a.Propose(api.AsPerson(ctx, p), people.Body(add)); err != nil {
 		return nil, err
 	}
-	add.Passkey.CreatedAt = Now()
-	return &Response[client.Passkey]{Index: a.Applied(), Body: wirePasskey(&add.Passkey)}, nil
+	add.Passkey.CreatedAt = api.Now()
+	return &api.Response[client.Passkey]{Index: a.Applied(), Body: wirePasskey(&add.Passkey)}, nil
 }
 
 // wrongPasskey says why a browser's answer does not fit. The library's details are for developers.
@@ -150,14 +151,14 @@ func wrongPasskey(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
 		detail += ": " + e.DevInfo
 	}
-	return NewProblem(http.StatusBadRequest, CodeInvalid, "the passkey's response is invalid: %s", detail)
+	return api.NewProblem(http.StatusBadRequest, api.CodeInvalid, "the passkey's response is invalid: %s", detail)
 }
 
 func wirePasskey(p *people.Passkey) client.Passkey {
-	return client.Passkey{ID: base64.RawURLEncoding.EncodeToString(p.ID), Name: p.Name, CreatedAt: Moment(p.CreatedAt)}
+	return client.Passkey{ID: base64.RawURLEncoding.EncodeToString(p.ID), Name: p.Name, CreatedAt: api.Moment(p.CreatedAt)}
 }
 
-func (a *API) listPasskeys(ctx context.Context, _ *Nothing) (*Response[client.List[client.Passkey]], error) {
+func (a *Handlers) listPasskeys(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.Passkey]], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -166,26 +167,26 @@ func (a *API) listPasskeys(ctx context.Context, _ *Nothing) (*Response[client.Li
 	for i := range p.Passkeys {
 		out.Items = append(out.Items, wirePasskey(&p.Passkeys[i]))
 	}
-	return &Response[client.List[client.Passkey]]{Index: a.Applied(), Body: out}, nil
+	return &api.Response[client.List[client.Passkey]]{Index: a.Applied(), Body: out}, nil
 }
 
-func (a *API) deletePasskey(ctx context.Context, in *mineInput) (*Done, error) {
+func (a *Handlers) deletePasskey(ctx context.Context, in *mineInput) (*api.Done, error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	id, err := base64.RawURLEncoding.DecodeString(in.ID)
 	if err != nil {
-		return nil, NotFound("you have no passkey %q", in.ID)
+		return nil, api.NotFound("you have no passkey %q", in.ID)
 	}
-	if err := a.Propose(AsPerson(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
+	if err := a.Propose(api.AsPerson(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // beginPasskey asks for any passkey of this host. Nobody says who he is, so nobody learns who exists.
-func (a *API) beginPasskey(ctx context.Context, _ *Nothing) (*Response[webAuthn], error) {
+func (a *Handlers) beginPasskey(ctx context.Context, _ *api.Nothing) (*api.Response[webAuthn], error) {
 	w, err := a.passkeys()
 	if err != nil {
 		return nil, err
@@ -194,7 +195,7 @@ func (a *API) beginPasskey(ctx context.Context, _ *Nothing) (*Response[webAuthn]
 	return a.offer(ctx, ceremonyPasskey, options, data, err)
 }
 
-func (a *API) finishPasskey(ctx context.Context, in *webAuthnInput) (*Response[client.SignedIn], error) {
+func (a *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.Response[client.SignedIn], error) {
 	w, data, spent, err := a.offered(ctx, ceremonyPasskey)
 	if err != nil {
 		return nil, err
@@ -213,14 +214,14 @@ func (a *API) finishPasskey(ctx context.Context, in *webAuthnInput) (*Response[c
 	}, data, response)
 	if err != nil || credential.Authenticator.CloneWarning {
 		if p != nil {
-			a.failed(p.ID, BrowserOf(ctx).IP())
+			a.failed(p.ID, api.BrowserOf(ctx).IP())
 		}
-		return nil, NewProblem(http.StatusUnauthorized, CodeBadCredentials, "the passkey is not known here, or was removed")
+		return nil, api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "the passkey is not known here, or was removed")
 	}
 	proof := people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPasskey}, Ceremony: spent, Passkey: &people.Passkey{ID: credential.ID}}
 	if proof.Passkey.Credential, err = json.Marshal(credential); err != nil {
 		return nil, err
 	}
-	out, err := a.begin(AsPerson(ctx, p), proof)
+	out, err := a.begin(api.AsPerson(ctx, p), proof)
 	return out, refusedProof(err)
 }

@@ -1,10 +1,13 @@
-package admin
+package signin
 
 import (
 	"encoding/json"
 	"testing"
 
 	"github.com/descope/virtualwebauthn"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
 // authenticator is a device with one passkey for the tests' cluster.
@@ -26,7 +29,7 @@ func newPasskey() virtualwebauthn.Credential {
 }
 
 // newAuthenticator adds a passkey to a person who is signed in. The request begins on one node and ends on another.
-func (p *Person) newAuthenticator() *authenticator {
+func newAuthenticator(p *admintest.Person) *authenticator {
 	p.F.T.Helper()
 	me := p.Must(0, "GET", "/v1/me", "").JSON["person"].(map[string]any)["id"].(string)
 	a := &authenticator{
@@ -44,7 +47,7 @@ func (p *Person) newAuthenticator() *authenticator {
 }
 
 // sign answers what a node has asked a browser to have signed.
-func (a *authenticator) sign(p *Person, node int) string {
+func (a *authenticator) sign(p *admintest.Person, node int) string {
 	p.F.T.Helper()
 	options, err := virtualwebauthn.ParseAssertionOptions(string(p.Must(node, "POST", "/v1/session/passkey/begin", "").Body))
 	if err != nil {
@@ -54,12 +57,12 @@ func (a *authenticator) sign(p *Person, node int) string {
 }
 
 func TestAPasskeySignsInOnceForEachChallenge(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
-	device := ada.newAuthenticator()
+	device := newAuthenticator(ada)
 	p := f.NewBrowser()
 	signed := device.sign(p, 1)
-	if n := p.atOnce("POST", "/v1/session/passkey/finish", signed); n != 1 {
+	if n := atOnce(p, "POST", "/v1/session/passkey/finish", signed); n != 1 {
 		t.Errorf("one challenge signed in %d times", n)
 	}
 	if r := f.NewBrowser().Do(0, "POST", "/v1/session/passkey/finish", signed); r.Status != 403 {
@@ -79,8 +82,8 @@ func TestAPasskeySignsInOnceForEachChallenge(t *testing.T) {
 
 func TestPasskeysSayThatAnIPAddressWillNotDo(t *testing.T) {
 	for _, public := range []string{"http://127.0.0.1:7080", "https://[::1]"} {
-		_, err := NewAPI(Config{Outside: Outside{PublicURL: public}}).passkeys()
-		if err == nil || ProblemOf(err).Status != 409 || ProblemOf(err).Detail[:25] != "passkeys need a host name" {
+		_, err := newHandlers(api.Config{Outside: api.Outside{PublicURL: public}}).passkeys()
+		if err == nil || api.ProblemOf(err).Status != 409 || api.ProblemOf(err).Detail[:25] != "passkeys need a host name" {
 			t.Errorf("%s: %v", public, err)
 		}
 	}

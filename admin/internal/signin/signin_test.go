@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"fmt"
@@ -14,14 +14,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/pquerna/otp/totp"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/members"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestAnInvitationIsAcceptedOnceAndSignsIn(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	token := f.Invite("ada@acme.test", "owner", "acme")
-	accept := fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, token, GoodPassword)
+	accept := fmt.Sprintf(`{"token":%q,"name":"Ada","password":%q}`, token, admintest.GoodPassword)
 	p := f.NewBrowser()
 	if r := p.Do(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"name":"Ada","password":"short"}`, token)); r.Status != 400 || r.Field() != "password" {
 		t.Errorf("a short password: %d %s", r.Status, r.Body)
@@ -45,14 +48,14 @@ func TestAnInvitationIsAcceptedOnceAndSignsIn(t *testing.T) {
 	if r := p.Do(1, "GET", "/v1/me", ""); r.Status != 401 {
 		t.Errorf("signed out: %d %s", r.Status, r.Body)
 	}
-	p.Must(1, "POST", "/v1/session", CredentialsOf(" Ada@Acme.test", GoodPassword, ""))
+	p.Must(1, "POST", "/v1/session", admintest.CredentialsOf(" Ada@Acme.test", admintest.GoodPassword, ""))
 	if r := p.Must(0, "GET", "/v1/session", ""); r.JSON["person"].(map[string]any)["name"] != "Ada" {
 		t.Errorf("%s", r.Body)
 	}
 }
 
 func TestWhoeverHasSignedInBeforeAcceptsWithSessionOrPassword(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	invite := func() string {
 		f.Must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
@@ -74,7 +77,7 @@ func TestWhoeverHasSignedInBeforeAcceptsWithSessionOrPassword(t *testing.T) {
 }
 
 func TestFailedSignInsLookAlike(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Join("ada@acme.test")
 	f.Join("bob@acme.test")
 	for _, m := range f.Must("GET", "/v1/accounts/acme/members", "").JSON["items"].([]any) {
@@ -84,7 +87,7 @@ func TestFailedSignInsLookAlike(t *testing.T) {
 	}
 	var first string
 	for i, body := range []string{
-		CredentialsOf("ada@acme.test", "wrong", ""), CredentialsOf("nobody@acme.test", GoodPassword, ""), CredentialsOf("bob@acme.test", GoodPassword, ""),
+		admintest.CredentialsOf("ada@acme.test", "wrong", ""), admintest.CredentialsOf("nobody@acme.test", admintest.GoodPassword, ""), admintest.CredentialsOf("bob@acme.test", admintest.GoodPassword, ""),
 	} {
 		r := f.NewBrowser().Do(i, "POST", "/v1/session", body)
 		if r.Status != 401 || r.JSON["code"] != "bad_credentials" || i > 0 && string(r.Body) != first {
@@ -100,7 +103,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes half a minute with the race detector")
 	}
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	ada.Must(0, "DELETE", "/v1/session", "")
 	before, began := f.Cluster.Index, time.Now()
@@ -111,7 +114,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 			eve := f.NewBrowser()
 			all.Go(func() {
 				for i := range 500 {
-					r := eve.Do((worker+i)%3, "POST", "/v1/session", CredentialsOf(email, fmt.Sprint("guess ", worker, " ", i), ""))
+					r := eve.Do((worker+i)%3, "POST", "/v1/session", admintest.CredentialsOf(email, fmt.Sprint("guess ", worker, " ", i), ""))
 					switch {
 					case r.Status == 401:
 						looked.Add(1)
@@ -127,11 +130,11 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 		if looked.Load() != 5 || locked.Load() != 9_995 {
 			t.Errorf("%s: %d guesses were looked at, %d refused", email, looked.Load(), locked.Load())
 		}
-		if r := f.NewBrowser().Do(1, "POST", "/v1/session", CredentialsOf(email, GoodPassword, "")); r.Status != 429 {
+		if r := f.NewBrowser().Do(1, "POST", "/v1/session", admintest.CredentialsOf(email, admintest.GoodPassword, "")); r.Status != 429 {
 			t.Errorf("%s, with the right password from elsewhere: %d %s", email, r.Status, r.Body)
 		}
 	}
-	ada.Must(2, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	ada.Must(2, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
 	time.Sleep(failuresEvery)
 	audited := func() []string { return f.Must("GET", "/v1/audit?action=session.fail&account=acme", "").Items("seq") }
 	for len(audited()) == 0 && time.Since(began) < 2*time.Minute {
@@ -152,7 +155,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 }
 
 // atOnce makes the same request at all nodes, and returns how many succeed.
-func (p *Person) atOnce(method, path, body string) (succeeded int32) {
+func atOnce(p *admintest.Person, method, path, body string) (succeeded int32) {
 	var n atomic.Int32
 	var all sync.WaitGroup
 	for node := range p.F.Nodes {
@@ -172,7 +175,7 @@ func (p *Person) atOnce(method, path, body string) (succeeded int32) {
 }
 
 func TestACodeWorksOnceOnWhateverNode(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	offer := ada.Must(0, "POST", "/v1/me/totp", "")
 	secret := offer.JSON["secret"].(string)
@@ -193,36 +196,36 @@ func TestACodeWorksOnceOnWhateverNode(t *testing.T) {
 	confirmed := ada.Must(1, "POST", "/v1/me/totp/confirm", `{"code":"`+first+`"}`)
 	recovery := confirmed.JSON["recovery_codes"].([]any)
 
-	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")); r.Status != 401 || r.JSON["code"] != "second_factor_required" {
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, "")); r.Status != 401 || r.JSON["code"] != "second_factor_required" {
 		t.Errorf("without a code: %d %s", r.Status, r.Body)
 	}
-	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, first)); r.Status != 401 {
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, first)); r.Status != 401 {
 		t.Errorf("the code that turned codes on: %d %s", r.Status, r.Body)
 	}
-	if n := ada.atOnce("POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, code(30*time.Second))); n != 1 {
+	if n := atOnce(ada, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, code(30*time.Second))); n != 1 {
 		t.Errorf("one code signed in %d times", n)
 	}
 	bob := f.NewBrowser()
-	if n := bob.atOnce("POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, strings.ToUpper(recovery[3].(string)))); n != 1 {
+	if n := atOnce(bob, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, strings.ToUpper(recovery[3].(string)))); n != 1 {
 		t.Errorf("one recovery code signed in %d times", n)
 	}
 
 	// With codes on, eight characters are enough, and then codes cannot be turned off.
-	ada.Must(2, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"eight888"}`)
+	ada.Must(2, "PUT", "/v1/me/password", `{"old":"`+admintest.GoodPassword+`","new":"eight888"}`)
 	off := `{"code":"` + recovery[4].(string) + `"}`
 	if r := ada.Do(0, "DELETE", "/v1/me/totp", off); r.Status != 409 {
 		t.Errorf("turning codes off with a short password: %d %s", r.Status, r.Body)
 	}
-	ada.Must(0, "PUT", "/v1/me/password", `{"old":"eight888","new":"`+GoodPassword+`"}`)
+	ada.Must(0, "PUT", "/v1/me/password", `{"old":"eight888","new":"`+admintest.GoodPassword+`"}`)
 	ada.Must(0, "DELETE", "/v1/me/totp", off)
-	f.NewBrowser().Must(1, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	f.NewBrowser().Must(1, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
 }
 
 func TestANewPasswordEndsAllOtherSessions(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	elsewhere := f.NewBrowser()
-	elsewhere.Must(1, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	elsewhere.Must(1, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
 	token := ada.Must(0, "POST", "/v1/me/tokens", `{"name":"ci","account":"acme","permissions":["ledger:read"]}`).JSON["token"].(string)
 	if r := f.Call(token, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 200 {
 		t.Errorf("the token reads the ledger: %d %s", r.Status, r.Body)
@@ -230,18 +233,18 @@ func TestANewPasswordEndsAllOtherSessions(t *testing.T) {
 	if r := f.Call(token, "GET", "/v1/accounts/acme/policies", ""); r.Status != 403 {
 		t.Errorf("the token reads policies: %d", r.Status)
 	}
-	if r := f.Call(token, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"the thief's password"}`); r.Status != 403 {
+	if r := f.Call(token, "PUT", "/v1/me/password", `{"old":"`+admintest.GoodPassword+`","new":"the thief's password"}`); r.Status != 403 {
 		t.Errorf("a token changes the password: %d", r.Status)
 	}
 	if r := ada.Do(0, "PUT", "/v1/me/password", `{"old":"wrong","new":"another good password"}`); r.Status != 401 {
 		t.Errorf("with a wrong old one: %d", r.Status)
 	}
 	for _, bad := range []string{"fourteen chars", "ada@acme.test", strings.Repeat("x", 129)} {
-		if r := ada.Do(0, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"`+bad+`"}`); r.Status != 400 || r.Field() != "new" {
+		if r := ada.Do(0, "PUT", "/v1/me/password", `{"old":"`+admintest.GoodPassword+`","new":"`+bad+`"}`); r.Status != 400 || r.Field() != "new" {
 			t.Errorf("%q: %d %s", bad, r.Status, r.Body)
 		}
 	}
-	ada.Must(0, "PUT", "/v1/me/password", `{"old":"`+GoodPassword+`","new":"another good password"}`)
+	ada.Must(0, "PUT", "/v1/me/password", `{"old":"`+admintest.GoodPassword+`","new":"another good password"}`)
 	if r := elsewhere.Do(2, "GET", "/v1/me", ""); r.Status != 401 {
 		t.Errorf("the other session: %d", r.Status)
 	}
@@ -252,14 +255,14 @@ func TestANewPasswordEndsAllOtherSessions(t *testing.T) {
 }
 
 func TestSomebodyWhoHasLostEverythingBeginsAnew(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	r := f.Must("POST", "/v1/persons/reset", `{"email":"Ada@acme.test"}`)
 	link := r.JSON["link"].(string)
 	if r := ada.Do(1, "GET", "/v1/me", ""); r.Status != 401 {
 		t.Errorf("her session: %d", r.Status)
 	}
-	if r := f.NewBrowser().Do(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")); r.Status != 401 {
+	if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, "")); r.Status != 401 {
 		t.Errorf("her old password: %d", r.Status)
 	}
 	choose := fmt.Sprintf(`{"token":%q,"password":"another good password"}`, link[strings.LastIndexByte(link, '/')+1:])
@@ -271,10 +274,10 @@ func TestSomebodyWhoHasLostEverythingBeginsAnew(t *testing.T) {
 }
 
 func TestSessionsAreListedAndEnded(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	elsewhere := f.NewBrowser()
-	elsewhere.Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	elsewhere.Must(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
 	list := elsewhere.Must(1, "GET", "/v1/me/sessions", "").JSON["items"].([]any)
 	if len(list) != 2 || list[0].(map[string]any)["current"] != true {
 		t.Fatalf("%d sessions, first %v", len(list), list[0])
@@ -290,11 +293,11 @@ func TestSessionsAreListedAndEnded(t *testing.T) {
 }
 
 func TestAnotherSitesPageSignsNobodyInOrOut(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	u, _ := url.Parse(f.Nodes[0].URL)
 	for _, c := range []struct{ method, path, body string }{
-		{"POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, "")}, {"DELETE", "/v1/session", ""}, {"PUT", "/v1/accounts/acme", `{"name":"Mine"}`},
+		{"POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, "")}, {"DELETE", "/v1/session", ""}, {"PUT", "/v1/accounts/acme", `{"name":"Mine"}`},
 	} {
 		req, _ := http.NewRequest(c.method, f.Nodes[0].URL+c.path, strings.NewReader(c.body))
 		for _, cookie := range ada.Jar.Cookies(u) {
@@ -314,7 +317,7 @@ func TestAnotherSitesPageSignsNobodyInOrOut(t *testing.T) {
 }
 
 func TestAnAccountMayRequireASecondFactor(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	rule := `{"sign_in":{"require":"second_factor"}}`
 	if r := ada.Do(0, "PUT", "/v1/accounts/acme", rule); r.Status != 409 {
@@ -338,7 +341,7 @@ func TestAnAccountMayRequireASecondFactor(t *testing.T) {
 
 // The cookie works with a token of the cluster as well, and ends with it.
 func TestAConsoleSessionStandsForItsToken(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	made := f.Must("POST", "/v1/tokens", `{"name":"Laptop","role":"admin"}`)
 	token := made.JSON["token"].(string)
 	req, _ := http.NewRequest("POST", f.Nodes[0].URL+"/console/session", nil)
@@ -370,8 +373,8 @@ func TestAConsoleSessionStandsForItsToken(t *testing.T) {
 
 // Whatever a stranger sends as a token or a cookie, he is nobody.
 func FuzzASecretThatWasNeverIssuedOpensNothing(f *testing.F) {
-	p := NewPlane(f)
-	a := NewAPI(p.Config())
+	p := admintest.NewPlane(f)
+	a := newHandlers(p.Config())
 	f.Add("Bearer bt_x", "bursar=x")
 	f.Add("", "bursar=; bursar-device=\"; __Host-bursar=a=b")
 	f.Add("bearer  ", "bursar=bursar")
@@ -381,25 +384,25 @@ func FuzzASecretThatWasNeverIssuedOpensNothing(f *testing.F) {
 		if who, err := a.Identify(r); err == nil {
 			t.Errorf("%q, %q is %+v", authorization, cookie, who)
 		}
-		BrowserOf(a.InBrowser(nil, r)).Device()
+		api.BrowserOf(a.InBrowser(nil, r)).Device()
 	})
 }
 
 // After a reset the person has no password. Whoever has another invitation of hers must not choose the next.
 func TestOnlyTheLinkOfAResetSetsTheNextPassword(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	f.Join("ada@acme.test")
 	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
 	link := f.Must("POST", "/v1/accounts/other/members", `{"email":"ada@acme.test","roles":[{"role":"owner","entity":"other"}]}`).JSON["invitation"].(map[string]any)["link"].(string)
 	f.Must("POST", "/v1/persons/reset", `{"email":"ada@acme.test"}`)
-	accept := fmt.Sprintf(`{"token":%q,"name":"Mallory","password":%q}`, link[strings.LastIndexByte(link, '/')+1:], GoodPassword+"!")
+	accept := fmt.Sprintf(`{"token":%q,"name":"Mallory","password":%q}`, link[strings.LastIndexByte(link, '/')+1:], admintest.GoodPassword+"!")
 	if r := f.NewBrowser().Do(0, "POST", "/v1/invitations/accept", accept); r.Status != 409 {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
 }
 
 func TestAnInvitationSaysWhatItIsForAndTheActorOfASignInHasAName(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
 	link := ada.Must(0, "POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"auditor","entity":"acme"}]}`).JSON["invitation"].(map[string]any)["link"].(string)
 	query := client.InvitationQuery{Token: link[strings.LastIndexByte(link, '/')+1:]}
@@ -408,7 +411,7 @@ func TestAnInvitationSaysWhatItIsForAndTheActorOfASignInHasAName(t *testing.T) {
 	if diff := cmp.Diff(want, got); err != nil || diff != "" || !strings.EqualFold(got.Account, "acme") {
 		t.Errorf("%v, account %q (-want +got)\n%s", err, got.Account, diff)
 	}
-	f.NewBrowser().Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, query.Token, GoodPassword))
+	f.NewBrowser().Must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, query.Token, admintest.GoodPassword))
 	if r := f.NewBrowser().Do(0, "POST", "/v1/invitations/inspect", fmt.Sprintf(`{"token":%q}`, query.Token)); r.Status != 404 {
 		t.Errorf("a used invitation: %d %s", r.Status, r.Body)
 	}
@@ -426,4 +429,10 @@ func TestAnInvitationSaysWhatItIsForAndTheActorOfASignInHasAName(t *testing.T) {
 	if h, err := sdk.Health(t.Context()); err != nil || !h.Leader || h.Nodes != 2 {
 		t.Errorf("health: %+v, %v", h, err)
 	}
+}
+
+// newHandlers returns this package's handlers, for a test to call them without a request.
+func newHandlers(c api.Config) *Handlers {
+	a := api.New(c)
+	return New(a, c, members.New(a))
 }

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"context"
@@ -15,19 +15,20 @@ import (
 	"github.com/pquerna/otp/hotp"
 	"github.com/pquerna/otp/totp"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) totpRoutes() {
+func (a *Handlers) totpRoutes() {
 	const path = "/v1/me/totp"
-	Handle(a, Route{Method: http.MethodPost, Path: path, ID: "offer-totp", Tag: "signing in",
-		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", Reach: OfAny, Needs: AnyMember}, a.offerTOTP)
-	Handle(a, Route{Method: http.MethodPost, Path: path + "/confirm", ID: "confirm-totp", Tag: "signing in",
-		Summary: "Enable 2FA with the first code; the recovery codes are returned only once", Reach: OfAny, Needs: AnyMember}, a.confirmTOTP)
-	Handle(a, Route{Method: http.MethodDelete, Path: path, ID: "delete-totp", Tag: "signing in",
-		Summary: "Disable 2FA, with a code or a recovery code", Reach: OfAny, Needs: AnyMember}, a.deleteTOTP)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "offer-totp", Tag: "signing in",
+		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", Reach: api.OfAny, Needs: api.AnyMember}, a.offerTOTP)
+	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/confirm", ID: "confirm-totp", Tag: "signing in",
+		Summary: "Enable 2FA with the first code; the recovery codes are returned only once", Reach: api.OfAny, Needs: api.AnyMember}, a.confirmTOTP)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-totp", Tag: "signing in",
+		Summary: "Disable 2FA, with a code or a recovery code", Reach: api.OfAny, Needs: api.AnyMember}, a.deleteTOTP)
 }
 
 // Of one-time codes and their replacements.
@@ -41,7 +42,7 @@ const (
 // totpField is where a person's seed is sealed for.
 func totpField(person string) string { return "person/" + person + "/totp" }
 
-func (a *API) offerTOTP(ctx context.Context, _ *Nothing) (*Response[client.TOTP], error) {
+func (a *Handlers) offerTOTP(ctx context.Context, _ *api.Nothing) (*api.Response[client.TOTP], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -50,32 +51,32 @@ func (a *API) offerTOTP(ctx context.Context, _ *Nothing) (*Response[client.TOTP]
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := a.Seal(AsPerson(ctx, p), key.Secret(), "", totpField(p.ID))
+	sealed, err := a.Seal(api.AsPerson(ctx, p), key.Secret(), "", totpField(p.ID))
 	if err == nil {
-		err = a.Propose(AsPerson(ctx, p), people.Body(people.OfferTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: sealed}))
+		err = a.Propose(api.AsPerson(ctx, p), people.Body(people.OfferTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: sealed}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Response[client.TOTP]{Index: a.Applied(), Body: client.TOTP{Secret: key.Secret(), URI: key.URL()}}, nil
+	return &api.Response[client.TOTP]{Index: a.Applied(), Body: client.TOTP{Secret: key.Secret(), URI: key.URL()}}, nil
 }
 
 type codeInput struct{ Body client.OneTimeCode }
 
-func (a *API) confirmTOTP(ctx context.Context, in *codeInput) (*Response[client.RecoveryCodes], error) {
+func (a *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Response[client.RecoveryCodes], error) {
 	session, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if p.TOTP == nil || p.TOTP.Confirmed {
-		return nil, Conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
+		return nil, api.Conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
 	}
 	step, err := a.stepOf(p, in.Body.Code)
 	if err != nil {
 		return nil, err
 	}
 	if step == 0 {
-		return nil, InvalidField("code", "is not what the app shows now; check that the clock of your device is right")
+		return nil, api.InvalidField("code", "is not what the app shows now; check that the clock of your device is right")
 	}
 	confirm := people.ConfirmTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: p.TOTP.Sealed, Step: step, Session: session.Digest}
 	out := client.RecoveryCodes{}
@@ -83,37 +84,37 @@ func (a *API) confirmTOTP(ctx context.Context, in *codeInput) (*Response[client.
 		code, digest := newRecoveryCode()
 		out.RecoveryCodes, confirm.Recovery = append(out.RecoveryCodes, code), append(confirm.Recovery, digest)
 	}
-	if err := a.Propose(AsPerson(ctx, p), people.Body(confirm)); err != nil {
+	if err := a.Propose(api.AsPerson(ctx, p), people.Body(confirm)); err != nil {
 		return nil, err
 	}
-	return &Response[client.RecoveryCodes]{Index: a.Applied(), Body: out}, nil
+	return &api.Response[client.RecoveryCodes]{Index: a.Applied(), Body: out}, nil
 }
 
-func (a *API) deleteTOTP(ctx context.Context, in *codeInput) (*Done, error) {
+func (a *Handlers) deleteTOTP(ctx context.Context, in *codeInput) (*api.Done, error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if p.TOTP == nil {
-		return nil, NotFound("2FA is not enabled")
+		return nil, api.NotFound("2FA is not enabled")
 	}
 	drop := people.DropTOTP{Proof: people.Proof{Person: p.ID, Epoch: p.Epoch}}
 	if p.HasSecondFactor() {
 		err = a.guessCode(ctx, p, in.Body.Code, &drop.Proof)
 	}
 	if err == nil {
-		err = a.Propose(AsPerson(ctx, p), people.Body(drop))
+		err = a.Propose(api.AsPerson(ctx, p), people.Body(drop))
 	}
 	if err != nil {
 		return nil, refusedProof(err)
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
 // guessCode is proveCode for somebody who is signed in. Guesses are counted for his session. They are
 // counted apart from those at the password, because a right guess forgives the wrong ones before it.
-func (a *API) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
-	session := Caller(ctx).Session()
+func (a *Handlers) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
+	session := api.Caller(ctx).Session()
 	key := guess.KeyOf("code", hex.EncodeToString(session.Digest[:]))
 	if err := a.takeGuess(ctx, key); err != nil {
 		return err
@@ -124,12 +125,12 @@ func (a *API) guessCode(ctx context.Context, p *people.Person, code string, proo
 		return nil
 	}
 	a.report(ctx, key, guess.Wrong)
-	a.failed(p.ID, BrowserOf(ctx).IP())
+	a.failed(p.ID, api.BrowserOf(ctx).IP())
 	return err
 }
 
 // proveCode adds to a proof what a code shows, if the person has turned codes on.
-func (a *API) proveCode(p *people.Person, code string, proof *people.Proof) error {
+func (a *Handlers) proveCode(p *people.Person, code string, proof *people.Proof) error {
 	if !p.HasSecondFactor() {
 		return nil
 	}
@@ -156,7 +157,7 @@ func (a *API) proveCode(p *people.Person, code string, proof *people.Proof) erro
 
 // stepOf returns the time step whose code it is, or 0. The library would not say which step matched, and so
 // would take a code twice; the state machine takes each step once.
-func (a *API) stepOf(p *people.Person, code string) (step int64, err error) {
+func (a *Handlers) stepOf(p *people.Person, code string) (step int64, err error) {
 	secret, err := a.Vault().Open(p.TOTP.Sealed, "", totpField(p.ID))
 	if err != nil {
 		return 0, err

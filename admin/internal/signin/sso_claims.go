@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -68,7 +69,7 @@ func (c *claims) checkHostedDomain(p *people.Provider) error {
 	if hd != "" && slices.Contains(p.Domains, hd) || strings.HasSuffix(c.email(), "@"+cmp.Or(hd, "gmail.com")) {
 		return nil
 	}
-	return Forbidden("this Google account is not managed by your organization; sign in with your Google Workspace account")
+	return api.Forbidden("this Google account is not managed by your organization; sign in with your Google Workspace account")
 }
 
 // flexBool is true for true, "true", 1 and "1": providers differ.

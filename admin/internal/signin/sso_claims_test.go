@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/oauth2-proxy/mockoidc"
 
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -62,7 +63,7 @@ func (u saying) Userinfo([]string) ([]byte, error) {
 }
 
 func TestRolesThatTheProviderDoesNotConfirmAreTakenAway(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	const begin = "/v1/session/oidc/acme/idp"
 	idp := newIdentityProvider(t, "http://localhost:7080"+begin+"/callback")
 	f.Must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret",
@@ -80,11 +81,11 @@ func TestRolesThatTheProviderDoesNotConfirmAreTakenAway(t *testing.T) {
 	} {
 		idp.QueueUser(saying{&mockoidc.MockUser{Subject: "1", Email: "ada@acme.test", EmailVerified: true}, step.claims})
 		p := f.NewBrowser()
-		r := p.Do(0, "GET", p.visit(0, begin), "")
+		r := p.Do(0, "GET", visit(p, 0, begin), "")
 		if r.Status != step.status || strings.Contains(string(r.Body), "too many groups") != (step.claims == overage) {
 			t.Errorf("sign-in %d: %d %s", i, r.Status, r.Body)
 		}
-		WantStatus(t, fmt.Sprint("keys after sign-in ", i), p.Do(1, "GET", "/v1/accounts/acme/keys", ""), step.keys)
+		admintest.WantStatus(t, fmt.Sprint("keys after sign-in ", i), p.Do(1, "GET", "/v1/accounts/acme/keys", ""), step.keys)
 	}
 	if r := f.Must("GET", "/v1/accounts/acme/audit?action=session.create", ""); strings.Count(string(r.Body), `"name":"AdaL. via idp"`) != 4 {
 		t.Errorf("the audit trail does not name who signed in: %s", r.Body)
@@ -92,11 +93,11 @@ func TestRolesThatTheProviderDoesNotConfirmAreTakenAway(t *testing.T) {
 }
 
 func TestAnIssuerIsCheckedWhenItIsSaved(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	idp := newIdentityProvider(t, "")
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "an inner secret", 500) }))
 	defer other.Close()
-	put := func(issuer, rest string) Reply {
+	put := func(issuer, rest string) admintest.Reply {
 		return f.Call(f.Root, "PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar",%s}`, issuer, rest))
 	}
 	refused := func(issuer, want string) {
@@ -107,16 +108,16 @@ func TestAnIssuerIsCheckedWhenItIsSaved(t *testing.T) {
 	}
 	refused(idp.Issuer()+"/", `which is \"`+idp.Issuer()+`\"`)
 	refused(other.URL, "no OpenID Connect discovery document")
-	WantStatus(t, "the right issuer", put(idp.Issuer(), `"client_secret":"s"`), 200)
+	admintest.WantStatus(t, "the right issuer", put(idp.Issuer(), `"client_secret":"s"`), 200)
 	idp.Server.Close()
 	refused(idp.Issuer(), "cannot be reached")
-	WantStatus(t, "a change while the provider is down", put(idp.Issuer(), `"domains":["acme.test"]`), 200)
+	admintest.WantStatus(t, "a change while the provider is down", put(idp.Issuer(), `"domains":["acme.test"]`), 200)
 }
 
 func TestTheAuditTrailNamesWhoSignsInAndOut(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	ada := f.Join("ada@acme.test")
-	ada.Must(0, "POST", "/v1/session", CredentialsOf("ada@acme.test", GoodPassword, ""))
+	ada.Must(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
 	ada.Must(0, "DELETE", "/v1/session", "")
 	for _, action := range []string{"session.create", "session.delete"} {
 		if r := f.Must("GET", "/v1/accounts/acme/audit?limit=1&action="+action, ""); !strings.Contains(string(r.Body), `"name":"Ada"`) {

@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/oauth2"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm"
@@ -40,17 +41,17 @@ const (
 	maxGroups  = 5_000 // of a person
 )
 
-func (a *API) oidcRoutes(mux *http.ServeMux) {
+func (a *Handlers) oidcRoutes(mux *http.ServeMux) {
 	a.DescribePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
 	a.DescribePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
-	Handle(a, Route{Method: http.MethodGet, Path: "/v1/session/oidc/{account}", ID: "list-sign-in-providers", Tag: "signing in",
-		Summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", Reach: OfNobody}, a.listSignInProviders)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/session/oidc/{account}", ID: "list-sign-in-providers", Tag: "signing in",
+		Summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", Reach: api.OfNobody}, a.listSignInProviders)
 	mux.HandleFunc("GET "+oidcPath, a.page(a.beginOIDC))
 	mux.HandleFunc("GET "+oidcCallback, a.page(a.finishOIDC))
 }
 
-func (a *API) listSignInProviders(_ context.Context, in *AccountInput) (out *Response[client.List[string]], err error) {
-	out = &Response[client.List[string]]{Body: client.List[string]{Items: []string{}}}
+func (a *Handlers) listSignInProviders(_ context.Context, in *api.AccountInput) (out *api.Response[client.List[string]], err error) {
+	out = &api.Response[client.List[string]]{Body: client.List[string]{Items: []string{}}}
 	out.Index, err = a.View(func(v *fsm.View) error {
 		for _, p := range people.Of(v).Providers(in.Account) {
 			out.Body.Items = append(out.Body.Items, p.ID)
@@ -76,13 +77,13 @@ func showMessage(w http.ResponseWriter, status int, title, text, link string) {
 var errOverage = errors.New("the identity provider has not listed the groups")
 
 // page serves a handler that returns where to send the browser.
-func (a *API) page(f func(ctx context.Context, b *Browser) (to string, err error)) http.HandlerFunc {
+func (a *Handlers) page(f func(ctx context.Context, b *api.Browser) (to string, err error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx := a.InBrowser(w, r)
 		err := a.Barrier(ctx)
 		to := ""
 		if err == nil {
-			to, err = f(ctx, BrowserOf(ctx))
+			to, err = f(ctx, api.BrowserOf(ctx))
 		}
 		if err == nil {
 			w.Header().Set("Location", to)
@@ -93,9 +94,9 @@ func (a *API) page(f func(ctx context.Context, b *Browser) (to string, err error
 			showMessage(w, http.StatusOK, "You are signed in, without the roles of your groups", overageAdvice, to)
 			return
 		}
-		p := ProblemOf(err)
-		a.LogProblem(r.Context(), p, w.Header().Get(HeaderRequestID))
-		showMessage(w, p.Status, "You are not signed in", p.Detail, a.Outside().PublicURL+ConsolePath)
+		p := api.ProblemOf(err)
+		a.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
+		showMessage(w, p.Status, "You are not signed in", p.Detail, a.Outside().PublicURL+api.ConsolePath)
 	}
 }
 
@@ -109,14 +110,14 @@ type oidcVisit struct {
 	Return   string `json:"return"`
 }
 
-func (a *API) beginOIDC(ctx context.Context, b *Browser) (string, error) {
+func (a *Handlers) beginOIDC(ctx context.Context, b *api.Browser) (string, error) {
 	p, config, _, err := a.relyingParty(ctx, b.Request().PathValue("account"), b.Request().PathValue("id"))
 	if err != nil {
 		return "", err
 	}
 	v := oidcVisit{Account: p.Account, Provider: p.ID, Verifier: oauth2.GenerateVerifier()}
-	v.State, _ = NewSecret("")
-	v.Nonce, _ = NewSecret("")
+	v.State, _ = api.NewSecret("")
+	v.Nonce, _ = api.NewSecret("")
 	if v.Return, err = a.returnTo(b.Request().URL.Query().Get("return")); err != nil {
 		return "", err
 	}
@@ -130,19 +131,19 @@ func (a *API) beginOIDC(ctx context.Context, b *Browser) (string, error) {
 const maxReturnBytes = 1 << 10
 
 // returnTo returns where a browser goes once it is signed in. It leads nowhere but to ourselves.
-func (a *API) returnTo(given string) (string, error) {
-	base, err := url.Parse(a.Outside().PublicURL + ConsolePath)
+func (a *Handlers) returnTo(given string) (string, error) {
+	base, err := url.Parse(a.Outside().PublicURL + api.ConsolePath)
 	if err != nil {
 		return "", err
 	}
 	to, err := base.Parse(given)
 	if err != nil || len(given) > maxReturnBytes || to.Scheme != base.Scheme || to.Host != base.Host || to.User != nil || strings.ContainsAny(given, "\\\r\n\t") {
-		return "", InvalidField("return", "leads elsewhere; give a path of this site, such as /console/")
+		return "", api.InvalidField("return", "leads elsewhere; give a path of this site, such as /console/")
 	}
 	return to.String(), nil
 }
 
-func (a *API) redirectURI(account, id string) string {
+func (a *Handlers) redirectURI(account, id string) string {
 	return a.Outside().PublicURL + strings.NewReplacer("{account}", url.PathEscape(account), "{id}", url.PathEscape(id)).Replace(oidcCallback)
 }
 
@@ -158,7 +159,7 @@ type issuer struct {
 }
 
 // issuer asks an identity provider for its addresses and keys. A tenant has chosen where it is.
-func (a *API) issuer(ctx context.Context, address string) (*oidc.Provider, error) {
+func (a *Handlers) issuer(ctx context.Context, address string) (*oidc.Provider, error) {
 	a.issuers.mu.Lock()
 	known := a.issuers.known[address]
 	a.issuers.mu.Unlock()
@@ -179,12 +180,12 @@ func (a *API) issuer(ctx context.Context, address string) (*oidc.Provider, error
 }
 
 // relyingParty returns an identity provider, and what speaks to it in our name.
-func (a *API) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
+func (a *Handlers) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
 	if p = a.identityProvider(account, id); p == nil {
-		return nil, nil, nil, NotFound("there is no such identity provider")
+		return nil, nil, nil, api.NotFound("there is no such identity provider")
 	}
 	if a.Outside().PublicURL == "" {
-		return nil, nil, nil, StartedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
+		return nil, nil, nil, api.StartedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
 	}
 	if i, err = a.issuer(a.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)
@@ -200,7 +201,7 @@ func (a *API) relyingParty(ctx context.Context, account, id string) (p *people.P
 
 // noIssuer is the problem of an identity provider that does not answer as it should.
 func noIssuer(err error) error {
-	p := NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
+	p := api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
 	return p.WithCause(err)
 }
 
@@ -221,7 +222,7 @@ func scopes(i *oidc.Provider, groups string) []string {
 }
 
 // outsideContext has calls to identity providers go out by the safe client.
-func (a *API) outsideContext(ctx context.Context) context.Context {
+func (a *Handlers) outsideContext(ctx context.Context) context.Context {
 	c := outbound.Client(a.Outside().Allow)
 	c.Transport = boundedAnswers{c.Transport}
 	return oidc.ClientContext(ctx, c)
@@ -246,7 +247,7 @@ func (t boundedAnswers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &bounded, nil
 }
 
-func (a *API) finishOIDC(ctx context.Context, b *Browser) (string, error) {
+func (a *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, error) {
 	var v oidcVisit
 	spent, err := a.finishCeremony(b, ceremonyOIDC, &v)
 	if err != nil {
@@ -257,7 +258,7 @@ func (a *API) finishOIDC(ctx context.Context, b *Browser) (string, error) {
 		return "", errCeremony
 	}
 	if q.Get("error") != "" || q.Get("code") == "" {
-		return "", Forbidden("the identity provider has not signed you in: %s %s", q.Get("error"), q.Get("error_description"))
+		return "", api.Forbidden("the identity provider has not signed you in: %s %s", q.Get("error"), q.Get("error_description"))
 	}
 	p, config, issuer, err := a.relyingParty(ctx, v.Account, v.Provider)
 	if err != nil {
@@ -276,12 +277,12 @@ func (a *API) finishOIDC(ctx context.Context, b *Browser) (string, error) {
 		Ceremony: *spent, Session: in.Session, Person: "per_" + ulid.Make().String(), Member: "mem_" + ulid.Make().String(),
 		Groups: who.groups(p.GroupsClaim), Told: true, // a role that the provider does not confirm is taken away
 	}
-	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
-	err = a.Propose(AsActor(ctx, actor), people.Body(c))
+	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: api.ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
+	err = a.Propose(api.AsActor(ctx, actor), people.Body(c))
 	overage := len(p.Roles) > 0 && who.overage(p.GroupsClaim)
 	switch {
-	case overage && err != nil && ProblemOf(err).Status == http.StatusForbidden:
-		return "", Forbidden("%s (%s)", overageAdvice, ProblemOf(err).Detail)
+	case overage && err != nil && api.ProblemOf(err).Status == http.StatusForbidden:
+		return "", api.Forbidden("%s (%s)", overageAdvice, api.ProblemOf(err).Detail)
 	case err != nil:
 		return "", err
 	case overage:

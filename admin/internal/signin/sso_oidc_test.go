@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"fmt"
@@ -13,6 +13,9 @@ import (
 	"testing"
 
 	"github.com/oauth2-proxy/mockoidc"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
 // newIdentityProvider starts a provider that speaks OpenID Connect. It signs in the users in its queue, and
@@ -48,7 +51,7 @@ func newIdentityProvider(t testing.TB, redirect string) *mockoidc.MockOIDC {
 }
 
 // visit sends the browser to an identity provider, signs in there, and returns where it is sent back to.
-func (p *Person) visit(node int, path string) string {
+func visit(p *admintest.Person, node int, path string) string {
 	p.F.T.Helper()
 	r := p.Do(node, "GET", path, "")
 	if r.Status != http.StatusSeeOther {
@@ -74,7 +77,7 @@ func (p *Person) visit(node int, path string) string {
 }
 
 func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
-	f := NewFront(t)
+	f := admintest.NewFront(t)
 	const path = "/v1/accounts/acme/identity-providers/idp"
 	issuer := newIdentityProvider(t, "http://localhost:7080/v1/session/oidc/acme/idp/callback").Issuer()
 	body := func(domain, role string) string {
@@ -86,14 +89,14 @@ func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
 	}
 	const begin = "/v1/session/oidc/acme/idp?return=" + "%2Fconsole%2F%23%2Facme%2Fledger"
 	p := f.NewBrowser()
-	if r := p.Do(1, "GET", p.visit(0, begin), ""); r.Status != 403 || !strings.Contains(string(r.Body), "does not vouch") {
+	if r := p.Do(1, "GET", visit(p, 0, begin), ""); r.Status != 403 || !strings.Contains(string(r.Body), "does not vouch") {
 		t.Errorf("with an email of another domain: %d %s", r.Status, r.Body)
 	}
 
 	// He was invited. His company's provider proves who he is.
 	f.Must("PUT", path, body("example.com", `[]`))
 	f.Invite("jane.doe@example.com", "auditor", "acme")
-	back := p.visit(1, begin)
+	back := visit(p, 1, begin)
 	if r := f.NewBrowser().Do(2, "GET", back, ""); r.Status != 403 {
 		t.Errorf("in another browser: %d", r.Status)
 	}
@@ -116,7 +119,7 @@ func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
 }
 
 func TestABrowserIsSentNowhereElse(t *testing.T) {
-	a := NewAPI(Config{Outside: Outside{PublicURL: "https://bursar.test/app"}})
+	a := newHandlers(api.Config{Outside: api.Outside{PublicURL: "https://bursar.test/app"}})
 	for given, want := range map[string]string{
 		"": "https://bursar.test/app/console/", "#/acme/keys": "https://bursar.test/app/console/#/acme/keys", "/app/console/": "https://bursar.test/app/console/",
 		"https://bursar.test/app/console/": "https://bursar.test/app/console/",
@@ -129,7 +132,7 @@ func TestABrowserIsSentNowhereElse(t *testing.T) {
 }
 
 func FuzzWhatABrowserBringsBack(f *testing.F) {
-	a := NewAPI(Config{Outside: Outside{PublicURL: "https://bursar.test"}})
+	a := newHandlers(api.Config{Outside: api.Outside{PublicURL: "https://bursar.test"}})
 	ours := regexp.MustCompile(`^https://bursar\.test($|[/?#])`)
 	f.Add("", "//bursar.test?x")
 	f.Add("AAAA", "/console/")
@@ -150,7 +153,7 @@ func FuzzWhatABrowserBringsBack(f *testing.F) {
 // Nobody has signed in at the provider, so nobody is signed in here.
 func FuzzACallbackWithoutASignInOpensNothing(f *testing.F) {
 	const begin = "/v1/session/oidc/acme/idp"
-	front := NewFront(f)
+	front := admintest.NewFront(f)
 	issuer := newIdentityProvider(f, "http://localhost:7080"+begin+"/callback").Issuer()
 	front.Must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":["acme.test"]}`, issuer))
 	begun := front.NewBrowser().Do(0, "GET", begin, "")
@@ -174,7 +177,7 @@ func FuzzACallbackWithoutASignInOpensNothing(f *testing.F) {
 		r.Header.Set("Cookie", cookie.Name+"="+string(value))
 		front.Nodes[1].Config.Handler.ServeHTTP(w, r)
 		cookies := strings.Join(w.Header()["Set-Cookie"], "\n")
-		if w.Code < 400 || w.Code == http.StatusInternalServerError || strings.Contains(cookies, CookieSession+"=") || strings.Contains(w.Body.String(), "<script") {
+		if w.Code < 400 || w.Code == http.StatusInternalServerError || strings.Contains(cookies, api.CookieSession+"=") || strings.Contains(w.Body.String(), "<script") {
 			t.Errorf("%q: %d, cookies %q\n%s", query, w.Code, cookies, w.Body)
 		}
 	})

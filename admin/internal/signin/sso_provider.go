@@ -1,4 +1,4 @@
-package admin
+package signin
 
 import (
 	"cmp"
@@ -13,21 +13,22 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *API) identityProviderRoutes() {
+func (a *Handlers) identityProviderRoutes() {
 	const path, one = "/v1/accounts/{account}/identity-providers", "/v1/accounts/{account}/identity-providers/{id}"
-	Handle(a, Route{Method: http.MethodGet, Path: path, ID: "list-identity-providers", Tag: "signing in",
-		Summary: "List an account's identity providers, without their secrets", Reach: OfAccount, Needs: "account:read"}, a.listIdentityProviders)
-	Handle(a, Route{Method: http.MethodGet, Path: one, ID: "get-identity-provider", Tag: "signing in",
-		Summary: "Get an identity provider, without its secret", Reach: OfAccount, Needs: "account:read"}, a.getIdentityProvider)
-	Handle(a, Route{Method: http.MethodPut, Path: one, ID: "put-identity-provider", Tag: "signing in",
-		Summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", Reach: OfAccount, Needs: "account:write"}, a.putIdentityProvider)
-	Handle(a, Route{Method: http.MethodDelete, Path: one, ID: "delete-identity-provider", Tag: "signing in",
-		Summary: "Delete an identity provider, and the roles granted through its groups", Reach: OfAccount, Needs: "account:write"}, a.deleteIdentityProvider)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-identity-providers", Tag: "signing in",
+		Summary: "List an account's identity providers, without their secrets", Reach: api.OfAccount, Needs: "account:read"}, a.listIdentityProviders)
+	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-identity-provider", Tag: "signing in",
+		Summary: "Get an identity provider, without its secret", Reach: api.OfAccount, Needs: "account:read"}, a.getIdentityProvider)
+	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-identity-provider", Tag: "signing in",
+		Summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", Reach: api.OfAccount, Needs: "account:write"}, a.putIdentityProvider)
+	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-identity-provider", Tag: "signing in",
+		Summary: "Delete an identity provider, and the roles granted through its groups", Reach: api.OfAccount, Needs: "account:write"}, a.deleteIdentityProvider)
 }
 
 // defaultGroupsClaim is where most providers list a person's groups.
@@ -45,18 +46,18 @@ const discoveryWait = 8 * time.Second
 // clientSecretField is where a provider's secret is sealed for.
 func clientSecretField(id string) string { return "identity-provider/" + id + "/client-secret" }
 
-func (a *API) listIdentityProviders(_ context.Context, in *AccountInput) (*Response[client.List[client.IdentityProvider]], error) {
+func (a *Handlers) listIdentityProviders(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.IdentityProvider]], error) {
 	out := client.List[client.IdentityProvider]{Items: []client.IdentityProvider{}}
 	index, err := a.View(func(v *fsm.View) error {
 		for _, p := range people.Of(v).Providers(in.Account) {
 			out.Items = append(out.Items, a.wireIdentityProvider(p))
 		}
-		return MustHaveAccount(v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
 	})
-	return &Response[client.List[client.IdentityProvider]]{Index: index, Body: out}, err
+	return &api.Response[client.List[client.IdentityProvider]]{Index: index, Body: out}, err
 }
 
-func (a *API) getIdentityProvider(_ context.Context, in *ObjectInput) (*Response[client.IdentityProvider], error) {
+func (a *Handlers) getIdentityProvider(_ context.Context, in *api.ObjectInput) (*api.Response[client.IdentityProvider], error) {
 	return a.readIdentityProvider(in.Account, in.ID)
 }
 
@@ -66,18 +67,18 @@ type putIdentityProviderInput struct {
 	Body    client.IdentityProvider
 }
 
-func (a *API) putIdentityProvider(ctx context.Context, in *putIdentityProviderInput) (*Response[client.IdentityProvider], error) {
-	x, who := &in.Body, Caller(ctx)
+func (a *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProviderInput) (*api.Response[client.IdentityProvider], error) {
+	x, who := &in.Body, api.Caller(ctx)
 	p := people.Provider{
 		Account: in.Account, ID: in.ID, Issuer: x.Issuer, ClientID: x.ClientID, GroupsClaim: cmp.Or(x.GroupsClaim, defaultGroupsClaim), Domains: []string{},
 	}
 	if wrong := wrongIssuer(x.Issuer); wrong != "" {
-		return nil, InvalidField("issuer", "%s", wrong)
+		return nil, api.InvalidField("issuer", "%s", wrong)
 	}
 	for i, d := range x.Domains {
 		d = strings.ToLower(d)
 		if d == "" || len(d) > maxDomainBytes || strings.ContainsAny(d, "@*/: ") {
-			return nil, InvalidField("domains", "has %q in place %d, which is not a domain; write the part of the emails after the @, such as acme.test", d, i+1)
+			return nil, api.InvalidField("domains", "has %q in place %d, which is not a domain; write the part of the emails after the @, such as acme.test", d, i+1)
 		}
 		p.Domains = append(p.Domains, d)
 	}
@@ -94,7 +95,7 @@ func (a *API) putIdentityProvider(ctx context.Context, in *putIdentityProviderIn
 	case old != nil && old.Issuer == p.Issuer && old.ClientID == p.ClientID: // else the secret would be told to another
 		p.Sealed = old.Sealed
 	default:
-		return nil, InvalidField("client_secret", "is required for a new issuer or client")
+		return nil, api.InvalidField("client_secret", "is required for a new issuer or client")
 	}
 	if old == nil || old.Issuer != p.Issuer || x.ClientSecret != "" { // roles can be changed while the provider is down
 		if err := a.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
@@ -125,7 +126,7 @@ func wrongIssuer(issuer string) string {
 
 // checkIssuer reads an issuer's discovery document, so that a mistake shows now and not at every sign-in. Of
 // a response, the error repeats only the issuer that it names.
-func (a *API) checkIssuer(ctx context.Context, account, issuer string) error {
+func (a *Handlers) checkIssuer(ctx context.Context, account, issuer string) error {
 	if err := a.AllowOwner(ctx, account); err != nil {
 		return err
 	}
@@ -133,39 +134,39 @@ func (a *API) checkIssuer(ctx context.Context, account, issuer string) error {
 	defer cancel()
 	found, err := oidc.NewProvider(a.outsideContext(ctx), issuer)
 	if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok && e.Discovered != "" {
-		return InvalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
+		return api.InvalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return InvalidField("issuer", "cannot be reached (%v); check the address, and --outbound-allow on the nodes if it is private", e.Err)
+		return api.InvalidField("issuer", "cannot be reached (%v); check the address, and --outbound-allow on the nodes if it is private", e.Err)
 	}
 	if err != nil || found.Endpoint().AuthURL == "" || found.Endpoint().TokenURL == "" {
-		return InvalidField("issuer", "has no OpenID Connect discovery document at %s/.well-known/openid-configuration; copy the issuer from the provider's settings", strings.TrimSuffix(issuer, "/"))
+		return api.InvalidField("issuer", "has no OpenID Connect discovery document at %s/.well-known/openid-configuration; copy the issuer from the provider's settings", strings.TrimSuffix(issuer, "/"))
 	}
 	return nil
 }
 
-func (a *API) deleteIdentityProvider(ctx context.Context, in *ObjectInput) (*Done, error) {
+func (a *Handlers) deleteIdentityProvider(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	if err := a.AllowOwner(ctx, in.Account); err != nil {
 		return nil, err
 	}
 	if err := a.Propose(ctx, people.Body(people.DeleteProvider{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &Done{Index: a.Applied()}, nil
+	return &api.Done{Index: a.Applied()}, nil
 }
 
-func (a *API) identityProvider(account, id string) (p *people.Provider) {
+func (a *Handlers) identityProvider(account, id string) (p *people.Provider) {
 	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Provider(account, id) })
 	return p
 }
 
-func (a *API) readIdentityProvider(account, id string) (*Response[client.IdentityProvider], error) {
-	var out Response[client.IdentityProvider]
+func (a *Handlers) readIdentityProvider(account, id string) (*api.Response[client.IdentityProvider], error) {
+	var out api.Response[client.IdentityProvider]
 	var err error
 	out.Index, err = a.View(func(v *fsm.View) error {
 		p := people.Of(v).Provider(account, id)
 		if p == nil {
-			return NotFound("account %q has no identity provider %q", account, id)
+			return api.NotFound("account %q has no identity provider %q", account, id)
 		}
 		out.Body = a.wireIdentityProvider(p)
 		return nil
@@ -173,10 +174,10 @@ func (a *API) readIdentityProvider(account, id string) (*Response[client.Identit
 	return &out, err
 }
 
-func (a *API) wireIdentityProvider(p *people.Provider) client.IdentityProvider {
+func (a *Handlers) wireIdentityProvider(p *people.Provider) client.IdentityProvider {
 	x := client.IdentityProvider{
-		ID: p.ID, Issuer: p.Issuer, ClientID: p.ClientID, SecretSet: len(p.Sealed) > 0, Domains: slices.Clone(OrNone(p.Domains)), GroupsClaim: p.GroupsClaim,
-		Roles: []client.GroupRole{}, CreatedAt: MomentOrNull(p.CreatedAt), UpdatedAt: MomentOrNull(p.UpdatedAt),
+		ID: p.ID, Issuer: p.Issuer, ClientID: p.ClientID, SecretSet: len(p.Sealed) > 0, Domains: slices.Clone(api.OrNone(p.Domains)), GroupsClaim: p.GroupsClaim,
+		Roles: []client.GroupRole{}, CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt),
 	}
 	if a.Outside().PublicURL != "" {
 		x.RedirectURI = a.redirectURI(p.Account, p.ID)

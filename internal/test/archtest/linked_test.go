@@ -34,7 +34,7 @@ func linkedBy(t *testing.T, folder string) map[string]string {
 }
 
 func isRigOrTool(folder string) bool {
-	return strings.HasPrefix(folder, "internal/test/") || strings.HasPrefix(folder, "internal/tools/")
+	return strings.HasPrefix(folder, "internal/test/") || strings.HasPrefix(folder, "internal/tools/") || folder == adminInternal+"admintest"
 }
 
 func TestTheProgramLinksTheHelpersOfInternalAndNoRigOrTool(t *testing.T) {

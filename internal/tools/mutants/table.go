@@ -655,7 +655,7 @@ var coreBugs = []bug{
 		file:   "fsm/request/command.go",
 		old:    "mine != (c.To == Withdrawn)",
 		new:    "mine && c.To == Pending",
-		in:     "admin",
+		in:     "admin/internal/portal",
 		test:   "TestARequestIsApprovedBySomebodyElseAndMakesARaise",
 	},
 
@@ -1035,7 +1035,7 @@ var coreBugs = []bug{
 		old:    "judge.ActorBasis(a.ID) != a.Basis",
 		new:    "judge.ActorBasis(a.ID) == 0",
 		test:   "TestNothingTakesEffectAfterTheRightToItIsGone",
-		in:     "admin",
+		in:     "admin/internal/members",
 	},
 	{
 		name:   "sign-in: a one-time code works twice",

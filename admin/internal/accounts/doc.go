@@ -1,0 +1,12 @@
+// Package accounts serves accounts and their trees of entities.
+//
+// Of the packages beside it, it may import api and budgets.
+//
+//	routes.go           the handlers and their routes
+//	account.go          accounts and their settings
+//	account_delete.go   closing an account; the nodes' scrubs
+//	entity.go           creating, moving and archiving entities
+//	catalog.go          entity types and capabilities
+//	search.go           finding entities, keys and events
+//	erasure.go          pseudonyms, and erasing a person
+package accounts

@@ -1,0 +1,32 @@
+package accounts
+
+import (
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
+)
+
+// Handlers serve this package's routes on one node.
+type Handlers struct {
+	*api.API
+	budgets *budgets.Handlers
+
+	purgeAfter time.Duration
+}
+
+// New returns the handlers. They serve nothing before Register.
+func New(a *api.API, c api.Config, b *budgets.Handlers) *Handlers {
+	return &Handlers{API: a, budgets: b, purgeAfter: c.PurgeAfter}
+}
+
+// Register adds the routes to the API.
+func (h *Handlers) Register() {
+	describeAccount(h.OpenAPI().Components.Schemas)
+	h.accountRoutes()
+	h.erasureRoutes()
+	h.deletionRoutes()
+	h.catalogRoutes()
+	h.entityRoutes()
+	h.searchRoutes()
+}

@@ -1,0 +1,32 @@
+// Package api is the kernel of the control plane: it takes a request to its handler. It finds the route and the
+// caller, checks permissions and input, and writes the response or the error. It serves no resource itself.
+//
+// A handler gets an API, whose methods read and write the replicated state, and the caller's Identity from its context.
+// Only Route and the types of inputs and outputs have exported fields, because handlers declare those.
+// Put a name here only if the guard needs it, or packages that may not import one another.
+//
+// Of the packages beside it, it may import none.
+//
+// # A request, in the order in which it is handled
+//
+//	route_server.go       limits, request ids, panics
+//	route_mux.go, route_paths.go   which route it is, and the paths that need no token
+//	route.go, route_register.go    what a route declares, and how its input and output are bound
+//	route_guard.go        the steps before every handler
+//	caller*.go            who the caller is: tokens, cookies, keys that come by way of a gateway, and a key's budgets
+//	permission.go         at which entities the caller needs the route's permission
+//	permission_reach.go   which accounts the caller reaches
+//	permission_screen.go  the costs that are hidden from an embedded view
+//	input*.go             the form: what the OpenAPI document says is what is accepted
+//	response_*.go         pages and streams of lists; no null but where the document allows one
+//	problem*.go           every error, in the words that users know
+//	audit*.go             what the audit trail calls a route; refused writes and exports
+//
+// # What handlers share
+//
+//	api.go, outside.go    what the API is made of, and how it reaches people
+//	state.go, nodes.go    reading the replica, and proposing commands
+//	secret.go, vault.go   new secrets; secrets that are read back later
+//	wire*.go              times, cadences and names on the wire
+//	openapi*.go           the OpenAPI document
+package api

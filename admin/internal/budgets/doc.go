@@ -1,0 +1,18 @@
+// Package budgets serves budgets, and what is left of them. Paths and types call a budget an assignment.
+//
+// Requests for more are in package portal.
+//
+// Of the packages beside it, it may import api.
+//
+//	routes.go             the handlers and their routes
+//	budget.go             writing and reading budgets
+//	budget_wire.go        their fields, to and from the wire
+//	budget_guarantee.go, budget_pool.go   allocations: guaranteed, and written by an embedded view
+//	budget_overspend.go   by how much a budget was passed
+//	default.go            default budgets
+//	raise.go              temporary raises
+//	credit.go             credit grants, and their monthly statements
+//	balance*.go           what is used, reserved and left: of any budget, and of those that a key or a member meets
+//	tree*.go              entities with their budgets, filtered and sorted
+//	summary*.go           customers with their spend and balance, searched and sorted
+package budgets

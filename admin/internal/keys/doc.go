@@ -1,0 +1,14 @@
+// Package keys serves what admits a call: API keys, trusted tokens and policies.
+//
+// Of the packages beside it, it may import api, budgets and ledger.
+//
+//	routes.go             the handlers and their routes
+//	key.go                API keys
+//	key_owner.go          what keeps a member's keys to that member's budgets
+//	key_import.go         keys whose secrets another gateway issued
+//	key_exposed.go        mail about a key that has leaked
+//	trust.go              issuers whose tokens act as keys; package trusted verifies those
+//	policy.go, policy_rights.go, policy_effective.go   policies, who may change them, and which apply
+//	policy_plan.go        all policies of one entity, replaced in one step
+//	check_*.go            dry runs of a check, replays of the ledger, and recent refusals
+package keys

@@ -1,0 +1,38 @@
+package keys
+
+import (
+	"context"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Handlers serve this package's routes on one node.
+type Handlers struct {
+	*api.API
+	budgets *budgets.Handlers
+	ledger  *ledger.Handlers
+
+	ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
+	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+}
+
+// New returns the handlers. They serve nothing before Register.
+func New(a *api.API, c api.Config, b *budgets.Handlers, l *ledger.Handlers) *Handlers {
+	return &Handlers{API: a, budgets: b, ledger: l, ask: c.Ask, refusals: c.Refusals}
+}
+
+// Register adds the routes to the API.
+func (h *Handlers) Register() {
+	h.keyRoutes()
+	h.importedKeyRoutes()
+	h.trustRoutes()
+	h.policyRoutes()
+	h.planRoutes()
+	h.refusalRoutes()
+	h.askRoutes()
+	h.simulationRoutes()
+}

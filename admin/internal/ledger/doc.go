@@ -1,0 +1,17 @@
+// Package ledger serves the books: ledger lines, sums of usage, statements, and comparisons with providers' bills.
+//
+// Package statement lays out statements, and package bill reads bills.
+//
+// Of the packages beside it, it may import api.
+//
+//	routes.go          the handlers and their routes
+//	line*.go           ledger lines: lists, exports, parts and corrections
+//	event_*.go         events that need attention
+//	segment*.go        sealed lines, and write-offs of lost ones
+//	retention.go       how long lines are kept
+//	verify.go          recomputing everything from the lines
+//	usage*.go          sums and rankings
+//	statement*.go      statements and invoices
+//	reconcile.go       a provider's bill, compared with the ledger
+//	cost_report*.go    the same for providers' cost reports, daily, as a duty of the leader
+package ledger

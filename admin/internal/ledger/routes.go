@@ -1,0 +1,49 @@
+package ledger
+
+import (
+	"context"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm/report"
+)
+
+// Handlers serve this package's routes on one node.
+type Handlers struct {
+	*api.API
+	reports  *report.Reader
+	rejected func(ctx context.Context, account string) []enforcer.NodeRejected
+
+	verifies   chan struct{} // has a place for each verification in progress
+	drafts     chan struct{} // the same for statements that are being added up
+	statements chan struct{} // the same for statements until their last byte is sent
+}
+
+// New returns the handlers. They serve nothing before Register.
+func New(a *api.API, c api.Config) *Handlers {
+	return &Handlers{
+		API:        a,
+		reports:    report.NewReader(c.Machine, c.Engine),
+		rejected:   c.Rejected,
+		verifies:   make(chan struct{}, maxVerifications),
+		drafts:     make(chan struct{}, maxDrafts),
+		statements: make(chan struct{}, maxStatements),
+	}
+}
+
+// Register adds the routes to the API.
+func (h *Handlers) Register() {
+	h.ledgerRoutes()
+	h.verifyRoutes()
+	h.retentionRoutes()
+	h.usageRoutes()
+	h.usageTopRoutes()
+	h.rejectedRoutes()
+	h.unattributedRoutes()
+	h.uncertainRoutes()
+	h.adjustmentRoutes()
+	h.statementRoutes()
+	h.invoiceRoutes()
+	h.reconciliationRoutes()
+	h.costReportRoutes()
+}

@@ -1,0 +1,15 @@
+// Package members serves who belongs to an account and may do what: members, roles, access tokens and SCIM.
+//
+// The rules of permissions are in package fsm/people. Package signin finds out who somebody is.
+//
+// Of the packages beside it, it may import api.
+//
+//	routes.go           the handlers and their routes
+//	member.go           members and invitations
+//	role.go             roles
+//	role_explain.go     why a member may or may not do something
+//	token.go            access tokens of the cluster
+//	me.go               what the caller may do
+//	scim_directory.go   connecting a directory
+//	scim*.go            the users and groups that it sends; package scim speaks the protocol
+package members

@@ -1,0 +1,31 @@
+package ops
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+)
+
+// Handlers serve this package's routes on one node.
+type Handlers struct {
+	*api.API
+	gatherer prometheus.Gatherer // nil: no metrics
+	backups  chan struct{}       // has a place for each backup in progress
+}
+
+// New returns the handlers. They serve nothing before Register.
+func New(a *api.API, c api.Config) *Handlers {
+	return &Handlers{API: a, gatherer: c.Gatherer, backups: make(chan struct{}, maxBackups)}
+}
+
+// Register adds the routes to the API.
+func (h *Handlers) Register() {
+	h.alertRoutes()
+	h.channelRoutes()
+	h.auditRoutes()
+	h.backupRoutes()
+	h.clusterRoutes()
+	h.vaultRoutes()
+	h.healthRoutes()
+	h.probeRoutes(h.Mux(), h.gatherer)
+}
