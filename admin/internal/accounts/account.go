@@ -16,18 +16,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) accountRoutes() {
+func (h *Handlers) accountRoutes() {
 	const path = "/v1/accounts/{account}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Tag: "accounts",
-		Summary: "List accounts", Reach: api.OfAny, Needs: api.AnyMember}, a.listAccounts)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-account", Tag: "accounts",
-		Summary: "Create an account, or change its name or time zone", Reach: api.OfAccount, Needs: "account:write"}, a.putAccount)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-account", Tag: "accounts",
-		Summary: "Get an account", Reach: api.OfAccount, Needs: api.AnyMember}, a.getAccount)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/freeze", ID: "freeze-account", Tag: "accounts",
-		Summary: "Freeze an account: refuse all its checks; events are still recorded", Reach: api.OfAccount, Needs: "account:write"}, a.freeze(true))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/unfreeze", ID: "unfreeze-account", Tag: "accounts",
-		Summary: "Unfreeze an account", Reach: api.OfAccount, Needs: "account:write"}, a.freeze(false))
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts", ID: "list-accounts", Tag: "accounts",
+		Summary: "List accounts", Reach: api.OfAny, Needs: api.AnyMember}, h.listAccounts)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-account", Tag: "accounts",
+		Summary: "Create an account, or change its name or time zone", Reach: api.OfAccount, Needs: "account:write"}, h.putAccount)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-account", Tag: "accounts",
+		Summary: "Get an account", Reach: api.OfAccount, Needs: api.AnyMember}, h.getAccount)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/freeze", ID: "freeze-account", Tag: "accounts",
+		Summary: "Freeze an account: refuse all its checks; events are still recorded", Reach: api.OfAccount, Needs: "account:write"}, h.freeze(true))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/unfreeze", ID: "unfreeze-account", Tag: "accounts",
+		Summary: "Unfreeze an account", Reach: api.OfAccount, Needs: "account:write"}, h.freeze(false))
 }
 
 type listAccountsInput struct {
@@ -36,19 +36,19 @@ type listAccountsInput struct {
 	After  string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listAccounts(ctx context.Context, in *listAccountsInput) (*api.Response[client.List[client.Account]], error) {
+func (h *Handlers) listAccounts(ctx context.Context, in *listAccountsInput) (*api.Response[client.List[client.Account]], error) {
 	if in.After != "" && !fsm.ValidID(in.After) {
 		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
-	out := &api.Response[client.List[client.Account]]{Index: a.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
-	ids := a.AccountsSeen(ctx, in.Search)
+	out := &api.Response[client.List[client.Account]]{Index: h.Applied(), Body: client.List[client.Account]{Items: []client.Account{}}}
+	ids := h.AccountsSeen(ctx, in.Search)
 	from, _ := slices.BinarySearch(ids, in.After+"\x00")
 	if ids = ids[from:]; len(ids) > in.Limit {
 		ids = ids[:in.Limit]
 		out.Body.Next = &ids[in.Limit-1]
 	}
 	for _, id := range ids {
-		if found, err := a.readAccount(id); err == nil {
+		if found, err := h.readAccount(id); err == nil {
 			out.Body.Items = append(out.Body.Items, found.Body)
 		}
 	}
@@ -60,59 +60,59 @@ type putAccountInput struct {
 	Body    client.Account
 }
 
-func (a *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Response[client.Account], error) {
+func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Response[client.Account], error) {
 	if in.Body.ID != "" && in.Body.ID != in.Account {
 		return nil, api.InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
 	var err error
-	if put.Pseudonymize, err = a.pseudonymize(ctx, in.Account, in.Body.Pseudonymize); err != nil {
+	if put.Pseudonymize, err = h.pseudonymize(ctx, in.Account, in.Body.Pseudonymize); err != nil {
 		return nil, err
 	}
 	if put.Name == "" {
-		old, err := a.readAccount(in.Account)
+		old, err := h.readAccount(in.Account)
 		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil && in.Body.DetectSubjects == nil && in.Body.Pseudonymize == nil {
 			return nil, api.InvalidField("name", "is required: the account's display name")
 		}
 		put.Name = old.Body.Name
 	}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	if rule := in.Body.SignIn; rule != nil {
-		if err := a.requireSignIn(ctx, in.Account, people.Require(rule.Require)); err != nil {
+		if err := h.requireSignIn(ctx, in.Account, people.Require(rule.Require)); err != nil {
 			return nil, err
 		}
 	}
 	if detect := in.Body.DetectSubjects; detect != nil {
-		if err := a.Propose(ctx, gateway.Body(gateway.Command{PutSettings: &gateway.Settings{Account: in.Account, NoDetection: !*detect}})); err != nil {
+		if err := h.Propose(ctx, gateway.Body(gateway.Command{PutSettings: &gateway.Settings{Account: in.Account, NoDetection: !*detect}})); err != nil {
 			return nil, err
 		}
 	}
 	if origins := in.Body.EmbedOrigins; origins != nil {
-		if err := a.Propose(ctx, embed.Body(embed.Command{Origins: &embed.Origins{Account: in.Account, List: *origins}})); err != nil {
+		if err := h.Propose(ctx, embed.Body(embed.Command{Origins: &embed.Origins{Account: in.Account, List: *origins}})); err != nil {
 			return nil, err
 		}
 	}
-	return a.readAccount(in.Account)
+	return h.readAccount(in.Account)
 }
 
-func (a *Handlers) getAccount(_ context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
-	return a.readAccount(in.Account)
+func (h *Handlers) getAccount(_ context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
+	return h.readAccount(in.Account)
 }
 
-func (a *Handlers) freeze(frozen bool) func(context.Context, *api.AccountInput) (*api.Response[client.Account], error) {
+func (h *Handlers) freeze(frozen bool) func(context.Context, *api.AccountInput) (*api.Response[client.Account], error) {
 	return func(ctx context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
-		if err := a.Propose(ctx, fsm.FreezeAccount{ID: in.Account, Frozen: frozen}); err != nil {
+		if err := h.Propose(ctx, fsm.FreezeAccount{ID: in.Account, Frozen: frozen}); err != nil {
 			return nil, err
 		}
-		return a.readAccount(in.Account)
+		return h.readAccount(in.Account)
 	}
 }
 
-func (a *Handlers) readAccount(id string) (*api.Response[client.Account], error) {
+func (h *Handlers) readAccount(id string) (*api.Response[client.Account], error) {
 	var out api.Response[client.Account]
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		x := v.Account(id)
 		if x == nil {
 			return api.NoAccount(id)
@@ -151,7 +151,7 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 }
 
 // requireSignIn sets how people have to sign in to enter an account. Nobody locks himself out.
-func (a *Handlers) requireSignIn(ctx context.Context, account string, require people.Require) error {
+func (h *Handlers) requireSignIn(ctx context.Context, account string, require people.Require) error {
 	set := people.RequireSignIn{Account: account, Require: require}
 	who := api.Caller(ctx)
 	if who.Person() != nil && who.Session() == nil {
@@ -160,5 +160,5 @@ func (a *Handlers) requireSignIn(ctx context.Context, account string, require pe
 	if who.Session() != nil {
 		set.Factors = who.Session().Factors
 	}
-	return a.Propose(ctx, people.Body(set))
+	return h.Propose(ctx, people.Body(set))
 }

@@ -14,18 +14,18 @@ import (
 // maxAgeToPurgeNow keeps a stolen token from destroying an account at once. A younger one is a trial or a benchmark's.
 const maxAgeToPurgeNow = 24 * time.Hour
 
-func (a *Handlers) deletionRoutes() {
+func (h *Handlers) deletionRoutes() {
 	const account = "/v1/accounts/{account}"
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: account, ID: "delete-account", Tag: "accounts",
-		Summary: "Delete a frozen account; it is purged at purge_at, unless it is undeleted before", Reach: api.OfAll}, a.deleteAccount)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: account + "/undelete", ID: "undelete-account", Tag: "accounts",
-		Summary: "Cancel a deletion whose purge has not begun; the account stays frozen", Reach: api.OfAll}, a.undeleteAccount)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/deletions", ID: "list-deletions", Tag: "accounts",
-		Summary: "List the accounts that are deleted or purged", Reach: api.OfAll}, a.listDeletions)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/deletions/{id}", ID: "get-deletion", Tag: "accounts",
-		Summary: "Get how far the purge of a deleted account has come", Reach: api.OfAll}, a.getDeletion)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/scrub", ID: "get-scrub", Tag: "cluster",
-		Summary: "Which nodes have removed the bytes of erased and purged data from their disks", Reach: api.OfAll}, a.getScrub)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: account, ID: "delete-account", Tag: "accounts",
+		Summary: "Delete a frozen account; it is purged at purge_at, unless it is undeleted before", Reach: api.OfAll}, h.deleteAccount)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: account + "/undelete", ID: "undelete-account", Tag: "accounts",
+		Summary: "Cancel a deletion whose purge has not begun; the account stays frozen", Reach: api.OfAll}, h.undeleteAccount)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/deletions", ID: "list-deletions", Tag: "accounts",
+		Summary: "List the accounts that are deleted or purged", Reach: api.OfAll}, h.listDeletions)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/deletions/{id}", ID: "get-deletion", Tag: "accounts",
+		Summary: "Get how far the purge of a deleted account has come", Reach: api.OfAll}, h.getDeletion)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/scrub", ID: "get-scrub", Tag: "cluster",
+		Summary: "Which nodes have removed the bytes of erased and purged data from their disks", Reach: api.OfAll}, h.getScrub)
 }
 
 type deleteAccountInput struct {
@@ -33,32 +33,32 @@ type deleteAccountInput struct {
 	PurgeNow bool   `query:"purge_now" doc:"skip the grace period; only for an account that is less than a day old"`
 }
 
-func (a *Handlers) deleteAccount(ctx context.Context, in *deleteAccountInput) (*api.Response[client.Account], error) {
-	out, err := a.readAccount(in.Account) // before the deletion, because with a short grace period it may be gone afterwards
+func (h *Handlers) deleteAccount(ctx context.Context, in *deleteAccountInput) (*api.Response[client.Account], error) {
+	out, err := h.readAccount(in.Account) // before the deletion, because with a short grace period it may be gone afterwards
 	if err != nil {
 		return nil, err
 	}
-	grace := cmp.Or(a.purgeAfter, fsm.DefaultPurgeAfter)
+	grace := cmp.Or(h.purgeAfter, fsm.DefaultPurgeAfter)
 	if in.PurgeNow {
 		grace = fsm.MinPurgeAfter
 		if time.Since(*out.Body.CreatedAt) > maxAgeToPurgeNow {
 			return nil, api.InvalidField("purge_now", "is only for an account that is less than a day old; leave it out, or start the nodes with a shorter --purge-after")
 		}
 	}
-	if err := a.Propose(ctx, fsm.DeleteAccount{ID: in.Account, PurgeAfterMS: grace.Milliseconds()}); err != nil {
+	if err := h.Propose(ctx, fsm.DeleteAccount{ID: in.Account, PurgeAfterMS: grace.Milliseconds()}); err != nil {
 		return nil, err
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		out.Index, out.Body.Frozen, out.Body.PurgeAt = v.Index(), true, purgeAt(v, in.Account)
 	})
 	return out, nil
 }
 
-func (a *Handlers) undeleteAccount(ctx context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
-	if err := a.Propose(ctx, fsm.UndeleteAccount{ID: in.Account}); err != nil {
+func (h *Handlers) undeleteAccount(ctx context.Context, in *api.AccountInput) (*api.Response[client.Account], error) {
+	if err := h.Propose(ctx, fsm.UndeleteAccount{ID: in.Account}); err != nil {
 		return nil, err
 	}
-	return a.readAccount(in.Account)
+	return h.readAccount(in.Account)
 }
 
 type listDeletionsInput struct {
@@ -66,14 +66,14 @@ type listDeletionsInput struct {
 	After string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listDeletions(_ context.Context, in *listDeletionsInput) (*api.Response[client.List[client.Deletion]], error) {
-	index := a.Applied()
-	items, next, err := a.Machine().ListDeletions(in.After, in.Limit)
+func (h *Handlers) listDeletions(_ context.Context, in *listDeletionsInput) (*api.Response[client.List[client.Deletion]], error) {
+	index := h.Applied()
+	items, next, err := h.Machine().ListDeletions(in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
 	return &api.Response[client.List[client.Deletion]]{Index: index, Body: api.ListOf(items, next, func(d *fsm.Deletion) (out client.Deletion) {
-		a.Machine().View(func(v *fsm.View) { out = wireDeletion(v, d) })
+		h.Machine().View(func(v *fsm.View) { out = wireDeletion(v, d) })
 		return out
 	})}, nil
 }
@@ -82,9 +82,9 @@ type deletionInput struct {
 	ID string `path:"id" doc:"of the account"`
 }
 
-func (a *Handlers) getDeletion(_ context.Context, in *deletionInput) (out *api.Response[client.Deletion], err error) {
+func (h *Handlers) getDeletion(_ context.Context, in *deletionInput) (out *api.Response[client.Deletion], err error) {
 	out = new(api.Response[client.Deletion])
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		d := v.Deletion(in.ID)
 		if d == nil {
 			return api.NotFound("account %q was not deleted", in.ID)
@@ -122,9 +122,9 @@ func purgeAt(v *fsm.View, account string) *time.Time {
 	return nil
 }
 
-func (a *Handlers) getScrub(context.Context, *api.Nothing) (out *api.Response[client.Scrub], err error) {
+func (h *Handlers) getScrub(context.Context, *api.Nothing) (out *api.Response[client.Scrub], err error) {
 	out = new(api.Response[client.Scrub])
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		out.Body = wireScrub(v)
 		return nil
 	})

@@ -13,16 +13,16 @@ import (
 
 // The catalog is what all accounts share: entity types and capabilities.
 
-func (a *Handlers) catalogRoutes() {
+func (h *Handlers) catalogRoutes() {
 	const types, capabilities = "/v1/entity-types", "/v1/capabilities"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: types, ID: "list-entity-types", Tag: "catalog",
-		Summary: "List entity types", Reach: api.OfAny, Needs: api.AnyMember}, a.listEntityTypes)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: types, ID: "put-entity-types", Tag: "catalog",
-		Summary: "Create or change entity types, all or none", Reach: api.OfAll}, a.putEntityTypes)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: capabilities, ID: "list-capabilities", Tag: "catalog",
-		Summary: "List capabilities, built-in ones included", Reach: api.OfAny, Needs: api.AnyMember}, a.listCapabilities)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: capabilities, ID: "put-capabilities", Tag: "catalog",
-		Summary: "Create or change capabilities, all or none", Reach: api.OfAll}, a.putCapabilities)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: types, ID: "list-entity-types", Tag: "catalog",
+		Summary: "List entity types", Reach: api.OfAny, Needs: api.AnyMember}, h.listEntityTypes)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: types, ID: "put-entity-types", Tag: "catalog",
+		Summary: "Create or change entity types, all or none", Reach: api.OfAll}, h.putEntityTypes)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: capabilities, ID: "list-capabilities", Tag: "catalog",
+		Summary: "List capabilities, built-in ones included", Reach: api.OfAny, Needs: api.AnyMember}, h.listCapabilities)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: capabilities, ID: "put-capabilities", Tag: "catalog",
+		Summary: "Create or change capabilities, all or none", Reach: api.OfAll}, h.putCapabilities)
 }
 
 type listCatalogInput struct {
@@ -30,9 +30,9 @@ type listCatalogInput struct {
 	After string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listEntityTypes(_ context.Context, in *listCatalogInput) (*api.Response[client.List[client.EntityType]], error) {
-	index := a.Applied()
-	items, next, err := a.Machine().ListEntityTypes(in.After, in.Limit)
+func (h *Handlers) listEntityTypes(_ context.Context, in *listCatalogInput) (*api.Response[client.List[client.EntityType]], error) {
+	index := h.Applied()
+	items, next, err := h.Machine().ListEntityTypes(in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -41,17 +41,17 @@ func (a *Handlers) listEntityTypes(_ context.Context, in *listCatalogInput) (*ap
 
 type putEntityTypesInput struct{ Body client.EntityTypes }
 
-func (a *Handlers) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*api.Response[client.EntityTypes], error) {
+func (h *Handlers) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*api.Response[client.EntityTypes], error) {
 	put := fsm.PutEntityTypes{Items: make([]fsm.EntityType, len(in.Body.EntityTypes))}
 	for i, t := range in.Body.EntityTypes {
 		put.Items[i] = fsm.EntityType{ID: t.ID, Name: t.Name, Parents: t.Parents}
 	}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	out := api.Response[client.EntityTypes]{Body: client.EntityTypes{EntityTypes: make([]client.EntityType, len(put.Items))}}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			t := v.EntityType(put.Items[i].ID)
 			if t == nil {
@@ -64,9 +64,9 @@ func (a *Handlers) putEntityTypes(ctx context.Context, in *putEntityTypesInput) 
 	return &out, err
 }
 
-func (a *Handlers) listCapabilities(ctx context.Context, in *listCatalogInput) (*api.Response[client.List[client.Capability]], error) {
-	index := a.Applied()
-	items, next, err := a.Machine().ListCapabilities(in.After, in.Limit)
+func (h *Handlers) listCapabilities(ctx context.Context, in *listCatalogInput) (*api.Response[client.List[client.Capability]], error) {
+	index := h.Applied()
+	items, next, err := h.Machine().ListCapabilities(in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (a *Handlers) listCapabilities(ctx context.Context, in *listCatalogInput) (
 
 type putCapabilitiesInput struct{ Body client.Capabilities }
 
-func (a *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*api.Response[client.Capabilities], error) {
+func (h *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*api.Response[client.Capabilities], error) {
 	put := fsm.PutCapabilities{Items: make([]fsm.Capability, len(in.Body.Capabilities))}
 	for i, c := range in.Body.Capabilities {
 		from, err := domainDerivation(i, c.FromCost)
@@ -90,12 +90,12 @@ func (a *Handlers) putCapabilities(ctx context.Context, in *putCapabilitiesInput
 		}
 		put.Items[i] = fsm.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals), FromCost: from} // 0 to 18, by the schema
 	}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	out := api.Response[client.Capabilities]{Body: client.Capabilities{Capabilities: make([]client.Capability, len(put.Items))}}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			c := v.Capability(put.Items[i].ID)
 			if c == nil {

@@ -10,20 +10,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) entityRoutes() {
+func (h *Handlers) entityRoutes() {
 	const path = "/v1/accounts/{account}/entities"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-entities", Tag: "entities",
-		Summary: "List an account's entities by id, the root and archived ones included", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, a.listEntities)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entities", Tag: "entities",
-		Summary: "Create or change entities, all or none", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, a.putEntities)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-entity", Tag: "entities",
-		Summary: "Get an entity", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, a.getEntity)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/archive", ID: "archive-entity", Tag: "entities",
-		Summary: "Archive an entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(true))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/unarchive", ID: "unarchive-entity", Tag: "entities",
-		Summary: "Restore an archived entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, a.archive(false))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
-		Summary: "Move an entity with its subtree to another parent", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, a.moveEntity)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-entities", Tag: "entities",
+		Summary: "List an account's entities by id, the root and archived ones included", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, h.listEntities)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entities", Tag: "entities",
+		Summary: "Create or change entities, all or none", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, h.putEntities)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-entity", Tag: "entities",
+		Summary: "Get an entity", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, h.getEntity)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/archive", ID: "archive-entity", Tag: "entities",
+		Summary: "Archive an entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, h.archive(true))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/unarchive", ID: "unarchive-entity", Tag: "entities",
+		Summary: "Restore an archived entity with its subtree", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, h.archive(false))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/move", ID: "move-entity", Tag: "entities",
+		Summary: "Move an entity with its subtree to another parent", Reach: api.OfAccount, Needs: "entity:write", At: "path.id"}, h.moveEntity)
 }
 
 type listEntitiesInput struct {
@@ -32,14 +32,14 @@ type listEntitiesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*api.Response[client.List[client.Entity]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*api.Response[client.List[client.Entity]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := api.ListPart(ctx, a.API, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
+	items, next, err := api.ListPart(ctx, h.API, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
 		func(after string, limit int) ([]fsm.Entity, string, error) {
-			return a.Machine().ListEntities(in.Account, after, limit)
+			return h.Machine().ListEntities(in.Account, after, limit)
 		})
 	if err != nil {
 		return nil, err
@@ -52,22 +52,22 @@ type putEntitiesInput struct {
 	Body    client.Entities
 }
 
-func (a *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.Response[client.Entities], error) {
+func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.Response[client.Entities], error) {
 	put := fsm.PutEntities{Account: in.Account, Items: make([]fsm.Entity, len(in.Body.Entities))}
 	for i, e := range in.Body.Entities {
 		put.Items[i] = fsm.Entity{
 			Account: in.Account, ID: e.ID, Type: e.Type, Parent: api.OrEmpty(e.Parent), Name: e.Name, Metadata: e.Metadata,
 		}
 	}
-	if err := a.allowEntities(ctx, &put); err != nil {
+	if err := h.allowEntities(ctx, &put); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	out := api.Response[client.Entities]{Body: client.Entities{Entities: make([]client.Entity, len(put.Items))}}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			e := v.Entity(in.Account, put.Items[i].ID)
 			if e == nil {
@@ -82,10 +82,10 @@ func (a *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 
 // allowEntities judges a write of entities. One that exists belongs to the tier above it, and a new one to
 // the tier that it will hang below.
-func (a *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
+func (h *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	fresh := map[string]string{} // parents of new entities
 	var changed, parents []string
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, e := range put.Items {
 			if v.Entity(put.Account, e.ID) != nil {
 				changed = append(changed, e.ID)
@@ -99,22 +99,22 @@ func (a *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) erro
 			parents = append(parents, parent)
 		}
 	}
-	if err := a.Allow(ctx, put.Account, "entity:write", changed...); err != nil {
+	if err := h.Allow(ctx, put.Account, "entity:write", changed...); err != nil {
 		return err
 	}
-	return a.AllowBelow(ctx, put.Account, "entity:write", parents...)
+	return h.AllowBelow(ctx, put.Account, "entity:write", parents...)
 }
 
-func (a *Handlers) getEntity(_ context.Context, in *api.ObjectInput) (*api.Response[client.Entity], error) {
-	return a.readEntity(in.Account, in.ID)
+func (h *Handlers) getEntity(_ context.Context, in *api.ObjectInput) (*api.Response[client.Entity], error) {
+	return h.readEntity(in.Account, in.ID)
 }
 
-func (a *Handlers) archive(archived bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Entity], error) {
+func (h *Handlers) archive(archived bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Entity], error) {
 	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Entity], error) {
-		if err := a.Propose(ctx, fsm.ArchiveEntity{Account: in.Account, ID: in.ID, Archived: archived}); err != nil {
+		if err := h.Propose(ctx, fsm.ArchiveEntity{Account: in.Account, ID: in.ID, Archived: archived}); err != nil {
 			return nil, err
 		}
-		return a.readEntity(in.Account, in.ID)
+		return h.readEntity(in.Account, in.ID)
 	}
 }
 
@@ -124,19 +124,19 @@ type moveEntityInput struct {
 	Body    client.MoveEntity
 }
 
-func (a *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Response[client.Entity], error) {
-	if err := a.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
+func (h *Handlers) moveEntity(ctx context.Context, in *moveEntityInput) (*api.Response[client.Entity], error) {
+	if err := h.AllowBelow(ctx, in.Account, "entity:write", cmp.Or(in.Body.Parent, in.Account)); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, fsm.MoveEntity{Account: in.Account, ID: in.ID, Parent: in.Body.Parent}); err != nil {
+	if err := h.Propose(ctx, fsm.MoveEntity{Account: in.Account, ID: in.ID, Parent: in.Body.Parent}); err != nil {
 		return nil, err
 	}
-	return a.readEntity(in.Account, in.ID)
+	return h.readEntity(in.Account, in.ID)
 }
 
-func (a *Handlers) readEntity(account, id string) (*api.Response[client.Entity], error) {
+func (h *Handlers) readEntity(account, id string) (*api.Response[client.Entity], error) {
 	var out api.Response[client.Entity]
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}

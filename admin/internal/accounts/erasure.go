@@ -14,10 +14,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) erasureRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/erasures", ID: "erase-person", Tag: "accounts",
+func (h *Handlers) erasureRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/erasures", ID: "erase-person", Tag: "accounts",
 		Summary: "Erase a member or an end user from every node, permanently; amounts and hashes stay. With dry_run, only say what would be removed and what would remain",
-		Reach:   api.OfAccount, Needs: people.PersonErase}, a.erase)
+		Reach:   api.OfAccount, Needs: people.PersonErase}, h.erase)
 }
 
 type eraseInput struct {
@@ -26,17 +26,17 @@ type eraseInput struct {
 }
 
 // erase answers with the plan of a moment before its entry. The audit entry has the counts of the entry itself.
-func (a *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
+func (h *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[client.Erasure], error) {
 	c := fsm.Erase{Account: in.Account, ID: "ers_" + ulid.Make().String(), Subject: in.Body.Subject}
-	if err := a.Machine().Version().Admits(c); err != nil {
+	if err := h.Machine().Version().Admits(c); err != nil {
 		return nil, err
 	}
-	preview, err := a.Machine().PreviewErasure(ctx, c)
+	preview, err := h.Machine().PreviewErasure(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	// The state knows only the reservations that are rows. Nodes know those on their leases.
-	_, balances, err := a.budgets.BalancesOf(ctx, preview.Budgets)
+	_, balances, err := h.budgets.BalancesOf(ctx, preview.Budgets)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (a *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[cli
 			return nil, fsm.ErrCallsUnderWay
 		}
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, n := range v.Nodes() {
 			if mayHaveEvents := n.RemovedAt == 0 && (n.Dead || n.Drained); mayHaveEvents {
 				preview.Remaining = append(preview.Remaining, "events that a node accepted before it went down: one with the name brings it back, so erase again when all nodes are up")
@@ -55,12 +55,12 @@ func (a *Handlers) erase(ctx context.Context, in *eraseInput) (*api.Response[cli
 	})
 	out := wireErasure(&preview, strings.HasPrefix(c.Subject, api.MemberPrefix))
 	if out.DryRun = in.Body.DryRun; !out.DryRun {
-		if err := a.Propose(ctx, c); err != nil {
+		if err := h.Propose(ctx, c); err != nil {
 			return nil, err
 		}
 		out.ID = c.ID
 	}
-	return &api.Response[client.Erasure]{Index: a.Applied(), Body: out}, nil
+	return &api.Response[client.Erasure]{Index: h.Applied(), Body: out}, nil
 }
 
 func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
@@ -83,9 +83,9 @@ func wireErasure(p *fsm.ErasurePreview, ofMember bool) client.Erasure {
 }
 
 // pseudonymize returns the change of an account's setting, or nil if the request has none.
-func (a *Handlers) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
-	if subjects == nil || len(*subjects) == 0 && !a.Machine().Names(account).Used() {
+func (h *Handlers) pseudonymize(ctx context.Context, account string, subjects *[]string) (change *fsm.Pseudonymize, err error) {
+	if subjects == nil || len(*subjects) == 0 && !h.Machine().Names(account).Used() {
 		return nil, nil // so a request that asks for nothing new also works during an upgrade
 	}
-	return a.Machine().NewPseudonymize(ctx, account, *subjects)
+	return h.Machine().NewPseudonymize(ctx, account, *subjects)
 }

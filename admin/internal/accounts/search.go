@@ -12,9 +12,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) searchRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/search", ID: "search", Tag: "entities",
-		Summary: "Search entities and keys by part of their id or name, and events by id; best matches first", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, a.search)
+func (h *Handlers) searchRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/search", ID: "search", Tag: "entities",
+		Summary: "Search entities and keys by part of their id or name, and events by id; best matches first", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, h.search)
 }
 
 type searchInput struct {
@@ -23,22 +23,22 @@ type searchInput struct {
 	Limit   int    `query:"limit" minimum:"1" maximum:"100" default:"20"`
 }
 
-func (a *Handlers) search(ctx context.Context, in *searchInput) (*api.Response[client.List[client.Found]], error) {
+func (h *Handlers) search(ctx context.Context, in *searchInput) (*api.Response[client.List[client.Found]], error) {
 	text := strings.TrimSpace(in.Text)
 	if text == "" {
 		return nil, api.InvalidField("text", "is missing: a part of an entity's id or name, or an event's id")
 	}
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	out := &api.Response[client.List[client.Found]]{Index: index, Body: client.List[client.Found]{Items: []client.Found{}}}
-	if there, err := a.hasEvent(ctx, in.Account, text); err != nil {
+	if there, err := h.hasEvent(ctx, in.Account, text); err != nil {
 		return nil, err
-	} else if there && a.seesEvent(ctx, in.Account, text) {
+	} else if there && h.seesEvent(ctx, in.Account, text) {
 		out.Body.Items = append(out.Body.Items, client.Found{Kind: "event", ID: text, Path: []string{}})
 	}
-	for _, f := range a.found(ctx, in.Account, text, in.Limit-len(out.Body.Items)) {
+	for _, f := range h.found(ctx, in.Account, text, in.Limit-len(out.Body.Items)) {
 		kind := "entity"
 		if f.Entity.Type == fsm.TypeKey {
 			kind = "key"
@@ -49,14 +49,14 @@ func (a *Handlers) search(ctx context.Context, in *searchInput) (*api.Response[c
 }
 
 // found finds the entities that the caller may read.
-func (a *Handlers) found(ctx context.Context, account, text string, limit int) []fsm.Found {
+func (h *Handlers) found(ctx context.Context, account, text string, limit int) []fsm.Found {
 	whole := false
-	a.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, account, "entity:read") == nil })
+	h.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, account, "entity:read") == nil })
 	if whole {
-		return a.Machine().FindEntities(account, text, limit)
+		return h.Machine().FindEntities(account, text, limit)
 	}
-	all := a.Machine().FindEntities(account, text, api.PageMax) // of which some may be his
-	a.Machine().View(func(v *fsm.View) {
+	all := h.Machine().FindEntities(account, text, api.PageMax) // of which some may be his
+	h.Machine().View(func(v *fsm.View) {
 		if see := api.Sees(ctx, v, account, "entity:read"); see != nil {
 			all = slices.DeleteFunc(all, func(f fsm.Found) bool { return !see(f.Entity.ID) })
 		}
@@ -68,20 +68,20 @@ func (a *Handlers) found(ctx context.Context, account, text string, limit int) [
 const sealedSearchWait = time.Second
 
 // hasEvent reports whether the ledger has an event. The ledger's own filter searches further, and names a segment that it cannot read.
-func (a *Handlers) hasEvent(ctx context.Context, account, id string) (bool, error) {
-	if _, _, there, err := a.Machine().Event(account, id); there || err != nil {
+func (h *Handlers) hasEvent(ctx context.Context, account, id string) (bool, error) {
+	if _, _, there, err := h.Machine().Event(account, id); there || err != nil {
 		return there, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sealedSearchWait)
 	defer cancel()
-	seq, _ := a.Machine().EventLine(ctx, account, id)
+	seq, _ := h.Machine().EventLine(ctx, account, id)
 	return seq != 0, nil
 }
 
 // seesEvent reports whether the caller may read an event: one that is charged to his part of the account.
-func (a *Handlers) seesEvent(ctx context.Context, account, id string) (ok bool) {
-	lines, _, err := a.Machine().ListLedger(account, fsm.LedgerFilter{EventID: id}, 0, 1)
-	a.Machine().View(func(v *fsm.View) {
+func (h *Handlers) seesEvent(ctx context.Context, account, id string) (ok bool) {
+	lines, _, err := h.Machine().ListLedger(account, fsm.LedgerFilter{EventID: id}, 0, 1)
+	h.Machine().View(func(v *fsm.View) {
 		see := api.Sees(ctx, v, account, "ledger:read")
 		ok = see == nil || err == nil && len(lines) > 0 && slices.ContainsFunc(lines[0].Event.Chain, see)
 	})

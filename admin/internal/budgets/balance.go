@@ -20,13 +20,13 @@ const (
 	reservedRetry = 100 * time.Millisecond // before the read starts again
 )
 
-func (a *Handlers) balanceRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/balances", ID: "list-balances", Tag: "budgets",
+func (h *Handlers) balanceRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/balances", ID: "list-balances", Tag: "budgets",
 		Summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
-		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listBalances)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/assignments/{id}/overspend", ID: "get-overspend", Tag: "budgets",
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, h.listBalances)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/assignments/{id}/overspend", ID: "get-overspend", Tag: "budgets",
 		Summary: "Show by how much calls exceeded their reservations and the budget's limit in this period, by cause",
-		Reach:   api.OfAccount, Needs: "ledger:read", At: "path.id"}, a.getOverspend)
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "path.id"}, h.getOverspend)
 }
 
 type listBalancesInput struct {
@@ -45,15 +45,15 @@ type budgetRow struct {
 	start, end int64
 }
 
-func (a *Handlers) listBalances(ctx context.Context, in *listBalancesInput) (*api.Response[client.List[client.Balance]], error) {
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+func (h *Handlers) listBalances(ctx context.Context, in *listBalancesInput) (*api.Response[client.List[client.Balance]], error) {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}, in.After, in.Limit)
+	items, next, err := h.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	index, balances, err := a.BalancesOf(ctx, items)
+	index, balances, err := h.BalancesOf(ctx, items)
 	if err != nil {
 		return nil, err
 	}
@@ -61,12 +61,12 @@ func (a *Handlers) listBalances(ctx context.Context, in *listBalancesInput) (*ap
 }
 
 // BalancesOf returns the present balances of the assignments that exist, and the index at which they were read.
-func (a *Handlers) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
+func (h *Handlers) BalancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
 		var known api.Nodes
-		index, rows, known = a.budgetRows(items)
-		balances, err = a.balances(ctx, rows, known)
+		index, rows, known = h.budgetRows(items)
+		balances, err = h.balances(ctx, rows, known)
 		return err
 	})
 	return index, balances, err
@@ -74,9 +74,9 @@ func (a *Handlers) BalancesOf(ctx context.Context, items []fsm.Assignment) (inde
 
 // budgetRows reads the present budgets of assignments in one view. It leaves out assignments that
 // were deleted since the list was read.
-func (a *Handlers) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known api.Nodes) {
+func (h *Handlers) budgetRows(items []fsm.Assignment) (index uint64, rows []budgetRow, known api.Nodes) {
 	at := api.Now()
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		index, known = v.Index(), api.NodesOf(v)
 		for i := range items {
 			if x := v.AssignmentByNum(items[i].Num); x != nil {
@@ -115,10 +115,10 @@ func cloneBudget(b fsm.Budget) fsm.Budget {
 
 // balances completes rows with what the live nodes have set aside just now. For a stale read, the
 // nodes that answer are enough.
-func (a *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nodes) ([]client.Balance, error) {
+func (h *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nodes) ([]client.Balance, error) {
 	out := make([]client.Balance, 0, len(rows))
 	for chunk := range slices.Chunk(rows, reservedChunk) {
-		reserved, err := a.reservedOf(ctx, chunk)
+		reserved, err := h.reservedOf(ctx, chunk)
 		if err != nil && !api.Caller(ctx).AcceptsStale() {
 			return nil, fmt.Errorf("%w: %w", api.ErrNotAllSaid, err)
 		}
@@ -131,14 +131,14 @@ func (a *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nod
 
 // reservedOf asks the live nodes what they have set aside. If it returns an error, the amounts are
 // those of the nodes that have answered.
-func (a *Handlers) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
+func (h *Handlers) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, reservedWait)
 	defer cancel()
 	keys := make([]fsm.BudgetKey, len(rows))
 	for i := range rows {
 		keys[i] = rows[i].budget.Key
 	}
-	return a.reserved(ctx, keys)
+	return h.reserved(ctx, keys)
 }
 
 // balanceOf converts a budget for the wire.

@@ -12,22 +12,22 @@ import (
 
 // Allowances reads lists of budgets at one index, with what is reserved of them. Of the shared budgets in
 // a list it keeps those that would refuse a call before the others do.
-func (a *Handlers) Allowances(ctx context.Context, pick func(*fsm.View) [][]api.HeldBudget) (index uint64, out [][]client.Allowance, err error) {
+func (h *Handlers) Allowances(ctx context.Context, pick func(*fsm.View) [][]api.HeldBudget) (index uint64, out [][]client.Allowance, err error) {
 	var lists [][]api.HeldBudget
 	var balances []client.Balance
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
 		var known api.Nodes
 		at := api.Now()
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			index, known, lists = v.Index(), api.NodesOf(v), pick(v)
-			for _, h := range slices.Concat(lists...) {
-				start, end := h.Cadence.Period(at)
-				x := cmp.Or(h.Rest(), h.Assignment)
+			for _, held := range slices.Concat(lists...) {
+				start, end := held.Cadence.Period(at)
+				x := cmp.Or(held.Rest(), held.Assignment)
 				rows = append(rows, budgetRow{*x, cloneBudget(v.Budget(x, start)), start, end})
 			}
 		})
-		balances, err = a.balances(ctx, rows, known)
+		balances, err = h.balances(ctx, rows, known)
 		return err
 	})
 	if err != nil {
@@ -35,10 +35,10 @@ func (a *Handlers) Allowances(ctx context.Context, pick func(*fsm.View) [][]api.
 	}
 	for _, list := range lists {
 		var own, shared []client.Allowance
-		for i, h := range list {
-			if x := wireAllowance(h, &balances[i]); h.Whose() != client.OfShared {
+		for i, held := range list {
+			if x := wireAllowance(held, &balances[i]); held.Whose() != client.OfShared {
 				if x.CreditRemaining != nil {
-					if x.CreditGrants, err = a.ownGrants(h.Assignment); err != nil {
+					if x.CreditGrants, err = h.ownGrants(held.Assignment); err != nil {
 						return 0, nil, err
 					}
 				}

@@ -13,18 +13,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) assignmentRoutes() {
+func (h *Handlers) assignmentRoutes() {
 	const path = "/v1/accounts/{account}/assignments"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-assignments", Tag: "assignments",
-		Summary: "List an account's budgets, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listAssignments)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-assignments", Tag: "assignments",
-		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: api.OfAccount, Needs: "assignment:write", At: "body.assignments.entity"}, a.putAssignments)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-assignment", Tag: "assignments",
-		Summary: "Get a budget", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.getAssignment)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-assignment", Tag: "assignments",
-		Summary: "Delete a budget; ledger lines are kept", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.deleteAssignment)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}/guarantee", ID: "put-guarantee", Tag: "assignments",
-		Summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.putGuarantee)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-assignments", Tag: "assignments",
+		Summary: "List an account's budgets, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, h.listAssignments)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-assignments", Tag: "assignments",
+		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: api.OfAccount, Needs: "assignment:write", At: "body.assignments.entity"}, h.putAssignments)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-assignment", Tag: "assignments",
+		Summary: "Get a budget", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.getAssignment)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-assignment", Tag: "assignments",
+		Summary: "Delete a budget; ledger lines are kept", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.deleteAssignment)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{id}/guarantee", ID: "put-guarantee", Tag: "assignments",
+		Summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, h.putGuarantee)
 }
 
 type listAssignmentsInput struct {
@@ -36,12 +36,12 @@ type listAssignmentsInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput) (*api.Response[client.List[client.Assignment]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput) (*api.Response[client.List[client.Assignment]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject), Configured: true}, in.After, in.Limit)
+	items, next, err := h.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject), Configured: true}, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -49,10 +49,10 @@ func (a *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput
 }
 
 // assignmentsSeen lists the assignments that the caller may read.
-func (a *Handlers) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
-	return api.ListPart(ctx, a.API, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
+func (h *Handlers) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
+	return api.ListPart(ctx, h.API, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
 		func(after string, limit int) ([]fsm.Assignment, string, error) {
-			return a.Machine().ListAssignments(account, filter, after, limit)
+			return h.Machine().ListAssignments(account, filter, after, limit)
 		})
 }
 
@@ -61,7 +61,7 @@ type putAssignmentsInput struct {
 	Body    client.Assignments
 }
 
-func (a *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) (*api.Response[client.Assignments], error) {
+func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) (*api.Response[client.Assignments], error) {
 	put := fsm.PutAssignments{Account: in.Account, Items: make([]fsm.AssignmentPut, len(in.Body.Assignments))}
 	for i := range in.Body.Assignments {
 		x := &in.Body.Assignments[i]
@@ -73,15 +73,15 @@ func (a *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			Backfill:   x.Backfill,
 		}
 	}
-	if err := a.allocateFromPools(ctx, &put); err != nil {
+	if err := h.allocateFromPools(ctx, &put); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	out := api.Response[client.Assignments]{Body: client.Assignments{Assignments: make([]client.Assignment, len(put.Items))}}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for i := range put.Items {
 			want := &put.Items[i].Assignment
 			x := findAssignment(v, want)
@@ -110,18 +110,18 @@ type assignmentInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *Handlers) getAssignment(_ context.Context, in *assignmentInput) (*api.Response[client.Assignment], error) {
-	index := a.Applied()
-	x, err := a.Assignment(in.Account, in.ID)
+func (h *Handlers) getAssignment(_ context.Context, in *assignmentInput) (*api.Response[client.Assignment], error) {
+	index := h.Applied()
+	x, err := h.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	return &api.Response[client.Assignment]{Index: index, Body: wireAssignment(&x)}, nil
 }
 
-func (a *Handlers) deleteAssignment(ctx context.Context, in *assignmentInput) (*api.Done, error) {
-	if err := a.Propose(ctx, fsm.DeleteAssignment{Account: in.Account, ID: in.ID}); err != nil {
+func (h *Handlers) deleteAssignment(ctx context.Context, in *assignmentInput) (*api.Done, error) {
+	if err := h.Propose(ctx, fsm.DeleteAssignment{Account: in.Account, ID: in.ID}); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }

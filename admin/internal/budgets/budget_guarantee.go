@@ -16,12 +16,12 @@ type putGuaranteeInput struct {
 
 // putGuarantee is for whoever allocates a budget. They may not be allowed to change the budget itself, as
 // with the top of an embedded view.
-func (a *Handlers) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*api.Response[client.Assignment], error) {
-	if err := a.AllowBelow(ctx, in.Account, "assignment:write", a.EntityOf(in.Account, in.ID)); err != nil {
+func (h *Handlers) putGuarantee(ctx context.Context, in *putGuaranteeInput) (*api.Response[client.Assignment], error) {
+	if err := h.AllowBelow(ctx, in.Account, "assignment:write", h.EntityOf(in.Account, in.ID)); err != nil {
 		return nil, api.MayNot("assignment:write", in.ID) // without the entity, which the caller may not know
 	}
-	if err := a.Propose(ctx, fsm.SetGuarantee{Account: in.Account, Assignment: in.ID, On: in.Body.GuaranteeAllocations}); err != nil {
+	if err := h.Propose(ctx, fsm.SetGuarantee{Account: in.Account, Assignment: in.ID, On: in.Body.GuaranteeAllocations}); err != nil {
 		return nil, err
 	}
-	return a.getAssignment(ctx, &assignmentInput{Account: in.Account, ID: in.ID})
+	return h.getAssignment(ctx, &assignmentInput{Account: in.Account, ID: in.ID})
 }

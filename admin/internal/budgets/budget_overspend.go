@@ -18,12 +18,12 @@ const (
 	overspendPages = 20
 )
 
-func (a *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.Response[client.Overspend], error) {
-	x, err := a.Assignment(in.Account, in.ID)
+func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.Response[client.Overspend], error) {
+	x, err := h.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	index, rows, _ := a.budgetRows([]fsm.Assignment{x})
+	index, rows, _ := h.budgetRows([]fsm.Assignment{x})
 	if len(rows) == 0 {
 		return nil, api.NotFound("no budget %q in account %q", in.ID, in.Account)
 	}
@@ -36,7 +36,7 @@ func (a *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.
 	filter, key := fsm.LedgerFilter{Entity: x.Entity, From: row.start}, fsm.BudgetKey{Assignment: x.Num, Start: row.start}
 	for page, after := 0, uint64(0); page < overspendPages && !sum.Complete && ctx.Err() == nil; page++ {
 		var lines []fsm.Line
-		if lines, after, err = a.Machine().ListLedger(in.Account, filter, after, overspendPage); err != nil {
+		if lines, after, err = h.Machine().ListLedger(in.Account, filter, after, overspendPage); err != nil {
 			return nil, err
 		}
 		for i := range lines {

@@ -11,13 +11,13 @@ import (
 
 // allocateFromPools makes the budgets that an embedded view writes allocations of their pools, so the state
 // machine refuses a sum beyond the pool. A budget without a pool in the view is a cap.
-func (a *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
+func (h *Handlers) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
 	who := api.Caller(ctx)
 	if who.Actor().Type != fsm.ActorEmbed {
 		return nil
 	}
 	top := who.In(put.Account).Within
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i := range put.Items {
 			x := &put.Items[i].Assignment
 			was := findAssignment(v, x)
@@ -66,9 +66,9 @@ func prepaid(v *fsm.View, x *fsm.Assignment) bool {
 
 // addUnallocated says of each pool what is left to allocate. To an embedded view, every budget that can be
 // one is a pool.
-func (a *Handlers) addUnallocated(ctx context.Context, account string, items []client.Kin) {
+func (h *Handlers) addUnallocated(ctx context.Context, account string, items []client.Kin) {
 	embedded := api.Caller(ctx).Actor().Type == fsm.ActorEmbed
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, kin := range items {
 			for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: kin.ID}) {
 				i := slices.IndexFunc(kin.Budgets, func(b client.Balance) bool { return b.Assignment == x.ID })

@@ -11,22 +11,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) creditRoutes() {
+func (h *Handlers) creditRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/credit-grants"
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{grant}", ID: "put-credit-grant", Tag: "budgets",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{grant}", ID: "put-credit-grant", Tag: "budgets",
 		Summary: "Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing",
-		Reach:   api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.putCreditGrant)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-credit-grants", Tag: "budgets",
-		Summary: "List all credit grants that a budget has had, newest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.listCreditGrants)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{grant}", ID: "get-credit-grant", Tag: "budgets",
-		Summary: "Get a credit grant with what remains of it", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.getCreditGrant)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{grant}", ID: "void-credit-grant", Tag: "budgets",
-		Summary: "Void what remains of a credit grant, and end its renewals", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.voidCreditGrant)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
+		Reach:   api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.putCreditGrant)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-credit-grants", Tag: "budgets",
+		Summary: "List all credit grants that a budget has had, newest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listCreditGrants)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{grant}", ID: "get-credit-grant", Tag: "budgets",
+		Summary: "Get a credit grant with what remains of it", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.getCreditGrant)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{grant}", ID: "void-credit-grant", Tag: "budgets",
+		Summary: "Void what remains of a credit grant, and end its renewals", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.voidCreditGrant)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
 		Summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance",
-		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, a.listCreditStatements)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/defaults/{id}/subjects", ID: "put-subject-value", Tag: "budgets",
-		Summary: "Give a value its budgets before its first call, so that it can be granted credits", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.putValue)
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, h.listCreditStatements)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/defaults/{id}/subjects", ID: "put-subject-value", Tag: "budgets",
+		Summary: "Give a value its budgets before its first call, so that it can be granted credits", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, h.putValue)
 }
 
 type putCreditGrantInput struct {
@@ -42,8 +42,8 @@ type creditGrantInput struct {
 	Grant   string `path:"grant"`
 }
 
-func (a *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*api.Response[client.CreditGrant], error) {
-	if _, err := a.Assignment(in.Account, in.ID); err != nil {
+func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*api.Response[client.CreditGrant], error) {
+	if _, err := h.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	g := &in.Body
@@ -57,18 +57,18 @@ func (a *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 	if g.Renews != nil {
 		terms.Renews = new(api.DomainCadence(*g.Renews))
 	}
-	if err := a.Propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
+	if err := h.Propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
 		return nil, err
 	}
-	return a.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
+	return h.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
 }
 
-func (a *Handlers) getCreditGrant(_ context.Context, in *creditGrantInput) (*api.Response[client.CreditGrant], error) {
-	index := a.Applied()
-	if _, err := a.Assignment(in.Account, in.ID); err != nil {
+func (h *Handlers) getCreditGrant(_ context.Context, in *creditGrantInput) (*api.Response[client.CreditGrant], error) {
+	index := h.Applied()
+	if _, err := h.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	g, err := a.Machine().CreditGrant(in.Account, in.ID, in.Grant, api.Now())
+	g, err := h.Machine().CreditGrant(in.Account, in.ID, in.Grant, api.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -82,27 +82,27 @@ type listCreditGrantsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*api.Response[client.List[client.CreditGrant]], error) {
-	index := a.Applied()
+func (h *Handlers) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*api.Response[client.List[client.CreditGrant]], error) {
+	index := h.Applied()
 	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.Assignment(in.Account, in.ID); err != nil {
+	if _, err := h.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
-	grants, next, err := a.Machine().ListCreditGrants(in.Account, in.ID, api.Now(), after, in.Limit)
+	grants, next, err := h.Machine().ListCreditGrants(in.Account, in.ID, api.Now(), after, in.Limit)
 	if err != nil {
 		return nil, err
 	}
 	return &api.Response[client.List[client.CreditGrant]]{Index: index, Body: api.ListOf(grants, api.SeqCursor(next), wireCreditGrant)}, nil
 }
 
-func (a *Handlers) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*api.Done, error) {
-	if err := a.Propose(ctx, fsm.VoidCredits{Account: in.Account, Assignment: in.ID, Grant: in.Grant}); err != nil {
+func (h *Handlers) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*api.Done, error) {
+	if err := h.Propose(ctx, fsm.VoidCredits{Account: in.Account, Assignment: in.ID, Grant: in.Grant}); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 type listCreditStatementsInput struct {
@@ -115,9 +115,9 @@ type listCreditStatementsInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listCreditStatements(ctx context.Context, in *listCreditStatementsInput) (*api.Response[client.List[client.CreditStatement]], error) {
+func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditStatementsInput) (*api.Response[client.List[client.CreditStatement]], error) {
 	at, present := api.Now(), ""
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		err := api.MustHaveAccount(v, in.Account)
 		if err == nil {
 			present, _, _ = fsm.MonthAt(v.Account(in.Account).Zone(), at)
@@ -133,8 +133,8 @@ func (a *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
 	see := func(_ *fsm.View, s *fsm.CreditStatement, may func(string) bool) bool { return may(s.Entity) }
-	items, next, err := api.ListPart(ctx, a.API, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
-		return a.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
+	items, next, err := api.ListPart(ctx, h.API, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
+		return h.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
 	})
 	if err != nil {
 		return nil, err
@@ -153,8 +153,8 @@ type putValueInput struct {
 	Value   string `query:"value" required:"true" maxLength:"256"`
 }
 
-func (a *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Response[client.SubjectValue], error) {
-	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write")
+func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Response[client.SubjectValue], error) {
+	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write")
 	if err != nil {
 		return nil, err
 	}
@@ -165,12 +165,12 @@ func (a *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 	if err := fsm.CheckSubjectValue([]byte(in.Value)); err != nil {
 		return nil, api.InvalidField("value", "%v", err)
 	}
-	if err := a.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
+	if err := h.Propose(ctx, fsm.ApplyDefaults{Account: in.Account, Spenders: []fsm.Spender{sp}, Called: true}); err != nil {
 		return nil, err
 	}
 	var value fsm.Value
 	var budgets []fsm.Assignment
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		value = v.Value(in.Account, sp)
 		for _, x := range v.BudgetsOf(in.Account, sp) {
 			budgets = append(budgets, *x)
@@ -179,7 +179,7 @@ func (a *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 	if !value.Known {
 		return nil, api.Conflict("default %q has %d values, and its max is %d; raise that, or forget a value", d.ID, value.Values, value.Max)
 	}
-	index, balances, err := a.BalancesOf(ctx, budgets)
+	index, balances, err := h.BalancesOf(ctx, budgets)
 	return &api.Response[client.SubjectValue]{Index: index, Body: client.SubjectValue{
 		Value: sp.Subject[len(d.Subject)+1:], Subject: sp.Subject, LastSeen: api.Moment(value.SeenAt), Balances: api.OrNone(balances),
 	}}, err
@@ -214,8 +214,8 @@ func WireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 const maxOwnGrants = 20
 
 // ownGrants returns the latest grants of a budget that the caller spends from.
-func (a *Handlers) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
-	grants, _, err := a.Machine().ListCreditGrants(x.Account, x.ID, api.Now(), 0, maxOwnGrants)
+func (h *Handlers) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
+	grants, _, err := h.Machine().ListCreditGrants(x.Account, x.ID, api.Now(), 0, maxOwnGrants)
 	return api.ListOf(grants, "", wireCreditGrant).Items, err
 }
 

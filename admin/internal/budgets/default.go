@@ -15,20 +15,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) defaultRoutes() {
+func (h *Handlers) defaultRoutes() {
 	const path = "/v1/accounts/{account}/defaults"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-defaults", Tag: "budgets",
-		Summary: "List an account's default budgets, by id", Reach: api.OfAccount, Needs: "assignment:read", At: api.Anywhere, Parts: true}, a.listDefaults)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-default", Tag: "budgets",
-		Summary: "Give each entity of a type, or each value of a subject, its own budgets", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.putDefault)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-default", Tag: "budgets",
-		Summary: "Get a default", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, a.getDefault)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-default", Tag: "budgets",
-		Summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.deleteDefault)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}/subjects", ID: "list-subject-values", Tag: "budgets",
-		Summary: "List the values of a default's subject with their balances, ascending", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, a.listValues)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}/subjects", ID: "forget-subject-value", Tag: "budgets",
-		Summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, a.forgetValue)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-defaults", Tag: "budgets",
+		Summary: "List an account's default budgets, by id", Reach: api.OfAccount, Needs: "assignment:read", At: api.Anywhere, Parts: true}, h.listDefaults)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-default", Tag: "budgets",
+		Summary: "Give each entity of a type, or each value of a subject, its own budgets", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, h.putDefault)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-default", Tag: "budgets",
+		Summary: "Get a default", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, h.getDefault)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-default", Tag: "budgets",
+		Summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, h.deleteDefault)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}/subjects", ID: "list-subject-values", Tag: "budgets",
+		Summary: "List the values of a default's subject with their balances, ascending", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, h.listValues)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}/subjects", ID: "forget-subject-value", Tag: "budgets",
+		Summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, h.forgetValue)
 }
 
 type listDefaultsInput struct {
@@ -37,10 +37,10 @@ type listDefaultsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*api.Response[client.List[client.Default]], error) {
+func (h *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*api.Response[client.List[client.Default]], error) {
 	out := api.Response[client.List[client.Default]]{Body: client.List[client.Default]{Items: []client.Default{}}}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		may := api.Sees(ctx, v, in.Account, "assignment:read")
 		for _, d := range v.Defaults(in.Account) {
 			switch {
@@ -62,7 +62,7 @@ type putDefaultInput struct {
 	Body    client.Default
 }
 
-func (a *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Response[client.Default], error) {
+func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Response[client.Default], error) {
 	x := &in.Body
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
@@ -72,17 +72,17 @@ func (a *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		d.ApprovalLimits = append(d.ApprovalLimits, fsm.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
 	}
 	var old *fsm.Default
-	a.Machine().View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
-	if err := cmp.Or(a.allowDefault(ctx, &d, "assignment:write"), a.allowDefault(ctx, old, "assignment:write")); err != nil {
+	h.Machine().View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
+	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, old, "assignment:write")); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, fsm.PutDefault{Default: d}); err != nil {
+	if err := h.Propose(ctx, fsm.PutDefault{Default: d}); err != nil {
 		return nil, err
 	}
-	a.TidyDefaults(ctx, in.Account)
+	h.TidyDefaults(ctx, in.Account)
 	var out api.Response[client.Default]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		stored := v.Default(in.Account, in.ID)
 		if stored == nil {
 			return api.GoneAgain("default", in.ID)
@@ -97,10 +97,10 @@ func (a *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 const tidyWait = 3 * time.Second
 
 // TidyDefaults gives spenders what a change of the defaults means for them. The leader does what is left.
-func (a *Handlers) TidyDefaults(ctx context.Context, account string) {
+func (h *Handlers) TidyDefaults(ctx context.Context, account string) {
 	ctx, cancel := context.WithTimeout(ctx, tidyWait)
 	defer cancel()
-	_ = a.Machine().Tidy(account, api.Now(), func(b fsm.Body) error { return a.Propose(ctx, b) })
+	_ = h.Machine().Tidy(account, api.Now(), func(b fsm.Body) error { return h.Propose(ctx, b) })
 }
 
 type defaultInput struct {
@@ -110,24 +110,24 @@ type defaultInput struct {
 
 // allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
 // of a type are below its entity; those of a subject's values are the entity's own.
-func (a *Handlers) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+func (h *Handlers) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
 	// A default's budgets are no allocations, and it may have some that the view does not show.
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed && !needs.Reads() {
 		return api.Forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
 	}
 	if d.Type != "" {
-		return a.AllowBelow(ctx, d.Account, needs, d.Under)
+		return h.AllowBelow(ctx, d.Account, needs, d.Under)
 	}
-	return a.Allow(ctx, d.Account, needs, d.Under)
+	return h.Allow(ctx, d.Account, needs, d.Under)
 }
 
 // defaultFor returns a default if the caller has a permission for it.
-func (a *Handlers) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
-	_, err = a.View(func(v *fsm.View) error {
+func (h *Handlers) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
+	_, err = h.View(func(v *fsm.View) error {
 		d = v.Default(account, id)
 		return api.MustHaveAccount(v, account)
 	})
-	if err := cmp.Or(a.allowDefault(ctx, cmp.Or(d, &fsm.Default{Account: account, Under: account}), needs), err); err != nil {
+	if err := cmp.Or(h.allowDefault(ctx, cmp.Or(d, &fsm.Default{Account: account, Under: account}), needs), err); err != nil {
 		return nil, err
 	}
 	if d == nil {
@@ -136,25 +136,25 @@ func (a *Handlers) defaultFor(ctx context.Context, account, id string, needs peo
 	return d, nil
 }
 
-func (a *Handlers) getDefault(ctx context.Context, in *defaultInput) (*api.Response[client.Default], error) {
-	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:read")
+func (h *Handlers) getDefault(ctx context.Context, in *defaultInput) (*api.Response[client.Default], error) {
+	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
 		return nil, err
 	}
 	var out api.Response[client.Default]
-	a.Machine().View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d) })
+	h.Machine().View(func(v *fsm.View) { out.Index, out.Body = v.Index(), wireDefault(v, d) })
 	return &out, nil
 }
 
-func (a *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Done, error) {
-	if _, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write"); err != nil {
+func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Done, error) {
+	if _, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write"); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
+	if err := h.Propose(ctx, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
 		return nil, err
 	}
-	a.TidyDefaults(ctx, in.Account)
-	return &api.Done{Index: a.Applied()}, nil
+	h.TidyDefaults(ctx, in.Account)
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // valueOf returns the spender that a value of a default's subject is.
@@ -173,8 +173,8 @@ type listValuesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Response[client.List[client.SubjectValue]], error) {
-	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:read")
+func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Response[client.List[client.SubjectValue]], error) {
+	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
 		return nil, err
 	}
@@ -182,13 +182,13 @@ func (a *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	spenders, next, err := a.Machine().ListValues(in.Account, like, in.After, in.Limit)
+	spenders, next, err := h.Machine().ListValues(in.Account, like, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
 	items, place := make([]client.SubjectValue, len(spenders)), map[string]int{}
 	var budgets []fsm.Assignment
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i, sp := range spenders {
 			place[sp.Subject] = i
 			items[i] = client.SubjectValue{
@@ -200,7 +200,7 @@ func (a *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Re
 			}
 		}
 	})
-	index, balances, err := a.BalancesOf(ctx, budgets)
+	index, balances, err := h.BalancesOf(ctx, budgets)
 	for _, b := range balances {
 		item := &items[place[b.Subject]]
 		item.Balances = append(item.Balances, b)
@@ -214,8 +214,8 @@ type forgetValueInput struct {
 	Value   string `query:"value" required:"true" maxLength:"256"`
 }
 
-func (a *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.Done, error) {
-	d, err := a.defaultFor(ctx, in.Account, in.ID, "assignment:write")
+func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.Done, error) {
+	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write")
 	if err != nil {
 		return nil, err
 	}
@@ -224,14 +224,14 @@ func (a *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.
 		return nil, err
 	}
 	known := false
-	a.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
+	h.Machine().View(func(v *fsm.View) { known = v.Value(in.Account, sp).Known })
 	if !known {
 		return nil, api.NotFound("default %q has no value %q", d.ID, api.Shown(in.Value))
 	}
-	if err := a.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
+	if err := h.Propose(ctx, fsm.ForgetValues{Account: in.Account, Spenders: []fsm.Spender{sp}, Force: true}); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 func wireDefault(v *fsm.View, d *fsm.Default) client.Default {

@@ -15,14 +15,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) raiseRoutes() {
+func (h *Handlers) raiseRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/raises"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-raise", Tag: "budgets",
-		Summary: "Raise a limit temporarily; it takes effect on every node when the call returns. To sell credits, use a credit grant", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.createRaise)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-raises", Tag: "budgets",
-		Summary: "List a budget's active raises, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, a.listRaises)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{raise}", ID: "end-raise", Tag: "budgets",
-		Summary: "End a raise early, which lowers the limit", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, a.endRaise)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-raise", Tag: "budgets",
+		Summary: "Raise a limit temporarily; it takes effect on every node when the call returns. To sell credits, use a credit grant", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.createRaise)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-raises", Tag: "budgets",
+		Summary: "List a budget's active raises, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listRaises)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{raise}", ID: "end-raise", Tag: "budgets",
+		Summary: "End a raise early, which lowers the limit", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.endRaise)
 }
 
 // RaiseIDPrefix is the start of every raise's id that the caller has not chosen.
@@ -34,8 +34,8 @@ type createRaiseInput struct {
 	Body    client.Raise
 }
 
-func (a *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.Response[client.Raise], error) {
-	assignment, err := a.Assignment(in.Account, in.ID)
+func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.Response[client.Raise], error) {
+	assignment, err := h.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -49,16 +49,16 @@ func (a *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 		raise.ID, command.Once, command.UntilReset = id, true, in.Body.Until == nil
 	}
 	command.Raise = raise
-	if err := a.Propose(ctx, command); err != nil {
+	if err := h.Propose(ctx, command); err != nil {
 		return nil, err
 	}
-	index := a.Applied()
-	if made, ok, err := a.Machine().RaiseReceipt(in.Account, in.ID, raise.ID); err != nil {
+	index := h.Applied()
+	if made, ok, err := h.Machine().RaiseReceipt(in.Account, in.ID, raise.ID); err != nil {
 		return nil, err
 	} else if ok { // it may have ended since
 		raise.Until, raise.CreatedAt = made.Until, made.CreatedAt
 	}
-	if assignment, err = a.Assignment(in.Account, in.ID); err != nil {
+	if assignment, err = h.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	if i := slices.IndexFunc(assignment.Raises, func(g fsm.Raise) bool { return g.ID == raise.ID }); i >= 0 {
@@ -80,9 +80,9 @@ func RaiseEnd(x *fsm.Assignment, until *time.Time) (int64, error) {
 	return end, nil
 }
 
-func (a *Handlers) listRaises(_ context.Context, in *assignmentInput) (*api.Response[client.List[client.Raise]], error) {
-	index := a.Applied()
-	x, err := a.Assignment(in.Account, in.ID)
+func (h *Handlers) listRaises(_ context.Context, in *assignmentInput) (*api.Response[client.List[client.Raise]], error) {
+	index := h.Applied()
+	x, err := h.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -95,19 +95,19 @@ type raiseInput struct {
 	Raise   string `path:"raise"`
 }
 
-func (a *Handlers) endRaise(ctx context.Context, in *raiseInput) (*api.Done, error) {
-	if err := a.Propose(ctx, fsm.EndRaise{Account: in.Account, Assignment: in.ID, Raise: in.Raise}); err != nil {
+func (h *Handlers) endRaise(ctx context.Context, in *raiseInput) (*api.Done, error) {
+	if err := h.Propose(ctx, fsm.EndRaise{Account: in.Account, Assignment: in.ID, Raise: in.Raise}); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // Assignment returns an assignment, or a problem that says what is missing.
-func (a *Handlers) Assignment(account, id string) (fsm.Assignment, error) {
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
+func (h *Handlers) Assignment(account, id string) (fsm.Assignment, error) {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
 		return fsm.Assignment{}, err
 	}
-	x, err := a.Machine().Assignment(account, id)
+	x, err := h.Machine().Assignment(account, id)
 	if errors.Is(err, fsm.ErrNotFound) {
 		err = api.NotFound("no budget %q in account %q", id, account)
 	}

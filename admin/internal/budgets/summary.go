@@ -14,12 +14,12 @@ import (
 // accountsPerLock bounds how long applying waits for a list of accounts.
 const accountsPerLock = 512
 
-func (a *Handlers) summaryRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/account-summaries", ID: "list-account-summaries", Tag: "accounts",
-		Summary: "List the caller's accounts with spend, balance and utilization, searched and sorted", Reach: api.OfAny, Needs: api.AnyMember}, a.listAccountSummaries)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/entity-summaries", ID: "list-entity-summaries", Tag: "entities",
+func (h *Handlers) summaryRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/account-summaries", ID: "list-account-summaries", Tag: "accounts",
+		Summary: "List the caller's accounts with spend, balance and utilization, searched and sorted", Reach: api.OfAny, Needs: api.AnyMember}, h.listAccountSummaries)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/entity-summaries", ID: "list-entity-summaries", Tag: "entities",
 		Summary: "List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted",
-		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.listEntitySummaries)
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.subtree"}, h.listEntitySummaries)
 }
 
 type accountSummariesInput struct {
@@ -43,14 +43,14 @@ type entitySummariesInput struct {
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*api.Response[client.List[client.Summary]], error) {
-	page, err := a.newSummaryPage(ctx, in)
+func (h *Handlers) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*api.Response[client.List[client.Summary]], error) {
+	page, err := h.newSummaryPage(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	for ids := range slices.Chunk(a.AccountsSeen(ctx, in.Search), accountsPerLock) {
+	for ids := range slices.Chunk(h.AccountsSeen(ctx, in.Search), accountsPerLock) {
 		var readable []fsm.Standing
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			for _, id := range ids {
 				s, ok := v.Standing(id, id, in.Capability, page.now)
 				if !ok {
@@ -64,19 +64,19 @@ func (a *Handlers) listAccountSummaries(ctx context.Context, in *accountSummarie
 				}
 			}
 		})
-		if err := a.offerStandings(ctx, page, readable); err != nil {
+		if err := h.offerStandings(ctx, page, readable); err != nil {
 			return nil, err
 		}
 	}
-	return a.answerSummaries(ctx, page)
+	return h.answerSummaries(ctx, page)
 }
 
-func (a *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*api.Response[client.List[client.Summary]], error) {
+func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*api.Response[client.List[client.Summary]], error) {
 	root := in.Subtree
 	if root == "" {
 		root = in.Account
 	}
-	if _, err := a.View(func(v *fsm.View) error {
+	if _, err := h.View(func(v *fsm.View) error {
 		switch {
 		case v.Account(in.Account) == nil:
 			return api.NoAccount(in.Account)
@@ -89,14 +89,14 @@ func (a *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	}); err != nil {
 		return nil, err
 	}
-	page, err := a.newSummaryPage(ctx, &accountSummariesInput{Capability: in.Capability, SortBy: in.SortBy, Order: in.Order, Limit: in.Limit, After: in.After})
+	page, err := h.newSummaryPage(ctx, &accountSummariesInput{Capability: in.Capability, SortBy: in.SortBy, Order: in.Order, Limit: in.Limit, After: in.After})
 	if err != nil {
 		return nil, err
 	}
 	named := api.NameMatcher(in.Search)
 	for after, more := "", true; more; more = after != "" {
 		var found []fsm.Standing
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			var ids []string
 			ids, after = v.EntityIDs(in.Account, after, func(e *fsm.Entity) bool {
 				if in.EntityType == "" {
@@ -109,17 +109,17 @@ func (a *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 				found = append(found, s)
 			}
 		})
-		if err := a.offerStandings(ctx, page, found); err != nil {
+		if err := h.offerStandings(ctx, page, found); err != nil {
 			return nil, err
 		}
 	}
-	return a.answerSummaries(ctx, page)
+	return h.answerSummaries(ctx, page)
 }
 
 // offerStandings offers rows to a page. It reads their spend only if the order depends on that.
-func (a *Handlers) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
+func (h *Handlers) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
 	if page.SortBy == sortBySpend && len(standings) > 0 {
-		if err := a.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
+		if err := h.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
 			return err
 		}
 	}
@@ -130,7 +130,7 @@ func (a *Handlers) offerStandings(ctx context.Context, page *summaryPage, standi
 }
 
 // answerSummaries completes the rows of a page.
-func (a *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api.Response[client.List[client.Summary]], error) {
+func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api.Response[client.List[client.Summary]], error) {
 	rows, next := page.take()
 	standings := make([]fsm.Standing, len(rows))
 	var budgets []budgetRow
@@ -140,21 +140,21 @@ func (a *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api
 		}
 	}
 	if page.SortBy != sortBySpend {
-		if err := a.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
+		if err := h.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
 			return nil, err
 		}
 	}
 	var balances []client.Balance
 	if err := retryReserved(ctx, func() (err error) {
 		var known api.Nodes
-		a.Machine().View(func(v *fsm.View) { known = api.NodesOf(v) })
-		balances, err = a.balances(ctx, budgets, known)
+		h.Machine().View(func(v *fsm.View) { known = api.NodesOf(v) })
+		balances, err = h.balances(ctx, budgets, known)
 		return err
 	}); err != nil {
 		return nil, err
 	}
 	items := make([]client.Summary, len(rows))
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i, r := range rows {
 			x := &items[i]
 			*x = client.Summary{ID: r.Entity.ID, Name: r.Entity.Name, Type: r.Entity.Type, Capability: page.Capability, Policies: []string{}}

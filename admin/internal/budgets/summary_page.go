@@ -90,10 +90,10 @@ type summaryPage struct {
 	rows  []summaryRow
 }
 
-func (a *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*summaryPage, error) {
+func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*summaryPage, error) {
 	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc"}, now: api.Now(), size: in.Limit}
 	var err error
-	if p.index, err = a.View(func(v *fsm.View) error {
+	if p.index, err = h.View(func(v *fsm.View) error {
 		// The screen cannot take an amount out of a cursor or an order.
 		if v.Capability(in.Capability) == nil || api.Caller(ctx).Screen().Hides(in.Capability) {
 			return api.InvalidField("capability", "is %q; name one of GET /v1/capabilities", api.Shown(in.Capability))

@@ -12,10 +12,10 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) treeRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/tree", ID: "get-tree", Tag: "budgets",
+func (h *Handlers) treeRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/tree", ID: "get-tree", Tag: "budgets",
 		Summary: "List entities' budgets with their balances, filtered and sorted; archived entities are omitted",
-		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.subtree"}, a.getTree)
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.subtree"}, h.getTree)
 }
 
 type getTreeInput struct {
@@ -51,7 +51,7 @@ func (in *getTreeInput) parse() (*treeQuery, error) {
 	return q, q.continueAfter(in.After)
 }
 
-func (a *Handlers) getTree(ctx context.Context, in *getTreeInput) (*api.Response[client.List[client.TreeRow]], error) {
+func (h *Handlers) getTree(ctx context.Context, in *getTreeInput) (*api.Response[client.List[client.TreeRow]], error) {
 	q, err := in.parse()
 	if err != nil {
 		return nil, err
@@ -59,13 +59,13 @@ func (a *Handlers) getTree(ctx context.Context, in *getTreeInput) (*api.Response
 	q.screen = api.Caller(ctx).Screen()
 	var out *api.Response[client.List[client.TreeRow]]
 	err = retryReserved(ctx, func() (err error) {
-		out, err = a.readTree(ctx, in, q)
+		out, err = h.readTree(ctx, in, q)
 		return err
 	})
 	return out, err
 }
 
-func (a *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*api.Response[client.List[client.TreeRow]], error) {
+func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*api.Response[client.List[client.TreeRow]], error) {
 	var page treePage
 	var known api.Nodes
 	var index uint64
@@ -80,7 +80,7 @@ func (a *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 		index, known = v.Index(), api.NodesOf(v)
 		page = treePage{query: q, now: rowQuery.Now, size: in.Limit + 1} // one more row tells whether there is a next page
 		if in.LiveKeys {
-			page.leaveOut = a.ofEndedHolder
+			page.leaveOut = h.ofEndedHolder
 		}
 		return nil
 	}
@@ -91,23 +91,23 @@ func (a *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 		if inOrder && q.after != nil {
 			from = q.after.Entity
 		}
-		err = a.Machine().RowsByID(rowQuery, from, inOrder && q.descending, begin, func(rows []fsm.TreeRow) bool {
+		err = h.Machine().RowsByID(rowQuery, from, inOrder && q.descending, begin, func(rows []fsm.TreeRow) bool {
 			for i := range rows {
 				page.offer(&rows[i])
 			}
 			return !inOrder || len(page.rows) < page.size
 		})
 	} else {
-		err = a.Machine().Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })
+		err = h.Machine().Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })
 	}
 	if err == nil && in.Subjects {
-		err = a.offerSubjects(ctx, in, &page)
+		err = h.offerSubjects(ctx, in, &page)
 	}
 	if err != nil {
 		return nil, err
 	}
 	rows, next := page.take()
-	items, err := a.treeRows(ctx, rows, known)
+	items, err := h.treeRows(ctx, rows, known)
 	if err != nil {
 		return nil, err
 	}
@@ -115,12 +115,12 @@ func (a *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 }
 
 // treeRows converts rows for the wire, with their balances.
-func (a *Handlers) treeRows(ctx context.Context, rows []fsm.TreeRow, known api.Nodes) ([]client.TreeRow, error) {
+func (h *Handlers) treeRows(ctx context.Context, rows []fsm.TreeRow, known api.Nodes) ([]client.TreeRow, error) {
 	budgets := make([]budgetRow, len(rows))
 	for i := range rows {
 		budgets[i] = budgetRow{rows[i].Assignment, rows[i].Budget, rows[i].Start, rows[i].End}
 	}
-	balances, err := a.balances(ctx, budgets, known)
+	balances, err := h.balances(ctx, budgets, known)
 	if err != nil {
 		return nil, err
 	}

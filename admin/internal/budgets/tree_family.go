@@ -10,12 +10,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *Handlers) familyRoutes() {
+func (h *Handlers) familyRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/children", ID: "list-children", Tag: "entities",
-		Summary: "List an entity's children by id, with or without budgets; archived entities are included", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, a.listChildren)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/chain", ID: "get-chain", Tag: "entities",
-		Summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, a.getChain)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/children", ID: "list-children", Tag: "entities",
+		Summary: "List an entity's children by id, with or without budgets; archived entities are included", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, h.listChildren)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/chain", ID: "get-chain", Tag: "entities",
+		Summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, h.getChain)
 }
 
 type listChildrenInput struct {
@@ -25,30 +25,30 @@ type listChildrenInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listChildren(ctx context.Context, in *listChildrenInput) (*api.Response[client.List[client.Kin]], error) {
-	return a.family(ctx, in.Account, in.ID, func() ([]fsm.Kin, string) {
-		return a.Machine().Children(in.Account, in.ID, in.After, in.Limit, api.Now())
+func (h *Handlers) listChildren(ctx context.Context, in *listChildrenInput) (*api.Response[client.List[client.Kin]], error) {
+	return h.family(ctx, in.Account, in.ID, func() ([]fsm.Kin, string) {
+		return h.Machine().Children(in.Account, in.ID, in.After, in.Limit, api.Now())
 	})
 }
 
-func (a *Handlers) getChain(ctx context.Context, in *api.ObjectInput) (*api.Response[client.List[client.Kin]], error) {
-	out, err := a.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
-		a.Machine().View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, api.Now()) })
+func (h *Handlers) getChain(ctx context.Context, in *api.ObjectInput) (*api.Response[client.List[client.Kin]], error) {
+	out, err := h.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
+		h.Machine().View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, api.Now()) })
 		return items, ""
 	})
 	if err == nil {
-		a.addUnallocated(ctx, in.Account, out.Body.Items)
+		h.addUnallocated(ctx, in.Account, out.Body.Items)
 	}
 	return out, err
 }
 
 // family answers with what read returns about an entity that must be there.
-func (a *Handlers) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*api.Response[client.List[client.Kin]], error) {
+func (h *Handlers) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*api.Response[client.List[client.Kin]], error) {
 	out, zone := &api.Response[client.List[client.Kin]]{}, ""
 	err := retryReserved(ctx, func() error {
 		var known api.Nodes
 		var err error
-		out.Index, err = a.View(func(v *fsm.View) error {
+		out.Index, err = h.View(func(v *fsm.View) error {
 			known = api.NodesOf(v)
 			if err := api.MustHaveAccount(v, account); err != nil {
 				return err
@@ -64,13 +64,13 @@ func (a *Handlers) family(ctx context.Context, account, id string, read func() (
 		}
 		items, next := read()
 		out.Body.Next = api.OrNull(next)
-		out.Body.Items, err = a.wireKin(ctx, items, known)
+		out.Body.Items, err = h.wireKin(ctx, items, known)
 		return err
 	})
 	if err == nil {
-		err = a.addThisMonth(account, zone, out.Body.Items)
+		err = h.addThisMonth(account, zone, out.Body.Items)
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		may := api.Sees(ctx, v, account, "assignment:read")
 		for i := range out.Body.Items {
 			if x := &out.Body.Items[i]; may != nil && !may(x.ID) { // of those above his part, the caller sees their names
@@ -83,11 +83,11 @@ func (a *Handlers) family(ctx context.Context, account, id string, read func() (
 
 // addThisMonth adds what each entity has used in the present month. It reads one row of sums for
 // each model.
-func (a *Handlers) addThisMonth(account, zone string, items []client.Kin) error {
+func (h *Handlers) addThisMonth(account, zone string, items []client.Kin) error {
 	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(api.Now())
 	for i := range items {
 		items[i].ThisMonth = map[string]int64{}
-		rows, _, err := report.Stored(context.Background(), a.Machine(), account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
+		rows, _, err := report.Stored(context.Background(), h.Machine(), account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
 		if err != nil {
 			return err
 		}
@@ -101,14 +101,14 @@ func (a *Handlers) addThisMonth(account, zone string, items []client.Kin) error 
 }
 
 // wireKin converts entities for the wire. It asks for the balances of all their budgets at once.
-func (a *Handlers) wireKin(ctx context.Context, items []fsm.Kin, known api.Nodes) ([]client.Kin, error) {
+func (h *Handlers) wireKin(ctx context.Context, items []fsm.Kin, known api.Nodes) ([]client.Kin, error) {
 	var budgets []budgetRow
 	for i := range items {
 		for _, r := range items[i].Rows {
 			budgets = append(budgets, budgetRow{r.Assignment, r.Budget, r.Start, r.End})
 		}
 	}
-	balances, err := a.balances(ctx, budgets, known)
+	balances, err := h.balances(ctx, budgets, known)
 	if err != nil {
 		return nil, err
 	}

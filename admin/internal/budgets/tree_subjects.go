@@ -15,9 +15,9 @@ import (
 const maxRankedValues = 20_000
 
 // offerSubjects offers a page the budgets that members and other subjects have at the entities of a query.
-func (a *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
+func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
 	pools := map[fsm.Spender]int{} // with the depth of their entity
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, d := range v.Defaults(in.Account) {
 			like := fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}
 			if d.Subject == "" || !v.Within(in.Account, d.Under, in.Subtree) || v.Value(in.Account, like).Values > maxRankedValues {
@@ -32,12 +32,12 @@ func (a *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 	at := api.Now()
 	for like, depth := range pools {
 		for after, more := "", true; more; more = after != "" {
-			values, next, err := a.Machine().ListValues(in.Account, like, after, api.PageMax)
+			values, next, err := h.Machine().ListValues(in.Account, like, after, api.PageMax)
 			if err != nil || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
 			var rows []fsm.TreeRow
-			a.Machine().View(func(v *fsm.View) {
+			h.Machine().View(func(v *fsm.View) {
 				e := v.Entity(in.Account, like.Entity)
 				for _, sp := range values {
 					for _, x := range v.BudgetsOf(in.Account, sp) {
@@ -57,16 +57,16 @@ func (a *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 }
 
 // ofEndedHolder reports whether a row is of a key that is revoked or expired, or of a member who was removed.
-func (a *Handlers) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
+func (h *Handlers) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
 	if r.Entity.Type == fsm.TypeKey {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			if k := access.Of(v).Key(r.Assignment.Account, r.Entity.ID); k != nil {
 				ended = k.Status(api.Now()) == access.Revoked || k.Status(api.Now()) == access.Expired || k.Stopped() && k.OwnerStatus == access.OwnerRemoved
 			}
 		})
 	}
 	if !ended && strings.HasPrefix(r.Assignment.Subject, api.MemberPrefix) {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			m := request.MemberOfSubject(v, r.Assignment.Account, r.Assignment.Subject)
 			ended = m != nil && m.Removed
 		})

@@ -17,10 +17,10 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-func (a *Handlers) askRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/check", ID: "ask", Tag: "policies", Reads: true,
+func (h *Handlers) askRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/check", ID: "ask", Tag: "policies", Reads: true,
 		Summary: "Dry-run a check: the data plane's decision, with every budget that applies; nothing is reserved, and no rate limit counts it",
-		Reach:   api.OfAccount, Needs: "ledger:read", At: "body.entities"}, a.askCheck)
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "body.entities"}, h.askCheck)
 }
 
 type askInput struct {
@@ -28,8 +28,8 @@ type askInput struct {
 	Body    client.Trial
 }
 
-func (a *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[client.CheckResponse], error) {
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[client.CheckResponse], error) {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	call := &enforcer.Call{Account: []byte(in.Account), Model: []byte(in.Body.Model), Member: []byte(in.Body.Member)}
@@ -60,7 +60,7 @@ func (a *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 	if len(call.Usage) == 0 {
 		call.Usage = []enforcer.Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
 	}
-	d, err := a.ask(ctx, call)
+	d, err := h.ask(ctx, call)
 	if wrong, ok := errors.AsType[*enforcer.RequestError](err); ok {
 		return nil, api.InvalidField(wrong.Field, "%s", wrong.Message)
 	}
@@ -68,7 +68,7 @@ func (a *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 		return nil, err
 	}
 	out := wireDecision(d)
-	a.Machine().View(func(v *fsm.View) { // of budgets that are not his to read he hears only if one refuses
+	h.Machine().View(func(v *fsm.View) { // of budgets that are not his to read he hears only if one refuses
 		if may := api.Sees(ctx, v, in.Account, "assignment:read"); may != nil {
 			out.Chain = slices.DeleteFunc(out.Chain, func(r client.ChainRow) bool { return r.Allowed && !may(r.Entity) })
 		}

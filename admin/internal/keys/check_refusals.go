@@ -14,9 +14,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) refusalRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/refusals", ID: "list-refusals", Tag: "policies",
-		Summary: "The latest refused checks of all live nodes, newest first; nodes keep a few hundred per account, in memory", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, a.listRefusals)
+func (h *Handlers) refusalRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/refusals", ID: "list-refusals", Tag: "policies",
+		Summary: "The latest refused checks of all live nodes, newest first; nodes keep a few hundred per account, in memory", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, h.listRefusals)
 }
 
 type listRefusalsInput struct {
@@ -27,33 +27,33 @@ type listRefusalsInput struct {
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 }
 
-func (a *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*api.Response[client.List[client.RefusedCheck]], error) {
+func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*api.Response[client.List[client.RefusedCheck]], error) {
 	var names api.Nodes
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		names = api.NodesOf(v)
 		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
 	}
-	all := a.refusalsSeen(ctx, enforcer.RefusalsRequest{Account: in.Account, Entity: in.Entity, Key: in.Key, Code: enforcer.Code(in.Code), Limit: in.Limit})
+	all := h.refusalsSeen(ctx, enforcer.RefusalsRequest{Account: in.Account, Entity: in.Entity, Key: in.Key, Code: enforcer.Code(in.Code), Limit: in.Limit})
 	page := api.ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(x, names.Name(x.Node)) })
 	return &api.Response[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
 }
 
 // refusalsSeen lists the refusals that the caller may read: of calls by his part of the account, and by his
 // own keys.
-func (a *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
+func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest) []enforcer.NodeRefusal {
 	limit, whole := q.Limit, false
-	a.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, q.Account, "ledger:read") == nil })
+	h.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, q.Account, "ledger:read") == nil })
 	if !whole {
 		q.Limit = api.PageMax // of which some may be his
 	}
-	all, _ := a.refusals(ctx, q)
+	all, _ := h.refusals(ctx, q)
 	if whole {
 		return all
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		who, see := api.Caller(ctx), api.Sees(ctx, v, q.Account, "ledger:read")
 		all = slices.DeleteFunc(all, func(x enforcer.NodeRefusal) bool {
 			key := access.Of(v).Key(q.Account, x.Key)

@@ -23,9 +23,9 @@ const (
 	maxSimulatedItems = 1_000
 )
 
-func (a *Handlers) simulationRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/simulations", ID: "simulate", Tag: "policies", Reads: true,
-		Summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", Reach: api.OfAccount, Needs: "ledger:read"}, a.simulate)
+func (h *Handlers) simulationRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/simulations", ID: "simulate", Tag: "policies", Reads: true,
+		Summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", Reach: api.OfAccount, Needs: "ledger:read"}, h.simulate)
 }
 
 type simulateInput struct {
@@ -33,8 +33,8 @@ type simulateInput struct {
 	Body    client.Simulation
 }
 
-func (a *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Response[client.Simulated], error) {
-	release, err := a.ledger.BeginReading("simulations")
+func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Response[client.Simulated], error) {
+	release, err := h.ledger.BeginReading("simulations")
 	if err != nil {
 		return nil, err
 	}
@@ -52,22 +52,22 @@ func (a *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 	if !from.Before(to) {
 		return nil, api.InvalidField("from", "must be earlier than the field to")
 	}
-	proposal, warnings, err := a.proposal(in)
+	proposal, warnings, err := h.proposal(in)
 	if err != nil {
 		return nil, err
 	}
 	replay := whatif.New(in.Account, *proposal)
 	filter.From = from.UnixMilli()
-	index := a.Applied()
+	index := h.Applied()
 	for first, after := true, uint64(0); first || after != 0; first = false {
-		lines, next, err := a.Machine().ListLedger(in.Account, filter, after, api.PageMax)
+		lines, next, err := h.Machine().ListLedger(in.Account, filter, after, api.PageMax)
 		if err == nil {
 			err = ctx.Err()
 		}
 		if err != nil {
 			return nil, err
 		}
-		a.nameKeysMembers(in.Account, lines)
+		h.nameKeysMembers(in.Account, lines)
 		for i := range lines {
 			if lines[i].Kind == fsm.KindUsage {
 				replay.Call(&lines[i].Event)
@@ -88,12 +88,12 @@ func (a *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 
 // nameKeysMembers gives the lines of a member's own key his email, because policies take them for his.
 // Budgets and policies have names, so the lines get those too.
-func (a *Handlers) nameKeysMembers(account string, lines []fsm.Line) {
-	names := a.Machine().Names(account)
+func (h *Handlers) nameKeysMembers(account string, lines []fsm.Line) {
+	names := h.Machine().Names(account)
 	for i := range lines {
 		names.Reveal(&lines[i].Event)
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i := range lines {
 			e := &lines[i].Event
 			if key := access.Of(v).Key(account, e.Key); key != nil && key.Member != "" {
@@ -114,9 +114,9 @@ func wireSimulated(x *whatif.Refused) client.SimulatedRefusal {
 }
 
 // proposal reads what a simulation proposes, as strictly as if it were written.
-func (a *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
+func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
 	p = new(whatif.Proposal)
-	if p.Book, err = a.BookAt(0); err != nil {
+	if p.Book, err = h.BookAt(0); err != nil {
 		return nil, nil, err
 	}
 	for i := range in.Body.Policies {
@@ -133,7 +133,7 @@ func (a *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []s
 			warnings = append(warnings, fmt.Sprintf("%s: concurrent: the ledger does not know how long calls took, so the cap refused nothing", x.ID))
 		}
 	}
-	_, err = a.View(func(v *fsm.View) error {
+	_, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}

@@ -18,26 +18,26 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-func (a *Handlers) keyRoutes() {
+func (h *Handlers) keyRoutes() {
 	const path, one = "/v1/accounts/{account}/keys", "/v1/accounts/{account}/keys/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-key", Tag: "keys",
-		Summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", Reach: api.OfAccount, Needs: "key:write", At: "body.entity", Own: people.KeyOwn}, a.createKey)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-keys", Tag: "keys",
-		Summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", Reach: api.OfAccount, Needs: "key:read", At: "query.entity", Parts: true, Own: people.KeyOwn}, a.listKeys)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-key", Tag: "keys",
-		Summary: "Get an API key, without its secret", Reach: api.OfAccount, Needs: "key:read", At: "path.id", Own: people.KeyOwn}, a.getKey)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-key", Tag: "keys",
-		Summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.putKey)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "revoke-key", Tag: "keys",
-		Summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.RevokeKey)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-key", Tag: "keys",
-		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, a.rotateKey)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/disable", ID: "disable-key", Tag: "keys",
-		Summary: "Disable a key until it is enabled again", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(true))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/enable", ID: "enable-key", Tag: "keys",
-		Summary: "Enable a disabled key", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.disableKey(false))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/hand-over", ID: "hand-over-key", Tag: "keys",
-		Summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, a.handOverKey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-key", Tag: "keys",
+		Summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", Reach: api.OfAccount, Needs: "key:write", At: "body.entity", Own: people.KeyOwn}, h.createKey)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-keys", Tag: "keys",
+		Summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", Reach: api.OfAccount, Needs: "key:read", At: "query.entity", Parts: true, Own: people.KeyOwn}, h.listKeys)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-key", Tag: "keys",
+		Summary: "Get an API key, without its secret", Reach: api.OfAccount, Needs: "key:read", At: "path.id", Own: people.KeyOwn}, h.getKey)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-key", Tag: "keys",
+		Summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, h.putKey)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "revoke-key", Tag: "keys",
+		Summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, h.RevokeKey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-key", Tag: "keys",
+		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, h.rotateKey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/disable", ID: "disable-key", Tag: "keys",
+		Summary: "Disable a key until it is enabled again", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, h.disableKey(true))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/enable", ID: "enable-key", Tag: "keys",
+		Summary: "Enable a disabled key", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, h.disableKey(false))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/hand-over", ID: "hand-over-key", Tag: "keys",
+		Summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, h.handOverKey)
 }
 
 type createKeyInput struct {
@@ -45,7 +45,7 @@ type createKeyInput struct {
 	Body    client.Key
 }
 
-func (a *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Response[client.Key], error) {
+func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Response[client.Key], error) {
 	x := &in.Body
 	switch {
 	case x.Name == "":
@@ -59,27 +59,27 @@ func (a *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
 	}}
 	var err error
-	if make.Key.Member, err = a.ownerOfNew(ctx, in.Account, x); err != nil {
+	if make.Key.Member, err = h.ownerOfNew(ctx, in.Account, x); err != nil {
 		return nil, err
 	}
-	if err := a.allowBudgetsOfNew(ctx, in.Account, x.Entity, make.Budgets); err != nil {
+	if err := h.allowBudgetsOfNew(ctx, in.Account, x.Entity, make.Budgets); err != nil {
 		return nil, err
 	}
 	if len(x.Policies) > 0 {
-		if err := a.Allow(ctx, in.Account, "policy:write", x.Entity); err != nil {
+		if err := h.Allow(ctx, in.Account, "policy:write", x.Entity); err != nil {
 			return nil, err
 		}
 	}
-	if make.Borrowed, err = a.borrowed(ctx, in.Account, x.Policies...); err != nil {
+	if make.Borrowed, err = h.borrowed(ctx, in.Account, x.Policies...); err != nil {
 		return nil, err
 	}
 	if make.Policies = x.Policies; x.ExpiresAt != nil {
 		make.Key.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
-	if err := a.Propose(ctx, access.Body(make)); err != nil {
+	if err := h.Propose(ctx, access.Body(make)); err != nil {
 		return nil, err
 	}
-	out, err := a.readKey(in.Account, make.Key.ID)
+	out, err := h.readKey(in.Account, make.Key.ID)
 	if err == nil {
 		out.Body.Secret = secret
 	}
@@ -93,22 +93,22 @@ type listKeysInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Response[client.List[client.Key]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Response[client.List[client.Key]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	who := api.Caller(ctx)
-	keys, next, err := api.ListPart(ctx, a.API, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.Is(k.Member) || may(k.ID) },
+	keys, next, err := api.ListPart(ctx, h.API, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.Is(k.Member) || may(k.ID) },
 		func(after string, limit int) ([]access.Key, string, error) {
-			return access.List(a.Machine(), in.Account, in.Entity, after, limit, api.Now())
+			return access.List(h.Machine(), in.Account, in.Entity, after, limit, api.Now())
 		})
 	if err != nil {
 		return nil, err
 	}
 	var failed error
 	page := api.ListOf(keys, next, func(k *access.Key) client.Key {
-		x, err := a.WireKey(k)
+		x, err := h.WireKey(k)
 		if failed == nil {
 			failed = err
 		}
@@ -117,8 +117,8 @@ func (a *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Respon
 	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, failed
 }
 
-func (a *Handlers) getKey(_ context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
-	return a.readKey(in.Account, in.ID)
+func (h *Handlers) getKey(_ context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
+	return h.readKey(in.Account, in.ID)
 }
 
 type putKeyInput struct {
@@ -128,8 +128,8 @@ type putKeyInput struct {
 	Body    client.Key
 }
 
-func (a *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[client.Key], error) {
-	now, err := a.readKey(in.Account, in.ID)
+func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[client.Key], error) {
+	now, err := h.readKey(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -152,25 +152,25 @@ func (a *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		}
 	}
 	if _, ok := given["policies"]; ok {
-		if err := a.Allow(ctx, in.Account, "policy:write", in.ID); err != nil {
+		if err := h.Allow(ctx, in.Account, "policy:write", in.ID); err != nil {
 			return nil, err
 		}
-		if change.Borrowed, err = a.borrowed(ctx, in.Account, x.Policies...); err != nil {
+		if change.Borrowed, err = h.borrowed(ctx, in.Account, x.Policies...); err != nil {
 			return nil, err
 		}
 		change.Policies = &x.Policies
 	}
 	if len(x.Budgets) > 0 {
-		if err := a.Allow(ctx, in.Account, "assignment:write", in.ID); err != nil {
+		if err := h.Allow(ctx, in.Account, "assignment:write", in.ID); err != nil {
 			return nil, err
 		}
 	}
-	return a.writeKey(ctx, in.Account, in.ID, change)
+	return h.writeKey(ctx, in.Account, in.ID, change)
 }
 
-func (a *Handlers) disableKey(disabled bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Key], error) {
+func (h *Handlers) disableKey(disabled bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Key], error) {
 	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
-		return a.writeKey(ctx, in.Account, in.ID, access.ChangeKey{Account: in.Account, ID: in.ID, Disabled: &disabled})
+		return h.writeKey(ctx, in.Account, in.ID, access.ChangeKey{Account: in.Account, ID: in.ID, Disabled: &disabled})
 	}
 }
 
@@ -180,9 +180,9 @@ type rotateKeyInput struct {
 	Body    client.Rotation
 }
 
-func (a *Handlers) rotateKey(ctx context.Context, in *rotateKeyInput) (*api.Response[client.Key], error) {
+func (h *Handlers) rotateKey(ctx context.Context, in *rotateKeyInput) (*api.Response[client.Key], error) {
 	secret, digest := api.NewKeySecret()
-	out, err := a.writeKey(ctx, in.Account, in.ID, access.RotateKey{
+	out, err := h.writeKey(ctx, in.Account, in.ID, access.RotateKey{
 		Account: in.Account, ID: in.ID, Digest: digest, Hint: access.Hint(secret), OverlapMS: in.Body.OverlapMS,
 	})
 	if err == nil {
@@ -192,31 +192,31 @@ func (a *Handlers) rotateKey(ctx context.Context, in *rotateKeyInput) (*api.Resp
 }
 
 // RevokeKey revokes an API key. The caller's right to the key must have been judged.
-func (a *Handlers) RevokeKey(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+func (h *Handlers) RevokeKey(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	var key *access.Key
-	a.Machine().View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
+	h.Machine().View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
 	// The member's next token would get a new one, without what admins have set on this.
 	if key != nil && key.SignIn {
-		if err := a.Allow(ctx, in.Account, people.Write("key"), key.ID); err != nil {
+		if err := h.Allow(ctx, in.Account, people.Write("key"), key.ID); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Propose(ctx, access.Body(access.RevokeKey{Account: in.Account, ID: in.ID})); err != nil {
+	if err := h.Propose(ctx, access.Body(access.RevokeKey{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) writeKey(ctx context.Context, account, id string, c access.Command) (*api.Response[client.Key], error) {
-	if err := a.Propose(ctx, access.Body(c)); err != nil {
+func (h *Handlers) writeKey(ctx context.Context, account, id string, c access.Command) (*api.Response[client.Key], error) {
+	if err := h.Propose(ctx, access.Body(c)); err != nil {
 		return nil, err
 	}
-	return a.readKey(account, id)
+	return h.readKey(account, id)
 }
 
-func (a *Handlers) readKey(account, id string) (*api.Response[client.Key], error) {
+func (h *Handlers) readKey(account, id string) (*api.Response[client.Key], error) {
 	var key *access.Key
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
@@ -228,12 +228,12 @@ func (a *Handlers) readKey(account, id string) (*api.Response[client.Key], error
 	if err != nil {
 		return nil, err
 	}
-	x, err := a.WireKey(key)
+	x, err := h.WireKey(key)
 	return &api.Response[client.Key]{Index: index, Body: x}, err
 }
 
 // WireKey converts a key for the wire, with its budgets. The ledger knows when it was last used.
-func (a *Handlers) WireKey(k *access.Key) (client.Key, error) {
+func (h *Handlers) WireKey(k *access.Key) (client.Key, error) {
 	x := client.Key{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: api.OrNull(k.Member), ExpiresAt: api.MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
 		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: api.MomentOrNull(k.RotatedAt),
@@ -242,7 +242,7 @@ func (a *Handlers) WireKey(k *access.Key) (client.Key, error) {
 	if until := k.OldUntil(); until > api.Now() {
 		x.OldUntil = api.MomentOrNull(until)
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
 		x.Misplaced, x.OwnerStatus = misplaced(v, k), ownerStatus(v, k)
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {
@@ -259,9 +259,9 @@ func (a *Handlers) WireKey(k *access.Key) (client.Key, error) {
 		lines = fsm.LedgerFilter{Key: k.ID}
 	}
 	lines.SkipWrittenOff = true
-	last, next, err := a.Machine().ListLedger(k.Account, lines, 0, 1)
+	last, next, err := h.Machine().ListLedger(k.Account, lines, 0, 1)
 	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < ledger.MaxLedgerReads; reads++ {
-		last, next, err = a.Machine().ListLedger(k.Account, lines, next, 1)
+		last, next, err = h.Machine().ListLedger(k.Account, lines, next, 1)
 	}
 	if _, sealed := errors.AsType[*segment.UnavailableError](err); sealed {
 		return x, nil // a key can be managed while the archive is down

@@ -19,11 +19,11 @@ import (
 // A secret selects its account, and a digest does not prove that the caller has the secret. A tenant that
 // could import one would get the requests, and so the prompts, of the secret's real owner. So both routes
 // are for those who run the cluster.
-func (a *Handlers) importedKeyRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/keys/import", ID: "import-key", Tag: "keys",
-		Summary: "Create an API key from the SHA-256 of a secret that another gateway issued", Reach: api.OfAll}, a.importKey)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/keys/lookup", ID: "look-up-keys", Tag: "keys",
-		Summary: "Find the keys of secrets by their SHA-256, in all accounts", Reach: api.OfAll, Reads: true}, a.lookUpKeys)
+func (h *Handlers) importedKeyRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/keys/import", ID: "import-key", Tag: "keys",
+		Summary: "Create an API key from the SHA-256 of a secret that another gateway issued", Reach: api.OfAll}, h.importKey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/keys/lookup", ID: "look-up-keys", Tag: "keys",
+		Summary: "Find the keys of secrets by their SHA-256, in all accounts", Reach: api.OfAll, Reads: true}, h.lookUpKeys)
 }
 
 func digestOf(field, text string) ([sha256.Size]byte, error) {
@@ -34,13 +34,13 @@ func digestOf(field, text string) ([sha256.Size]byte, error) {
 	return [sha256.Size]byte(digest), nil
 }
 
-func (a *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImport }) (*api.Response[client.Key], error) {
+func (h *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImport }) (*api.Response[client.Key], error) {
 	x := &in.Body
 	digest, err := digestOf("sha256", x.SHA256)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.View(func(v *fsm.View) error {
+	if _, err := h.View(func(v *fsm.View) error {
 		if id, taken := access.Of(v).ByDigest(digest); taken {
 			return api.Conflict("this secret belongs to key %q of account %q already", id.ID, id.Account)
 		}
@@ -55,12 +55,12 @@ func (a *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImp
 	if x.ExpiresAt != nil {
 		c.Key.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
-	return a.writeKey(ctx, x.Account, c.Key.ID, c)
+	return h.writeKey(ctx, x.Account, c.Key.ID, c)
 }
 
-func (a *Handlers) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*api.Response[client.List[client.KeyMatch]], error) {
+func (h *Handlers) lookUpKeys(_ context.Context, in *struct{ Body client.KeyLookup }) (*api.Response[client.List[client.KeyMatch]], error) {
 	found := []client.KeyMatch{}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		for i, text := range in.Body.SHA256 {
 			digest, err := digestOf(fmt.Sprintf("sha256[%d]", i), text)
 			if err != nil {

@@ -14,9 +14,9 @@ import (
 
 // ownerOfNew returns the member whose own a key will be, or "". It refuses a key with which a member
 // would spend a colleague's budget.
-func (a *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key) (member string, err error) {
+func (h *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key) (member string, err error) {
 	who := api.Caller(ctx)
-	if a.Allow(ctx, account, "key:write", x.Entity) == nil {
+	if h.Allow(ctx, account, "key:write", x.Entity) == nil {
 		switch {
 		case !x.Own:
 			return "", nil
@@ -25,7 +25,7 @@ func (a *Handlers) ownerOfNew(ctx context.Context, account string, x *client.Key
 		}
 		return who.Actor().ID, nil
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		if s, rights := people.Of(v), who.In(account); !s.MayOwnKeyAt(v, rights, x.Entity) {
 			err = api.Forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
 				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), api.Shown(x.Entity))
@@ -49,11 +49,11 @@ func misplaced(v *fsm.View, k *access.Key) bool {
 
 // allowBudgetsOfNew refuses a budget with which a key would have more than a default for keys gives it,
 // unless the caller may write budgets there. A key's own budget replaces the default of the same kind.
-func (a *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
-	if len(budgets) == 0 || a.AllowBelow(ctx, account, "assignment:write", entity) == nil {
+func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
+	if len(budgets) == 0 || h.AllowBelow(ctx, account, "assignment:write", entity) == nil {
 		return nil
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
@@ -82,8 +82,8 @@ func replacedDefault(v *fsm.View, account, entity string, x *fsm.Assignment) (*f
 	return nil, nil
 }
 
-func (a *Handlers) handOverKey(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
-	return a.writeKey(ctx, in.Account, in.ID, access.HandOverKey{Account: in.Account, ID: in.ID, By: api.Caller(ctx).Actor().ID})
+func (h *Handlers) handOverKey(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
+	return h.writeKey(ctx, in.Account, in.ID, access.HandOverKey{Account: in.Account, ID: in.ID, By: api.Caller(ctx).Actor().ID})
 }
 
 // ownerStatus says how the owner of a key has left, or returns "".

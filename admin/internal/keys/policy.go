@@ -16,22 +16,22 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-func (a *Handlers) policyRoutes() {
+func (h *Handlers) policyRoutes() {
 	const path, one = "/v1/accounts/{account}/policies", "/v1/accounts/{account}/policies/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-policies", Tag: "policies",
-		Summary: "List an account's policies by id", Reach: api.OfAccount, Needs: "policy:read", At: api.Anywhere}, a.listPolicies)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/effective", ID: "effective-policies", Tag: "policies",
-		Summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", Reach: api.OfAccount, Needs: "policy:read", At: "query.entity,key"}, a.effective)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-policy", Tag: "policies",
-		Summary: "Create a policy or replace one; its bindings stay", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, a.putPolicy)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-policy", Tag: "policies",
-		Summary: "Get a policy", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, a.getPolicy)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-policy", Tag: "policies",
-		Summary: "Delete a policy with its bindings and the budgets that it created", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, a.deletePolicy)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies",
-		Summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, a.putBindings)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one + "/bindings", ID: "get-policy-bindings", Tag: "policies",
-		Summary: "List a policy's bindings", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, a.getBindings)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-policies", Tag: "policies",
+		Summary: "List an account's policies by id", Reach: api.OfAccount, Needs: "policy:read", At: api.Anywhere}, h.listPolicies)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/effective", ID: "effective-policies", Tag: "policies",
+		Summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", Reach: api.OfAccount, Needs: "policy:read", At: "query.entity,key"}, h.effective)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-policy", Tag: "policies",
+		Summary: "Create a policy or replace one; its bindings stay", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, h.putPolicy)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-policy", Tag: "policies",
+		Summary: "Get a policy", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, h.getPolicy)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-policy", Tag: "policies",
+		Summary: "Delete a policy with its bindings and the budgets that it created", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, h.deletePolicy)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one + "/bindings", ID: "put-policy-bindings", Tag: "policies",
+		Summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", Reach: api.OfAccount, Needs: "policy:write", At: api.InHandler}, h.putBindings)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one + "/bindings", ID: "get-policy-bindings", Tag: "policies",
+		Summary: "List a policy's bindings", Reach: api.OfAccount, Needs: "policy:read", At: api.InHandler}, h.getBindings)
 }
 
 type listPoliciesInput struct {
@@ -40,25 +40,25 @@ type listPoliciesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listPolicies(ctx context.Context, in *listPoliciesInput) (*api.Response[client.List[client.Policy]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) listPolicies(ctx context.Context, in *listPoliciesInput) (*api.Response[client.List[client.Policy]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	who := api.Caller(ctx)
-	items, next, err := api.ListPart(ctx, a.API, in.Account, "policy:read", in.After, in.Limit, func(v *fsm.View, p *access.Policy, _ func(string) bool) bool {
+	items, next, err := api.ListPart(ctx, h.API, in.Account, "policy:read", in.After, in.Limit, func(v *fsm.View, p *access.Policy, _ func(string) bool) bool {
 		return policyMet(v, who.In(in.Account), p)
 	}, func(after string, limit int) ([]access.Policy, string, error) {
-		return access.ListPolicies(a.Machine(), in.Account, after, limit)
+		return access.ListPolicies(h.Machine(), in.Account, after, limit)
 	})
 	if err != nil {
 		return nil, err
 	}
 	page := api.ListOf(items, next, wirePolicy)
 	for i := range page.Items {
-		page.Items[i].ReadOnly = a.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
+		page.Items[i].ReadOnly = h.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i, p := range page.Items {
 			page.Items[i].Unbound = !p.Default && !access.Of(v).IsBound(in.Account, p.ID)
 		}
@@ -71,10 +71,10 @@ type policyInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *Handlers) getPolicy(ctx context.Context, in *policyInput) (*api.Response[client.Policy], error) {
-	out, err := a.readPolicy(in.Account, in.ID)
+func (h *Handlers) getPolicy(ctx context.Context, in *policyInput) (*api.Response[client.Policy], error) {
+	out, err := h.readPolicy(in.Account, in.ID)
 	if who := api.Caller(ctx); who.Token() == nil {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			if p := access.Of(v).Policy(in.Account, in.ID); p == nil || !policyMet(v, who.In(in.Account), p) {
 				err = api.MayNot("policy:read", in.ID)
 			}
@@ -89,12 +89,12 @@ type putPolicyInput struct {
 	Body    client.Policy
 }
 
-func (a *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Response[client.Policy], error) {
+func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Response[client.Policy], error) {
 	if in.ID == "effective" {
 		return nil, api.InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
 	}
 	if s := api.Caller(ctx).Screen(); s != nil {
-		if stored, err := a.readPolicy(in.Account, in.ID); err == nil {
+		if stored, err := h.readPolicy(in.Account, in.ID); err == nil {
 			s.KeepHidden(&in.Body, &stored.Body)
 		}
 	}
@@ -102,18 +102,18 @@ func (a *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 	if err != nil {
 		return nil, err
 	}
-	if err := a.allowPolicy(ctx, in.Account, in.ID, concernsAccount(p)); err != nil {
+	if err := h.allowPolicy(ctx, in.Account, in.ID, concernsAccount(p)); err != nil {
 		return nil, err
 	}
 	var before *access.Policy
-	a.Machine().View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
-	if err := a.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()})); err != nil {
+	h.Machine().View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
+	if err := h.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
 	}
-	a.showDeferred(ctx, in.Account, in.ID)
-	out, err := a.readPolicy(in.Account, in.ID)
+	h.showDeferred(ctx, in.Account, in.ID)
+	out, err := h.readPolicy(in.Account, in.ID)
 	if err == nil {
-		book, err := a.BookAt(0)
+		book, err := h.BookAt(0)
 		if err != nil {
 			return nil, err
 		}
@@ -125,20 +125,20 @@ func (a *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 	return out, err
 }
 
-func (a *Handlers) deletePolicy(ctx context.Context, in *policyInput) (*api.Done, error) {
-	if err := a.allowPolicy(ctx, in.Account, in.ID, false); err != nil {
+func (h *Handlers) deletePolicy(ctx context.Context, in *policyInput) (*api.Done, error) {
+	if err := h.allowPolicy(ctx, in.Account, in.ID, false); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, access.Body(access.DeletePolicy{Account: in.Account, ID: in.ID})); err != nil {
+	if err := h.Propose(ctx, access.Body(access.DeletePolicy{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) readPolicy(account, id string) (*api.Response[client.Policy], error) {
+func (h *Handlers) readPolicy(account, id string) (*api.Response[client.Policy], error) {
 	var out api.Response[client.Policy]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
@@ -158,10 +158,10 @@ type putBindingsInput struct {
 	Body    client.Bindings
 }
 
-func (a *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.Response[client.Bindings], error) {
+func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.Response[client.Bindings], error) {
 	who := api.Caller(ctx)
 	var changed []string // bound or unbound
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		before := access.Of(v).Bindings(in.Account, in.ID)
 		// A caller sends back the bindings that they can read. The others stay.
 		if p, may := access.Of(v).Policy(in.Account, in.ID), api.Sees(ctx, v, in.Account, "policy:read"); p != nil && may != nil && policyMet(v, who.In(in.Account), p) {
@@ -175,32 +175,32 @@ func (a *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 			}
 		}
 	})
-	if err := a.Allow(ctx, in.Account, "policy:write", changed...); err != nil {
+	if err := h.Allow(ctx, in.Account, "policy:write", changed...); err != nil {
 		return nil, err
 	}
-	borrowed, err := a.borrowed(ctx, in.Account, in.ID)
+	borrowed, err := h.borrowed(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	err = a.Propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: api.NewKeySeed()}))
+	err = h.Propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: api.NewKeySeed()}))
 	if err != nil {
 		return nil, err
 	}
-	a.showDeferred(ctx, in.Account, in.ID)
-	return a.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
+	h.showDeferred(ctx, in.Account, in.ID)
+	return h.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
 }
 
-func (a *Handlers) getBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
-	if _, err := a.getPolicy(ctx, in); err != nil {
+func (h *Handlers) getBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
+	if _, err := h.getPolicy(ctx, in); err != nil {
 		return nil, err
 	}
-	return a.readBindings(ctx, in)
+	return h.readBindings(ctx, in)
 }
 
 // readBindings returns those of a policy's bindings that the caller may read.
-func (a *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
+func (h *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
 	out := api.Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
-	out.Index, _ = a.View(func(v *fsm.View) error {
+	out.Index, _ = h.View(func(v *fsm.View) error {
 		s, may := access.Of(v), api.Sees(ctx, v, in.Account, "policy:read")
 		for _, id := range s.Bindings(in.Account, in.ID) {
 			if may != nil && !may(id) {

@@ -24,13 +24,13 @@ type met struct {
 	boundTo string
 }
 
-func (a *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
+func (h *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
 	id := in.Key + in.Entity
 	if in.Key != "" && in.Entity != "" || id == "" {
 		return nil, api.InvalidField("entity", "or key: name one of the two, and not both")
 	}
 	var all []met
-	index, err := a.View(func(v *fsm.View) (err error) {
+	index, err := h.View(func(v *fsm.View) (err error) {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (a *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	book, err := a.BookAt(0)
+	book, err := h.BookAt(0)
 	if err != nil {
 		return nil, err
 	}

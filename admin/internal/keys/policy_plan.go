@@ -11,13 +11,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
-func (a *Handlers) planRoutes() {
+func (h *Handlers) planRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}/policies"
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
 		Summary: "Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage",
-		Reach:   api.OfAccount, Needs: "policy:write", At: "path.id"}, a.putEntityPolicies)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",
-		Summary: "List the policies that are bound to an entity itself", Reach: api.OfAccount, Needs: "policy:read", At: "path.id"}, a.getEntityPolicies)
+		Reach:   api.OfAccount, Needs: "policy:write", At: "path.id"}, h.putEntityPolicies)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",
+		Summary: "List the policies that are bound to an entity itself", Reach: api.OfAccount, Needs: "policy:read", At: "path.id"}, h.getEntityPolicies)
 }
 
 type entityPoliciesInput struct {
@@ -31,27 +31,27 @@ type putEntityPoliciesInput struct {
 	Body    client.EntityPolicies
 }
 
-func (a *Handlers) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
+func (h *Handlers) putEntityPolicies(ctx context.Context, in *putEntityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
 	entity := &entityPoliciesInput{in.Account, in.ID}
-	before, err := a.getEntityPolicies(ctx, entity)
+	before, err := h.getEntityPolicies(ctx, entity)
 	if err != nil {
 		return nil, err
 	}
 	added := slices.DeleteFunc(slices.Clone(in.Body.Policies), func(id string) bool { return slices.Contains(before.Body.Policies, id) })
-	borrowed, err := a.borrowed(ctx, in.Account, added...)
+	borrowed, err := h.borrowed(ctx, in.Account, added...)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Seed: api.NewKeySeed()})); err != nil {
+	if err := h.Propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
 	}
-	return a.getEntityPolicies(ctx, entity)
+	return h.getEntityPolicies(ctx, entity)
 }
 
-func (a *Handlers) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
+func (h *Handlers) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
 	var out api.Response[client.EntityPolicies]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
@@ -65,13 +65,13 @@ func (a *Handlers) getEntityPolicies(_ context.Context, in *entityPoliciesInput)
 }
 
 // showDeferred waits a little until lists show a write that has left a policy's entities behind. Calls follow it at once.
-func (a *Handlers) showDeferred(ctx context.Context, account, policy string) {
+func (h *Handlers) showDeferred(ctx context.Context, account, policy string) {
 	deferred := false
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		p := access.Of(v).Policy(account, policy)
 		deferred = p != nil && p.Deferred
 	})
 	if deferred {
-		a.budgets.TidyDefaults(ctx, account)
+		h.budgets.TidyDefaults(ctx, account)
 	}
 }

@@ -44,12 +44,12 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.AllowUnpriced) }
 
 // allowPolicy judges a write of a policy, which concerns every place that it belongs to or counts for.
-func (a *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
+func (h *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
 	if api.Caller(ctx).Token() != nil { // it covers every binding, of which a plan may have very many
-		return a.Allow(ctx, account, "policy:write")
+		return h.Allow(ctx, account, "policy:write")
 	}
 	var bound, home []string
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		s := access.Of(v)
 		p := s.Policy(account, id)
 		if bound = s.Bindings(account, id); wholeAccount || concernsAccount(p) {
@@ -61,23 +61,23 @@ func (a *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAcc
 			}
 		}
 	})
-	if err := a.Allow(ctx, account, "policy:write", bound...); err != nil {
+	if err := h.Allow(ctx, account, "policy:write", bound...); err != nil {
 		return err
 	}
-	return a.AllowBelow(ctx, account, "policy:write", home...)
+	return h.AllowBelow(ctx, account, "policy:write", home...)
 }
 
 // borrowed returns those of some policies that the caller may bind but not change. It refuses a policy of
 // another project: a binding would show it to him, and keep that project from changing it. It also refuses
 // one that allows unpriced calls, which would take the caller past the budgets above.
-func (a *Handlers) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
+func (h *Handlers) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
 	who := api.Caller(ctx)
 	for _, id := range policies[:min(len(policies), access.MaxBound)] { // the command refuses more
-		if a.allowPolicy(ctx, account, id, false) == nil {
+		if h.allowPolicy(ctx, account, id, false) == nil {
 			continue
 		}
 		borrowed = append(borrowed, id)
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !policyMeets(v, who.In(account), "policy:write", p)) {
 				err = api.MayNot("policy:write", id)
 			}

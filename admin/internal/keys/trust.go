@@ -13,24 +13,24 @@ import (
 	"github.com/bursar-dev/bursar/internal/jwt"
 )
 
-func (a *Handlers) trustRoutes() {
+func (h *Handlers) trustRoutes() {
 	const path = "/v1/accounts/{account}/trusts"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-trusts", Tag: "keys",
-		Summary: "List the issuers whose tokens an account accepts in place of API keys", Reach: api.OfAccount, Needs: "token:read"}, a.listTrusts)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-trust", Tag: "keys",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-trusts", Tag: "keys",
+		Summary: "List the issuers whose tokens an account accepts in place of API keys", Reach: api.OfAccount, Needs: "token:read"}, h.listTrusts)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-trust", Tag: "keys",
 		Summary: "Get a trust", Reach: api.OfAccount, Needs: "token:read"},
 		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Trust], error) {
-			return a.readTrust(in.Account, in.ID)
+			return h.readTrust(in.Account, in.ID)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-trust", Tag: "keys",
-		Summary: "Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim", Reach: api.OfAccount, Needs: "token:write"}, a.putTrust)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-trust", Tag: "keys",
-		Summary: "Delete a trust; every node refuses its tokens when the call returns", Reach: api.OfAccount, Needs: "token:write"}, a.deleteTrust)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-trust", Tag: "keys",
+		Summary: "Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim", Reach: api.OfAccount, Needs: "token:write"}, h.putTrust)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-trust", Tag: "keys",
+		Summary: "Delete a trust; every node refuses its tokens when the call returns", Reach: api.OfAccount, Needs: "token:write"}, h.deleteTrust)
 }
 
-func (a *Handlers) listTrusts(_ context.Context, in *api.AccountInput) (out *api.Response[client.List[client.Trust]], err error) {
+func (h *Handlers) listTrusts(_ context.Context, in *api.AccountInput) (out *api.Response[client.List[client.Trust]], err error) {
 	out = &api.Response[client.List[client.Trust]]{Body: client.List[client.Trust]{Items: []client.Trust{}}}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for _, x := range trust.Of(v).Trusts(in.Account) {
 			out.Body.Items = append(out.Body.Items, wireTrust(v, x))
 		}
@@ -39,9 +39,9 @@ func (a *Handlers) listTrusts(_ context.Context, in *api.AccountInput) (out *api
 	return out, err
 }
 
-func (a *Handlers) readTrust(account, id string) (out *api.Response[client.Trust], err error) {
+func (h *Handlers) readTrust(account, id string) (out *api.Response[client.Trust], err error) {
 	out = new(api.Response[client.Trust])
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
@@ -61,42 +61,42 @@ type putTrustInput struct {
 	Body    client.Trust
 }
 
-func (a *Handlers) putTrust(ctx context.Context, in *putTrustInput) (*api.Response[client.Trust], error) {
+func (h *Handlers) putTrust(ctx context.Context, in *putTrustInput) (*api.Response[client.Trust], error) {
 	b := &in.Body
 	x := &trust.Trust{
 		Account: in.Account, ID: in.ID, Issuer: b.Issuer, Audience: b.Audience, Claims: trust.Pairs(b.Claims),
 		Key: b.Key, MemberClaim: b.MemberClaim, Entity: b.Entity, Subjects: trust.Pairs(b.Subjects),
 	}
-	if err := a.allowTrust(ctx, x); err != nil {
+	if err := h.allowTrust(ctx, x); err != nil {
 		return nil, err
 	}
 	var f fsm.Faults
 	if x.CheckForm(&f); f.Err() != nil {
 		return nil, f.Err()
 	}
-	published, err := a.keysOfTrust(ctx, x, b.JWKS)
+	published, err := h.keysOfTrust(ctx, x, b.JWKS)
 	if err != nil {
 		return nil, err
 	}
 	// The command checks this, too, but only once the cluster has been upgraded.
-	if a.Machine().View(func(v *fsm.View) { x.CheckOwner(&f, trust.Of(v).Trust(x.Account, x.ID)) }); f.Err() != nil {
+	if h.Machine().View(func(v *fsm.View) { x.CheckOwner(&f, trust.Of(v).Trust(x.Account, x.ID)) }); f.Err() != nil {
 		return nil, f.Err()
 	}
-	if err := a.Propose(ctx, trust.Body(trust.Command{Put: x})); err != nil {
+	if err := h.Propose(ctx, trust.Body(trust.Command{Put: x})); err != nil {
 		return nil, err
 	}
 	if published != nil {
-		_ = a.Tokens().Publish(ctx, published) // otherwise the first token fetches them
+		_ = h.Tokens().Publish(ctx, published) // otherwise the first token fetches them
 	}
-	return a.readTrust(in.Account, in.ID)
+	return h.readTrust(in.Account, in.ID)
 }
 
 // allowTrust refuses a caller who could not otherwise spend as a trust's tokens will.
-func (a *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
+func (h *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 	if x.MemberClaim == "" {
-		return a.Allow(ctx, x.Account, "key:write", x.Key)
+		return h.Allow(ctx, x.Account, "key:write", x.Key)
 	}
-	if a.AllowOwner(ctx, x.Account) != nil {
+	if h.AllowOwner(ctx, x.Account) != nil {
 		return api.Forbidden("with member_claim, the issuer can spend as any member, so this needs an owner's permissions")
 	}
 	return nil
@@ -104,7 +104,7 @@ func (a *Handlers) allowTrust(ctx context.Context, x *trust.Trust) (err error) {
 
 // keysOfTrust gives a trust the keys that were sent, or returns those that its issuer publishes. An issuer
 // that is down is no error, so that a configuration can be applied meanwhile.
-func (a *Handlers) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client.KeySet) (*trust.PublishedKeys, error) {
+func (h *Handlers) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client.KeySet) (*trust.PublishedKeys, error) {
 	if sent != nil {
 		text, _ := json.Marshal(sent) // it was read from JSON
 		keys, err := jwt.ParseKeys(text)
@@ -117,21 +117,21 @@ func (a *Handlers) keysOfTrust(ctx context.Context, x *trust.Trust, sent *client
 	if err := jwt.CheckURL(x.Issuer); err != nil {
 		return nil, api.InvalidField("issuer", "%v, so its keys cannot be fetched; correct it, or give them in jwks", err)
 	}
-	if a.Tokens() == nil {
+	if h.Tokens() == nil {
 		return nil, nil
 	}
-	published, err := a.Tokens().Fetch(ctx, x.Account, x.Issuer)
+	published, err := h.Tokens().Fetch(ctx, x.Account, x.Issuer)
 	if trusted.IsProhibited(err) {
 		return nil, api.InvalidField("issuer", "is not a public https address; give its keys in jwks, or have the operator add it to --outbound-allow")
 	}
 	return published, nil
 }
 
-func (a *Handlers) deleteTrust(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-	if err := a.Propose(ctx, trust.Body(trust.Command{Delete: &trust.Name{Account: in.Account, ID: in.ID}})); err != nil {
+func (h *Handlers) deleteTrust(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+	if err := h.Propose(ctx, trust.Body(trust.Command{Delete: &trust.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 func wireTrust(v *fsm.View, x *trust.Trust) client.Trust {

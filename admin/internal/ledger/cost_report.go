@@ -19,7 +19,7 @@ import (
 // defaultTolerance allows for requests that the two sides count on different sides of midnight.
 const defaultTolerance = "1.00"
 
-func (a *Handlers) costReportRoutes() {
+func (h *Handlers) costReportRoutes() {
 	const all, own = "/v1/cost-reports", "/v1/accounts/{account}/cost-reports"
 	// both returns a route for the cluster's reports and its twin for an account's.
 	both := func(method, path, verb, noun string, needs people.Permission, summary string) (cluster, account api.Route) {
@@ -27,33 +27,33 @@ func (a *Handlers) costReportRoutes() {
 			api.Route{Method: method, Path: own + path, ID: verb + "-account-" + noun, Tag: "providers", Summary: summary, Reach: api.OfAccount, Needs: needs}
 	}
 	cluster, account := both(http.MethodGet, "", "list", "cost-reports", "provider:read", "List the cost reports that are reconciled daily")
-	api.Handle(a.API, cluster, func(context.Context, *api.Nothing) (*api.Response[client.List[client.CostReport]], error) {
-		return a.listCostReports("")
+	api.Handle(h.API, cluster, func(context.Context, *api.Nothing) (*api.Response[client.List[client.CostReport]], error) {
+		return h.listCostReports("")
 	})
-	api.Handle(a.API, account, func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.CostReport]], error) {
-		return a.listCostReports(in.Account)
+	api.Handle(h.API, account, func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.CostReport]], error) {
+		return h.listCostReports(in.Account)
 	})
 	cluster, account = both(http.MethodPut, "/{id}", "put", "cost-report", "provider:write", "Reconcile the ledger daily with a provider's cost report, starting now")
-	api.Handle(a.API, cluster, func(ctx context.Context, in *putCostReportInput) (*api.Response[client.CostReport], error) {
-		return a.putCostReport(ctx, costreport.Name{ID: in.ID}, &in.Body)
+	api.Handle(h.API, cluster, func(ctx context.Context, in *putCostReportInput) (*api.Response[client.CostReport], error) {
+		return h.putCostReport(ctx, costreport.Name{ID: in.ID}, &in.Body)
 	})
-	api.Handle(a.API, account, func(ctx context.Context, in *putAccountCostReportInput) (*api.Response[client.CostReport], error) {
-		return a.putCostReport(ctx, costreport.Name{Account: in.Account, ID: in.ID}, &in.Body)
+	api.Handle(h.API, account, func(ctx context.Context, in *putAccountCostReportInput) (*api.Response[client.CostReport], error) {
+		return h.putCostReport(ctx, costreport.Name{Account: in.Account, ID: in.ID}, &in.Body)
 	})
 	cluster, account = both(http.MethodGet, "/{id}", "get", "cost-report", "provider:read", "Get a cost report, without its admin key")
-	handleCostReport(a, cluster, account, a.getCostReport)
+	handleCostReport(h, cluster, account, h.getCostReport)
 	cluster, account = both(http.MethodDelete, "/{id}", "delete", "cost-report", "provider:write", "Delete a cost report with its admin key and runs")
-	handleCostReport(a, cluster, account, a.deleteCostReport)
+	handleCostReport(h, cluster, account, h.deleteCostReport)
 	cluster, account = both(http.MethodPost, "/{id}/runs", "run", "cost-report", "provider:write", "Request a run; the report is pending until the run ends")
-	handleCostReport(a, cluster, account, a.runCostReport)
+	handleCostReport(h, cluster, account, h.runCostReport)
 	cluster, account = both(http.MethodGet, "/{id}/runs", "list", "cost-report-runs", "ledger:read", "List the last 30 runs of a cost report, newest first")
-	handleCostReport(a, cluster, account, a.listCostReportRuns)
+	handleCostReport(h, cluster, account, h.listCostReportRuns)
 }
 
 // handleCostReport registers two routes whose only input is a report's name.
-func handleCostReport[O any](a *Handlers, cluster, account api.Route, f func(context.Context, costreport.Name) (*O, error)) {
-	api.Handle(a.API, cluster, func(ctx context.Context, in *api.IDInput) (*O, error) { return f(ctx, costreport.Name{ID: in.ID}) })
-	api.Handle(a.API, account, func(ctx context.Context, in *api.ObjectInput) (*O, error) {
+func handleCostReport[O any](h *Handlers, cluster, account api.Route, f func(context.Context, costreport.Name) (*O, error)) {
+	api.Handle(h.API, cluster, func(ctx context.Context, in *api.IDInput) (*O, error) { return f(ctx, costreport.Name{ID: in.ID}) })
+	api.Handle(h.API, account, func(ctx context.Context, in *api.ObjectInput) (*O, error) {
 		return f(ctx, costreport.Name{Account: in.Account, ID: in.ID})
 	})
 }
@@ -69,9 +69,9 @@ type putAccountCostReportInput struct {
 	Body    client.CostReport
 }
 
-func (a *Handlers) listCostReports(account string) (*api.Response[client.List[client.CostReport]], error) {
+func (h *Handlers) listCostReports(account string) (*api.Response[client.List[client.CostReport]], error) {
 	out := &api.Response[client.List[client.CostReport]]{Body: client.List[client.CostReport]{Items: []client.CostReport{}}}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		for _, r := range costreport.Of(v).Reports(account) {
 			out.Body.Items = append(out.Body.Items, wireCostReport(r))
 		}
@@ -81,9 +81,9 @@ func (a *Handlers) listCostReports(account string) (*api.Response[client.List[cl
 	return out, err
 }
 
-func (a *Handlers) getCostReport(_ context.Context, n costreport.Name) (*api.Response[client.CostReport], error) {
+func (h *Handlers) getCostReport(_ context.Context, n costreport.Name) (*api.Response[client.CostReport], error) {
 	out := new(api.Response[client.CostReport])
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		r := costreport.Of(v).Report(n)
 		if r == nil {
 			return api.NotFound("no cost report %q", n.ID)
@@ -95,7 +95,7 @@ func (a *Handlers) getCostReport(_ context.Context, n costreport.Name) (*api.Res
 	return out, err
 }
 
-func (a *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *client.CostReport) (*api.Response[client.CostReport], error) {
+func (h *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *client.CostReport) (*api.Response[client.CostReport], error) {
 	s := &costreport.Settings{
 		Account: n.Account, ID: n.ID, Kind: x.Kind, BaseURL: cmp.Or(strings.TrimRight(x.BaseURL, "/"), costAPIs[x.Kind].baseURL),
 		Providers: x.Providers, Models: x.Models, Tolerance: cmp.Or(x.Tolerance, defaultTolerance),
@@ -111,7 +111,7 @@ func (a *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *clie
 	}
 	if len(s.Providers)+len(s.Models) == 0 {
 		var namesake *stored.Provider
-		a.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
+		h.Machine().View(func(v *fsm.View) { namesake = stored.Of(v).Provider(n.Account, n.ID) })
 		if namesake == nil {
 			return nil, api.InvalidField("providers", "or models are required, because there is no provider %q: name what the report bills", n.ID)
 		}
@@ -119,36 +119,36 @@ func (a *Handlers) putCostReport(ctx context.Context, n costreport.Name, x *clie
 	}
 	if x.AdminKey != "" {
 		var err error
-		if s.Sealed, err = a.Seal(ctx, x.AdminKey, n.Account, costreport.KeyField(n.ID)); err != nil {
+		if s.Sealed, err = h.Seal(ctx, x.AdminKey, n.Account, costreport.KeyField(n.ID)); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Propose(ctx, costreport.Command{Put: s}.Body()); err != nil {
+	if err := h.Propose(ctx, costreport.Command{Put: s}.Body()); err != nil {
 		return nil, err
 	}
-	return a.getCostReport(ctx, n)
+	return h.getCostReport(ctx, n)
 }
 
-func (a *Handlers) deleteCostReport(ctx context.Context, n costreport.Name) (*api.Done, error) {
-	if err := a.Propose(ctx, costreport.Command{Delete: &n}.Body()); err != nil {
+func (h *Handlers) deleteCostReport(ctx context.Context, n costreport.Name) (*api.Done, error) {
+	if err := h.Propose(ctx, costreport.Command{Delete: &n}.Body()); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) runCostReport(ctx context.Context, n costreport.Name) (*api.Response[client.CostReport], error) {
-	if err := a.Propose(ctx, costreport.Command{Request: &n}.Body()); err != nil {
+func (h *Handlers) runCostReport(ctx context.Context, n costreport.Name) (*api.Response[client.CostReport], error) {
+	if err := h.Propose(ctx, costreport.Command{Request: &n}.Body()); err != nil {
 		return nil, err
 	}
-	return a.getCostReport(ctx, n)
+	return h.getCostReport(ctx, n)
 }
 
-func (a *Handlers) listCostReportRuns(ctx context.Context, n costreport.Name) (*api.Response[client.List[client.CostReportRun]], error) {
-	report, err := a.getCostReport(ctx, n)
+func (h *Handlers) listCostReportRuns(ctx context.Context, n costreport.Name) (*api.Response[client.List[client.CostReportRun]], error) {
+	report, err := h.getCostReport(ctx, n)
 	if err != nil {
 		return nil, err
 	}
-	runs, err := costreport.Runs(a.Machine(), n)
+	runs, err := costreport.Runs(h.Machine(), n)
 	items := make([]client.CostReportRun, len(runs))
 	for i := range runs {
 		items[i] = wireCostReportRun(&runs[i])

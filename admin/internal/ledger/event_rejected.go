@@ -16,19 +16,19 @@ import (
 // rejectedWait is how long the nodes have to answer.
 const rejectedWait = time.Second
 
-func (a *Handlers) rejectedRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/rejected", ID: "list-rejected", Tag: "ledger",
+func (h *Handlers) rejectedRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/rejected", ID: "list-rejected", Tag: "ledger",
 		Summary: "List the account's latest rejected events from every live node; nodes keep a few in memory", Reach: api.OfAccount, Needs: "ledger:read"},
 		func(ctx context.Context, in *listRejectedInput) (*api.Response[client.RejectedEvents], error) {
-			if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+			if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
-			return a.listRejected(ctx, in.Account, in.Code, in.Limit), nil
+			return h.listRejected(ctx, in.Account, in.Code, in.Limit), nil
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/rejected", ID: "list-rejected-without-account", Tag: "ledger",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/rejected", ID: "list-rejected-without-account", Tag: "ledger",
 		Summary: "List the latest rejected events that name an unknown account, from every live node", Reach: api.OfAll},
 		func(ctx context.Context, in *listUnclaimedInput) (*api.Response[client.RejectedEvents], error) {
-			return a.listRejected(ctx, "", in.Code, in.Limit), nil
+			return h.listRejected(ctx, "", in.Code, in.Limit), nil
 		})
 }
 
@@ -44,16 +44,16 @@ type listUnclaimedInput struct {
 }
 
 // listRejected merges the answers of the nodes. only selects a code; "": all.
-func (a *Handlers) listRejected(ctx context.Context, account, only string, limit int) *api.Response[client.RejectedEvents] {
+func (h *Handlers) listRejected(ctx context.Context, account, only string, limit int) *api.Response[client.RejectedEvents] {
 	var names api.Nodes
-	index, _ := a.View(func(v *fsm.View) error {
+	index, _ := h.View(func(v *fsm.View) error {
 		names = api.NodesOf(v)
 		return nil
 	})
 	ctx, cancel := context.WithTimeout(ctx, rejectedWait)
 	defer cancel()
 	out := client.RejectedEvents{Items: []client.RejectedEvent{}, Codes: map[string]int64{}, Nodes: []client.RejectingNode{}}
-	for _, n := range a.rejected(ctx, account) {
+	for _, n := range h.rejected(ctx, account) {
 		node := client.RejectingNode{Node: names.Name(n.Node)}
 		if !n.Silent {
 			since := api.Moment(n.Since)

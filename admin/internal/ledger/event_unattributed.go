@@ -10,9 +10,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) unattributedRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/unattributed", ID: "sum-unattributed", Tag: "ledger",
-		Summary: "Count and sum unattributed events, by the unknown entities that they named", Reach: api.OfAccount, Needs: "ledger:read"}, a.sumUnattributed)
+func (h *Handlers) unattributedRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/unattributed", ID: "sum-unattributed", Tag: "ledger",
+		Summary: "Count and sum unattributed events, by the unknown entities that they named", Reach: api.OfAccount, Needs: "ledger:read"}, h.sumUnattributed)
 }
 
 type sumUnattributedInput struct {
@@ -22,7 +22,7 @@ type sumUnattributedInput struct {
 	After   string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
 }
 
-func (a *Handlers) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*api.Response[client.Unattributed], error) {
+func (h *Handlers) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*api.Response[client.Unattributed], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -31,11 +31,11 @@ func (a *Handlers) sumUnattributed(_ context.Context, in *sumUnattributedInput) 
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.Machine().Unattributed(in.Account, from, to, after)
+	page, err := h.Machine().Unattributed(in.Account, from, to, after)
 	if err != nil {
 		return nil, err
 	}

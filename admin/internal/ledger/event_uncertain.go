@@ -16,11 +16,11 @@ const (
 	maxUncertainPages = 10                 // of accounts, in the summary of the cluster
 )
 
-func (a *Handlers) uncertainRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/uncertain", ID: "sum-uncertain", Tag: "ledger",
-		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: api.OfAccount, Needs: "ledger:read"}, a.sumUncertain)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/uncertain", ID: "sum-all-uncertain", Tag: "ledger",
-		Summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", Reach: api.OfAll}, a.sumAllUncertain)
+func (h *Handlers) uncertainRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/uncertain", ID: "sum-uncertain", Tag: "ledger",
+		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: api.OfAccount, Needs: "ledger:read"}, h.sumUncertain)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/uncertain", ID: "sum-all-uncertain", Tag: "ledger",
+		Summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", Reach: api.OfAll}, h.sumAllUncertain)
 }
 
 type sumUncertainInput struct {
@@ -32,27 +32,27 @@ type sumAllUncertainInput struct {
 	From time.Time `query:"from" doc:"only events at or after this time; default: 7 days ago"`
 }
 
-func (a *Handlers) sumUncertain(_ context.Context, in *sumUncertainInput) (*api.Response[client.Uncertain], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) sumUncertain(_ context.Context, in *sumUncertainInput) (*api.Response[client.Uncertain], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	var d fsm.Doubts
 	from := uncertainSince(in.From)
-	if err := a.Machine().AddDoubts(&d, in.Account, from); err != nil {
+	if err := h.Machine().AddDoubts(&d, in.Account, from); err != nil {
 		return nil, err
 	}
 	return &api.Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
 }
 
-func (a *Handlers) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*api.Response[client.Uncertain], error) {
+func (h *Handlers) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput) (*api.Response[client.Uncertain], error) {
 	var d fsm.Doubts
-	index, from, after := a.Applied(), uncertainSince(in.From), ""
+	index, from, after := h.Applied(), uncertainSince(in.From), ""
 	for page := 0; page < maxUncertainPages && !d.Truncated && (page == 0 || after != ""); page++ {
-		accounts, next, err := a.Machine().ListAccounts(after, fsm.MaxPage)
+		accounts, next, err := h.Machine().ListAccounts(after, fsm.MaxPage)
 		for i := 0; i < len(accounts) && err == nil; i++ {
 			if err = ctx.Err(); err == nil {
-				err = a.Machine().AddDoubts(&d, accounts[i].ID, from)
+				err = h.Machine().AddDoubts(&d, accounts[i].ID, from)
 			}
 		}
 		if after = next; err != nil {

@@ -22,22 +22,22 @@ import (
 // lines, and a narrow filter may match none of them.
 const MaxLedgerReads = 16
 
-func (a *Handlers) ledgerRoutes() {
+func (h *Handlers) ledgerRoutes() {
 	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger", ID: "list-ledger", Tag: "ledger",
 		Summary: "The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match",
 		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Own: people.KeyOwn}
-	op := a.Operation(&rt)
+	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content: map[string]*huma.MediaType{
-			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.LedgerLine]](a.API)},
-			api.TypeNDJSON: {Schema: api.SchemaOf[client.LedgerLine](a.API)},
+			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.LedgerLine]](h.API)},
+			api.TypeNDJSON: {Schema: api.SchemaOf[client.LedgerLine](h.API)},
 			api.TypeCSV:    {Schema: &huma.Schema{Type: huma.TypeString}},
 		},
 	}
-	api.Register(a.API, &rt, op, a.listLedger)
-	a.segmentRoutes()
-	a.writeOffRoutes()
+	api.Register(h.API, &rt, op, h.listLedger)
+	h.segmentRoutes()
+	h.writeOffRoutes()
 }
 
 type listLedgerInput struct {
@@ -77,7 +77,7 @@ func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 	return f, err
 }
 
-func (a *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.Stream, error) {
+func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.Stream, error) {
 	filter, err := in.filter()
 	if err != nil {
 		return nil, err
@@ -88,29 +88,29 @@ func (a *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 	}
 	var names lineNames
 	var writtenOff []fsm.WriteOff
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		names, writtenOff = lineNames{Nodes: api.NodesOf(v)}, v.WriteOffs(in.Account, &filter)
 		return api.MustHaveAccount(v, in.Account)
 	})
 	if err != nil {
 		return nil, err
 	}
-	names.people = a.Machine().Names(in.Account)
+	names.people = h.Machine().Names(in.Account)
 	if contentType := streamType(in.Accept); contentType != "" {
-		if err := a.NoteExport(ctx, "ledger.export", in.Account, contentType); err != nil {
+		if err := h.NoteExport(ctx, "ledger.export", in.Account, contentType); err != nil {
 			return nil, err
 		}
-		export, err := a.streamLedger(in, filter, after, names, contentType, index)
+		export, err := h.streamLedger(in, filter, after, names, contentType, index)
 		return statingWriteOffs(export, writtenOff), err
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
 	for range MaxLedgerReads {
 		var lines []fsm.Line
-		lines, after, err = a.Machine().ListLedger(in.Account, filter, after, in.Limit-len(list.Items))
+		lines, after, err = h.Machine().ListLedger(in.Account, filter, after, in.Limit-len(list.Items))
 		if err != nil {
 			return nil, err
 		}
-		names.nameCharged(a.Machine(), lines)
+		names.nameCharged(h.Machine(), lines)
 		for i := range lines {
 			list.Items = append(list.Items, wireLine(&lines[i], &names))
 		}

@@ -16,12 +16,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) adjustmentRoutes() {
+func (h *Handlers) adjustmentRoutes() {
 	const path = "/v1/accounts/{account}/adjustments"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "adjust-event", Tag: "ledger",
-		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: api.OfAccount, Needs: "ledger:correct"}, a.adjust)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
-		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: api.OfAccount, Needs: "ledger:correct"}, a.repriceEvents)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "adjust-event", Tag: "ledger",
+		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: api.OfAccount, Needs: "ledger:correct"}, h.adjust)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
+		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: api.OfAccount, Needs: "ledger:correct"}, h.repriceEvents)
 }
 
 type adjustInput struct {
@@ -29,28 +29,28 @@ type adjustInput struct {
 	Body    client.Adjustment
 }
 
-func (a *Handlers) adjust(ctx context.Context, in *adjustInput) (*api.Response[client.Adjustment], error) {
+func (h *Handlers) adjust(ctx context.Context, in *adjustInput) (*api.Response[client.Adjustment], error) {
 	x := &in.Body
 	if x.ID == "" {
 		x.ID = "adj_" + ulid.Make().String()
 	}
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	if a.repeated(in.Account, x) {
-		return a.adjusted(in.Account, x, fsm.Correction{ID: x.ID})
+	if h.repeated(in.Account, x) {
+		return h.adjusted(in.Account, x, fsm.Correction{ID: x.ID})
 	}
-	c, err := a.correction(in.Account, x)
+	c, err := h.correction(in.Account, x)
 	if err != nil {
 		return nil, err
 	}
 	if x.DryRun {
-		return a.adjusted(in.Account, x, c)
+		return h.adjusted(in.Account, x, c)
 	}
-	if err := a.Propose(ctx, fsm.Correct{Account: in.Account, Items: []fsm.Correction{c}}); err != nil {
+	if err := h.Propose(ctx, fsm.Correct{Account: in.Account, Items: []fsm.Correction{c}}); err != nil {
 		return nil, withoutPrefix(err, "items[0].")
 	}
-	return a.adjusted(in.Account, x, c)
+	return h.adjusted(in.Account, x, c)
 }
 
 // withoutPrefix renames the fields of a rejection to those in the body of one adjustment.
@@ -71,16 +71,16 @@ func withoutPrefix(err error, prefix string) error {
 // repeated reports whether an adjustment is a repricing that was made before. The state machine
 // recognizes other repeats by their content, but that of a repricing depends on when it is
 // computed.
-func (a *Handlers) repeated(account string, x *client.Adjustment) bool {
+func (h *Handlers) repeated(account string, x *client.Adjustment) bool {
 	if x.Kind != fsm.KindReprice || x.DryRun {
 		return false
 	}
-	line, err := a.Machine().Correction(account, x.ID)
+	line, err := h.Machine().Correction(account, x.ID)
 	return err == nil && line.Kind == fsm.KindReprice && line.Event.ID == x.EventID
 }
 
 // correction converts an adjustment for the state machine.
-func (a *Handlers) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
+func (h *Handlers) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
@@ -95,7 +95,7 @@ func (a *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 	if len(x.Usage) > 0 {
 		return c, api.InvalidField("usage", "is not allowed with reprice, which computes usd")
 	}
-	r, err := a.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
+	r, err := h.Machine().RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {
 		return c, err
 	}
@@ -106,9 +106,9 @@ func (a *Handlers) correction(account string, x *client.Adjustment) (fsm.Correct
 }
 
 // adjusted answers with what the event counts as. In a dry run, that includes the correction.
-func (a *Handlers) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*api.Response[client.Adjustment], error) {
-	out := &api.Response[client.Adjustment]{Index: a.Applied(), Body: *x}
-	_, counts, void, err := a.Machine().CorrectedLine(account, x.EventID, x.EventSeq)
+func (h *Handlers) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*api.Response[client.Adjustment], error) {
+	out := &api.Response[client.Adjustment]{Index: h.Applied(), Body: *x}
+	_, counts, void, err := h.Machine().CorrectedLine(account, x.EventID, x.EventSeq)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (a *Handlers) adjusted(account string, x *client.Adjustment, c fsm.Correcti
 	}
 	if !x.DryRun {
 		out.Body.CountsAs = after
-		line, err := a.Machine().Correction(account, c.ID)
+		line, err := h.Machine().Correction(account, c.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +149,7 @@ type repriceInput struct {
 
 // repriceEvents reprices one page of the ledger, oldest first. It proposes all changes of the page
 // as one command, all or none.
-func (a *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Response[client.Repriced], error) {
+func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Response[client.Repriced], error) {
 	q := &in.Body
 	var from, to time.Time
 	if q.From != nil {
@@ -167,10 +167,10 @@ func (a *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	lines, next, err := a.Machine().ListLedger(in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
+	lines, next, err := h.Machine().ListLedger(in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +181,7 @@ func (a *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 		if lines[i].Kind != fsm.KindUsage {
 			continue
 		}
-		r, err := a.repriceLine(ctx, &lines[i], q.PriceVersion)
+		r, err := h.repriceLine(ctx, &lines[i], q.PriceVersion)
 		if err != nil {
 			return nil, err
 		}
@@ -193,20 +193,20 @@ func (a *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 		todo = append(todo, r.Correction("rpr_"+job+"_"+api.SeqCursor(lines[i].Seq), q.Reason))
 	}
 	if len(todo) > 0 && !q.DryRun {
-		if err := a.Propose(ctx, fsm.Correct{Account: in.Account, Items: todo}); err != nil {
+		if err := h.Propose(ctx, fsm.Correct{Account: in.Account, Items: todo}); err != nil {
 			return nil, err
 		}
 	}
-	out.Index = a.Applied()
+	out.Index = h.Applied()
 	return out, nil
 }
 
 // repriceLine names the line, because its ID may have been used again. Below cluster version 6 a correction cannot, so
 // there only a line that the ID does not lead to is named, and the cluster then asks for the upgrade.
-func (a *Handlers) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
+func (h *Handlers) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
 	e, seq := &l.Event, l.Seq
-	if a.Machine().Version() < fsm.Version6 {
-		byID, err := a.Machine().EventLine(ctx, e.Account, e.ID)
+	if h.Machine().Version() < fsm.Version6 {
+		byID, err := h.Machine().EventLine(ctx, e.Account, e.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -214,7 +214,7 @@ func (a *Handlers) repriceLine(ctx context.Context, l *fsm.Line, version uint64)
 			seq = 0
 		}
 	}
-	return a.Machine().RepriceLine(e.Account, e.ID, seq, version)
+	return h.Machine().RepriceLine(e.Account, e.ID, seq, version)
 }
 
 // repriceDefault is how many lines one call looks at by default.

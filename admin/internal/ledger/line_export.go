@@ -21,16 +21,16 @@ type lineWriter interface {
 }
 
 // streamLedger answers with every matching line.
-func (a *Handlers) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
-	return a.StreamPages(contentType, index, func(w io.Writer) func() (bool, error) {
+func (h *Handlers) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
+	return h.StreamPages(contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
 		if contentType == api.TypeCSV {
 			c := newCSVWriter(w, names.people.Used())
 			c.inert, out = in.Spreadsheet, c
 		}
 		return func() (bool, error) {
-			lines, next, err := a.Machine().ListLedger(in.Account, filter, after, api.StreamPage)
-			names.nameCharged(a.Machine(), lines)
+			lines, next, err := h.Machine().ListLedger(in.Account, filter, after, api.StreamPage)
+			names.nameCharged(h.Machine(), lines)
 			for i := range lines {
 				if err == nil {
 					line := wireLine(&lines[i], &names)

@@ -23,9 +23,9 @@ const maxBillDifferences = 1_000
 // maxBillBytes bounds what an uploaded bill unpacks to.
 const maxBillBytes = 32 << 20
 
-func (a *Handlers) reconciliationRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/reconciliations", ID: "reconcile", Tag: "ledger", Reads: true,
-		Summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", Reach: api.OfAccount, Needs: "ledger:read"}, a.reconcile)
+func (h *Handlers) reconciliationRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/reconciliations", ID: "reconcile", Tag: "ledger", Reads: true,
+		Summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", Reach: api.OfAccount, Needs: "ledger:read"}, h.reconcile)
 }
 
 type reconcileInput struct {
@@ -41,13 +41,13 @@ type billComparison struct {
 	decimals map[string]int // of the capabilities that the bill has
 }
 
-func (a *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Response[client.Reconciliation], error) {
-	release, err := a.BeginReading("reconciliations")
+func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Response[client.Reconciliation], error) {
+	release, err := h.BeginReading("reconciliations")
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	zone, index, err := a.AccountZone(in.Account)
+	zone, index, err := h.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (a *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 		return nil, err
 	}
 	c.read.Units = func(id string) (_ int, err error) {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			if known := v.Capability(id); known != nil {
 				c.decimals[id] = int(known.Decimals)
 			} else {
@@ -76,7 +76,7 @@ func (a *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 	if err != nil {
 		return nil, api.InvalidField(field, "cannot be read: %v", err)
 	}
-	if err := a.addLedger(ctx, c, in.Account, zone); err != nil {
+	if err := h.addLedger(ctx, c, in.Account, zone); err != nil {
 		return nil, err
 	}
 	return &api.Response[client.Reconciliation]{Index: index, Body: c.wire(read)}, nil
@@ -126,7 +126,7 @@ const maxSplitHours = 40
 
 // addLedger adds our side, hour by hour. If a day of the provider begins within an hour of the
 // account, that hour is added minute by minute.
-func (a *Handlers) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
+func (h *Handlers) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
 	from, to, ok := c.sheet.Span()
 	if !ok {
 		return api.InvalidField("csv", "has no rows")
@@ -135,7 +135,7 @@ func (a *Handlers) addLedger(ctx context.Context, c *billComparison, account, zo
 	from, _ = hours.Period(from)
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
 	split, splits := int64(0), 0 // start of the hour that was split last, and how many were
-	return UsageSource(report.Stored(ctx, a.Machine(), account)).Each(ctx, []UsageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
+	return UsageSource(report.Stored(ctx, h.Machine(), account)).Each(ctx, []UsageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
 		start, end := hours.Period(row.Bucket)
 		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
 			return c.add(row)
@@ -146,7 +146,7 @@ func (a *Handlers) addLedger(ctx context.Context, c *billComparison, account, zo
 		if split, splits = start, splits+1; splits > maxSplitHours {
 			return api.InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
 		}
-		minutes := UsageSource(a.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
+		minutes := UsageSource(h.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
 		return minutes.Each(ctx, []UsageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
 	})
 }

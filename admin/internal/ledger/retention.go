@@ -10,22 +10,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) retentionRoutes() {
+func (h *Handlers) retentionRoutes() {
 	const path = "/v1/accounts/{account}/retention"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-retention", Tag: "ledger",
-		Summary: "Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk", Reach: api.OfAccount, Needs: "ledger:read"}, a.getRetention)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-retention", Tag: "ledger",
-		Summary: "Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement", Reach: api.OfAccount, Needs: "ledger:write"}, a.putRetention)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/exported", ID: "mark-exported", Tag: "ledger",
-		Summary: "Acknowledge that all lines up to one have been copied elsewhere", Reach: api.OfAccount, Needs: "ledger:write"}, a.markExported)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-retention", Tag: "ledger",
+		Summary: "Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk", Reach: api.OfAccount, Needs: "ledger:read"}, h.getRetention)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-retention", Tag: "ledger",
+		Summary: "Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement", Reach: api.OfAccount, Needs: "ledger:write"}, h.putRetention)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/exported", ID: "mark-exported", Tag: "ledger",
+		Summary: "Acknowledge that all lines up to one have been copied elsewhere", Reach: api.OfAccount, Needs: "ledger:write"}, h.markExported)
 }
 
 type retentionInput struct {
 	Account string `path:"account"`
 }
 
-func (a *Handlers) getRetention(_ context.Context, in *retentionInput) (*api.Response[client.Retention], error) {
-	return a.retention(in.Account)
+func (h *Handlers) getRetention(_ context.Context, in *retentionInput) (*api.Response[client.Retention], error) {
+	return h.retention(in.Account)
 }
 
 type putRetentionInput struct {
@@ -33,17 +33,17 @@ type putRetentionInput struct {
 	Body    client.Retention
 }
 
-func (a *Handlers) putRetention(ctx context.Context, in *putRetentionInput) (*api.Response[client.Retention], error) {
+func (h *Handlers) putRetention(ctx context.Context, in *putRetentionInput) (*api.Response[client.Retention], error) {
 	r := fsm.Retention{RequireExport: in.Body.RequireExport}
 	if in.Body.Days != nil {
 		if r.Days = *in.Body.Days; r.Days == 0 {
 			return nil, api.InvalidField("days", "must be null to keep lines forever, or %d to %d", fsm.MinRetentionDays, fsm.MaxRetentionDays)
 		}
 	}
-	if err := a.Propose(ctx, fsm.SetRetention{Account: in.Account, Retention: r}); err != nil {
+	if err := h.Propose(ctx, fsm.SetRetention{Account: in.Account, Retention: r}); err != nil {
 		return nil, err
 	}
-	return a.retention(in.Account)
+	return h.retention(in.Account)
 }
 
 type markExportedInput struct {
@@ -51,7 +51,7 @@ type markExportedInput struct {
 	Body    client.ExportMark
 }
 
-func (a *Handlers) markExported(ctx context.Context, in *markExportedInput) (*api.Response[client.Retention], error) {
+func (h *Handlers) markExported(ctx context.Context, in *markExportedInput) (*api.Response[client.Retention], error) {
 	c := fsm.MarkExported{Account: in.Account, Through: in.Body.ThroughSeq}
 	if in.Body.Hash != nil {
 		hash, err := hex.DecodeString(*in.Body.Hash)
@@ -60,23 +60,23 @@ func (a *Handlers) markExported(ctx context.Context, in *markExportedInput) (*ap
 		}
 		copy(c.Hash[:], hash)
 	}
-	if err := a.Propose(ctx, c); err != nil {
+	if err := h.Propose(ctx, c); err != nil {
 		return nil, err
 	}
-	return a.retention(in.Account)
+	return h.retention(in.Account)
 }
 
 // retention reads the present state.
-func (a *Handlers) retention(account string) (*api.Response[client.Retention], error) {
+func (h *Handlers) retention(account string) (*api.Response[client.Retention], error) {
 	var s fsm.RetentionState
-	index, err := a.View(func(v *fsm.View) (err error) {
+	index, err := h.View(func(v *fsm.View) (err error) {
 		s, err = v.Retention(account)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	disk, err := a.Machine().LedgerDisk(account)
+	disk, err := h.Machine().LedgerDisk(account)
 	if err != nil {
 		return nil, err
 	}

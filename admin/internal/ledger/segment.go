@@ -10,9 +10,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) segmentRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/segments", ID: "list-ledger-segments", Tag: "ledger",
-		Summary: "The files that hold the account's sealed ledger lines, oldest first", Reach: api.OfAccount, Needs: "ledger:read"}, a.listSegments)
+func (h *Handlers) segmentRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/segments", ID: "list-ledger-segments", Tag: "ledger",
+		Summary: "The files that hold the account's sealed ledger lines, oldest first", Reach: api.OfAccount, Needs: "ledger:read"}, h.listSegments)
 }
 
 type listSegmentsInput struct {
@@ -21,18 +21,18 @@ type listSegmentsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listSegments(_ context.Context, in *listSegmentsInput) (*api.Response[client.List[client.LedgerSegment]], error) {
+func (h *Handlers) listSegments(_ context.Context, in *listSegmentsInput) (*api.Response[client.List[client.LedgerSegment]], error) {
 	after, err := api.SeqAfter(in.After)
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	segments, next, err := a.Machine().ListSegments(in.Account, after, in.Limit)
+	segments, next, err := h.Machine().ListSegments(in.Account, after, in.Limit)
 	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: api.OrNull(api.SeqCursor(next))}
-	mark := a.Cluster().Status().Segments.Mark
+	mark := h.Cluster().Status().Segments.Mark
 	for i := range segments {
 		s := &segments[i]
 		list.Items = append(list.Items, client.LedgerSegment{

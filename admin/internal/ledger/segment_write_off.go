@@ -19,16 +19,16 @@ const (
 	maxHeaderRanges  = 64 // more end in ",..."
 )
 
-func (a *Handlers) writeOffRoutes() {
+func (h *Handlers) writeOffRoutes() {
 	const path = "/v1/accounts/{account}/ledger/write-offs"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-write-offs", Tag: "ledger",
-		Summary: "The account's lost ledger lines that were written off, oldest first", Reach: api.OfAccount, Needs: "ledger:read"}, a.listWriteOffs)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "write-off-segment", Tag: "ledger",
-		Summary: "Accept that a segment is permanently lost; needs an owner's permissions", Reach: api.OfAccount, Needs: "ledger:write"}, a.writeOffSegment)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/write-offs", ID: "write-off-cluster-segment", Tag: "cluster",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-write-offs", Tag: "ledger",
+		Summary: "The account's lost ledger lines that were written off, oldest first", Reach: api.OfAccount, Needs: "ledger:read"}, h.listWriteOffs)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "write-off-segment", Tag: "ledger",
+		Summary: "Accept that a segment is permanently lost; needs an owner's permissions", Reach: api.OfAccount, Needs: "ledger:write"}, h.writeOffSegment)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/write-offs", ID: "write-off-cluster-segment", Tag: "cluster",
 		Summary: "Accept that a file of old sums or audit entries is permanently lost", Reach: api.OfAll},
 		func(ctx context.Context, in *struct{ Body client.WriteOffRequest }) (*api.Done, error) {
-			return a.writeOff(ctx, segment.Rows, &in.Body)
+			return h.writeOff(ctx, segment.Rows, &in.Body)
 		})
 }
 
@@ -36,9 +36,9 @@ type listWriteOffsInput struct {
 	Account string `path:"account"`
 }
 
-func (a *Handlers) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*api.Response[client.List[client.WriteOff]], error) {
+func (h *Handlers) listWriteOffs(_ context.Context, in *listWriteOffsInput) (*api.Response[client.List[client.WriteOff]], error) {
 	list := client.List[client.WriteOff]{Items: []client.WriteOff{}}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		list.Items = append(list.Items, wireWriteOffs(v.WriteOffs(in.Account, &fsm.LedgerFilter{}))...)
 		return api.MustHaveAccount(v, in.Account)
 	})
@@ -50,8 +50,8 @@ type writeOffInput struct {
 	Body    client.WriteOffRequest
 }
 
-func (a *Handlers) writeOffSegment(ctx context.Context, in *writeOffInput) (*api.Done, error) {
-	_, err := a.View(func(v *fsm.View) error {
+func (h *Handlers) writeOffSegment(ctx context.Context, in *writeOffInput) (*api.Done, error) {
+	_, err := h.View(func(v *fsm.View) error {
 		if who := api.Caller(ctx); who.Token() == nil && !people.Of(v).Rules(v, who.In(in.Account)) { // the guard has judged a token's role
 			return api.Forbidden("a write-off cannot be undone, so it needs an owner's permissions")
 		}
@@ -60,29 +60,29 @@ func (a *Handlers) writeOffSegment(ctx context.Context, in *writeOffInput) (*api
 	if err != nil {
 		return nil, err
 	}
-	return a.writeOff(ctx, in.Account, &in.Body)
+	return h.writeOff(ctx, in.Account, &in.Body)
 }
 
 // writeOff first asks every node and the archive for the file, so that no line that exists is written off.
-func (a *Handlers) writeOff(ctx context.Context, account string, r *client.WriteOffRequest) (*api.Done, error) {
-	s, err := a.Machine().SegmentNamed(account, r.Segment)
+func (h *Handlers) writeOff(ctx context.Context, account string, r *client.WriteOffRequest) (*api.Done, error) {
+	s, err := h.Machine().SegmentNamed(account, r.Segment)
 	if err == nil && !s.WrittenOff {
-		err = a.confirmLost(ctx, &s.File)
+		err = h.confirmLost(ctx, &s.File)
 	}
 	if err == nil {
-		err = a.Propose(ctx, fsm.WriteOffSegment{File: s.File, Reason: r.Reason})
+		err = h.Propose(ctx, fsm.WriteOffSegment{File: s.File, Reason: r.Reason})
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
-	if err := a.Machine().ConfirmLost(ctx, f); err != nil {
+func (h *Handlers) confirmLost(ctx context.Context, f *segment.File) error {
+	if err := h.Machine().ConfirmLost(ctx, f); err != nil {
 		return err
 	}
-	_, err := a.View(func(v *fsm.View) error {
+	_, err := h.View(func(v *fsm.View) error {
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 && (n.Dead || n.Drained) {
 				return &fsm.Error{Code: fsm.CodeConflict, Message: "a node is down, and may have the segment: an operator must start it or remove it first"}

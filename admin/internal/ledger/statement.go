@@ -39,17 +39,17 @@ const (
 	statementBuffer = 64 << 10
 )
 
-func (a *Handlers) statementRoutes() {
+func (h *Handlers) statementRoutes() {
 	const path = "/v1/accounts/{account}/statements"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-statements", Tag: "statements",
-		Summary: "The account's finalized statements, latest first, without their rows", Reach: api.OfAccount, Needs: "statement:read"}, a.listStatements)
-	handleStatement(a, api.Route{Method: http.MethodPost, Path: path, ID: "finalize-statement", Tag: "statements",
-		Summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", Reach: api.OfAccount, Needs: "statement:finalize"}, a.drafts, a.finalizeStatement)
-	handleStatement(a, api.Route{Method: http.MethodGet, Path: path + "/preview", ID: "preview-statement", Tag: "statements",
-		Summary: "Preview a statement for a month or any range, without finalizing it", Reach: api.OfAccount, Needs: "statement:read", At: "query.entity"}, a.drafts, a.previewStatement)
-	handleStatement(a, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-statement", Tag: "statements",
-		Summary: "A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF", Reach: api.OfAccount, Needs: "statement:read", At: "query.entity"}, nil, a.getStatement)
-	a.buyerRoutes()
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-statements", Tag: "statements",
+		Summary: "The account's finalized statements, latest first, without their rows", Reach: api.OfAccount, Needs: "statement:read"}, h.listStatements)
+	handleStatement(h, api.Route{Method: http.MethodPost, Path: path, ID: "finalize-statement", Tag: "statements",
+		Summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", Reach: api.OfAccount, Needs: "statement:finalize"}, h.drafts, h.finalizeStatement)
+	handleStatement(h, api.Route{Method: http.MethodGet, Path: path + "/preview", ID: "preview-statement", Tag: "statements",
+		Summary: "Preview a statement for a month or any range, without finalizing it", Reach: api.OfAccount, Needs: "statement:read", At: "query.entity"}, h.drafts, h.previewStatement)
+	handleStatement(h, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-statement", Tag: "statements",
+		Summary: "A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF", Reach: api.OfAccount, Needs: "statement:read", At: "query.entity"}, nil, h.getStatement)
+	h.buyerRoutes()
 }
 
 // statementFormats has the formats by their names in ?format=.
@@ -91,9 +91,9 @@ type stated struct {
 
 // handleStatement registers a route that answers with a statement. It may take longer than other
 // answers. If places is not nil, it takes one of them while the statement is made.
-func handleStatement[I any](a *Handlers, rt api.Route, places chan struct{}, f func(context.Context, *I) (*stated, error)) {
-	op := a.Operation(&rt)
-	ok := &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{api.TypeJSON: {Schema: api.SchemaOf[client.Statement](a.API)}}}
+func handleStatement[I any](h *Handlers, rt api.Route, places chan struct{}, f func(context.Context, *I) (*stated, error)) {
+	op := h.Operation(&rt)
+	ok := &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{api.TypeJSON: {Schema: api.SchemaOf[client.Statement](h.API)}}}
 	if !rt.Writes() {
 		for _, kind := range []string{api.TypeCSV, "text/html", "application/pdf"} {
 			ok.Content[kind] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
@@ -101,15 +101,15 @@ func handleStatement[I any](a *Handlers, rt api.Route, places chan struct{}, f f
 		for _, status := range []int{http.StatusConflict, http.StatusRequestEntityTooLarge} {
 			op.Responses[strconv.Itoa(status)] = &huma.Response{
 				Description: http.StatusText(status),
-				Content:     map[string]*huma.MediaType{api.ProblemContentType: {Schema: api.SchemaOf[client.Problem](a.API)}},
+				Content:     map[string]*huma.MediaType{api.ProblemContentType: {Schema: api.SchemaOf[client.Problem](h.API)}},
 			}
 		}
 	}
 	op.Responses["200"] = ok
-	api.Register(a.API, &rt, op, func(ctx context.Context, in *I) (*api.Stream, error) {
+	api.Register(h.API, &rt, op, func(ctx context.Context, in *I) (*api.Stream, error) {
 		return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
-			if err := a.state(ctx, w, places, func(ctx context.Context) (*stated, error) { return f(ctx, in) }); err != nil {
-				a.Refuse(w, r, err)
+			if err := h.state(ctx, w, places, func(ctx context.Context) (*stated, error) { return f(ctx, in) }); err != nil {
+				h.Refuse(w, r, err)
 			}
 		}), nil
 	})
@@ -117,15 +117,15 @@ func handleStatement[I any](a *Handlers, rt api.Route, places chan struct{}, f f
 
 // state makes a statement and sends it. It returns an error only before the first byte. After that,
 // a broken answer is cut off, so that its reader does not take the part for the whole.
-func (a *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan struct{}, f func(context.Context) (*stated, error)) error {
+func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan struct{}, f func(context.Context) (*stated, error)) error {
 	select {
-	case a.statements <- struct{}{}:
-		defer func() { <-a.statements }()
+	case h.statements <- struct{}{}:
+		defer func() { <-h.statements }()
 	default:
 		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already generating or sending %d statements", maxStatements)
 	}
 	rc := http.NewResponseController(w)
-	s, err := a.made(ctx, rc, places, f)
+	s, err := h.made(ctx, rc, places, f)
 	if err != nil {
 		return err
 	}
@@ -137,12 +137,12 @@ func (a *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	if s.format == formatFOCUS {
 		format.write = s.days.FOCUS
 	}
-	h := w.Header()
-	h.Set("Content-Type", format.contentType)
-	h.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+extension(s.format)+`"`)
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
-	h.Set(api.HeaderIndex, strconv.FormatUint(s.index, 10))
-	wire := a.wireStatement(s.Statement)
+	header := w.Header()
+	header.Set("Content-Type", format.contentType)
+	header.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+extension(s.format)+`"`)
+	header.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
+	header.Set(api.HeaderIndex, strconv.FormatUint(s.index, 10))
+	wire := h.wireStatement(s.Statement)
 	paced := api.NewPacedWriter(w)
 	out := bufio.NewWriterSize(paced, statementBuffer)
 	if err = format.write(out, &wire, zone); err == nil {
@@ -152,15 +152,15 @@ func (a *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	case err == nil:
 		return nil
 	case !paced.Begun():
-		h.Del("Content-Disposition")
+		header.Del("Content-Disposition")
 		return err
 	}
-	a.Log().Info("statement cut off", "request", h.Get(api.HeaderRequestID), "err", err)
+	h.Log().Info("statement cut off", "request", header.Get(api.HeaderRequestID), "err", err)
 	panic(http.ErrAbortHandler)
 }
 
 // made makes a statement. It holds one of the places meanwhile.
-func (a *Handlers) made(ctx context.Context, rc *http.ResponseController, places chan struct{}, f func(context.Context) (*stated, error)) (*stated, error) {
+func (h *Handlers) made(ctx context.Context, rc *http.ResponseController, places chan struct{}, f func(context.Context) (*stated, error)) (*stated, error) {
 	release, err := takePlace(places)
 	if err != nil {
 		return nil, err
@@ -191,16 +191,16 @@ type listStatementsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listStatements(_ context.Context, in *listStatementsInput) (*api.Response[client.List[client.StatementHead]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) listStatements(_ context.Context, in *listStatementsInput) (*api.Response[client.List[client.StatementHead]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	heads, next, err := a.Machine().ListStatements(in.Account, in.After, in.Limit)
+	heads, next, err := h.Machine().ListStatements(in.Account, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &api.Response[client.List[client.StatementHead]]{Index: index, Body: api.ListOf(heads, next, a.wireStatementHead)}, nil
+	return &api.Response[client.List[client.StatementHead]]{Index: index, Body: api.ListOf(heads, next, h.wireStatementHead)}, nil
 }
 
 type getStatementInput struct {
@@ -211,16 +211,16 @@ type getStatementInput struct {
 	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
 }
 
-func (a *Handlers) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.finalStatement(ctx, in.Account, in.ID, in.Entity, a.drafts)
+	s, err := h.finalStatement(ctx, in.Account, in.ID, in.Entity, h.drafts)
 	if err != nil {
 		return nil, err
 	}
-	return a.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, a.drafts)
+	return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, h.drafts)
 }
 
 type previewStatementInput struct {
@@ -283,29 +283,29 @@ func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	return q, err
 }
 
-func (a *Handlers) previewStatement(ctx context.Context, in *previewStatementInput) (*stated, error) {
+func (h *Handlers) previewStatement(ctx context.Context, in *previewStatementInput) (*stated, error) {
 	q, err := in.query()
 	if err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	if q.Entity != "" && q.Month != "" && q.Layout == nil { // those who read only a part cannot list which months are final
-		s, err := a.finalStatement(ctx, in.Account, q.Month, q.Entity, nil)
+		s, err := h.finalStatement(ctx, in.Account, q.Month, q.Entity, nil)
 		if err == nil {
-			return a.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, nil)
+			return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, nil)
 		}
 		if p, ok := errors.AsType[*fsm.Error](err); !ok || p.Code != fsm.CodeNotFound {
 			return nil, err
 		}
 	}
-	s, err := report.DraftStatement(ctx, a.Machine(), in.Account, q)
+	s, err := report.DraftStatement(ctx, h.Machine(), in.Account, q)
 	if err != nil {
 		return nil, withoutPrefix(err, "layout.")
 	}
-	return a.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: s.Index}, nil)
+	return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: s.Index}, nil)
 }
 
 type finalizeStatementInput struct {
@@ -313,7 +313,7 @@ type finalizeStatementInput struct {
 	Body    client.FinalizeStatement
 }
 
-func (a *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
+func (h *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementInput) (*stated, error) {
 	x := &in.Body
 	q := fsm.StatementQuery{Month: x.Month, FinalizeAt: api.Now()}
 	if x.Layout != nil {
@@ -323,37 +323,37 @@ func (a *Handlers) finalizeStatement(ctx context.Context, in *finalizeStatementI
 		}
 		q.Layout = &layout
 	}
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
 	if x.Month != "" {
-		if s, err := a.Machine().Statement(in.Account, x.Month); err == nil {
-			return a.finalized(s, x.Number, q.Layout)
+		if s, err := h.Machine().Statement(in.Account, x.Month); err == nil {
+			return h.finalized(s, x.Number, q.Layout)
 		}
 	}
-	draft, err := report.DraftStatement(ctx, a.Machine(), in.Account, q)
+	draft, err := report.DraftStatement(ctx, h.Machine(), in.Account, q)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows, Number: x.Number}); err != nil {
+	if err := h.Propose(ctx, fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows, Number: x.Number}); err != nil {
 		return nil, err
 	}
-	s, err := a.Machine().Statement(in.Account, draft.ID)
+	s, err := h.Machine().Statement(in.Account, draft.ID)
 	if err != nil {
 		return nil, err
 	}
-	return a.finalized(s, x.Number, q.Layout)
+	return h.finalized(s, x.Number, q.Layout)
 }
 
 // finalized answers with an existing statement, unless it differs from what the caller asked for.
-func (a *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
+func (h *Handlers) finalized(s *fsm.Statement, number string, layout *fsm.StatementLayout) (*stated, error) {
 	switch {
 	case number != "" && number != s.Invoice.Number:
 		return nil, api.Conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
 	case layout != nil && *layout != s.Layout:
 		return nil, api.Conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
 	}
-	return &stated{Statement: s, format: "json", index: a.Applied()}, nil
+	return &stated{Statement: s, format: "json", index: h.Applied()}, nil
 }
 
 // domainLayout converts a layout for the store.
@@ -378,7 +378,7 @@ func wireLayout(y fsm.StatementLayout) client.StatementLayout {
 	return out
 }
 
-func (a *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
+func (h *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 	w := client.StatementHead{
 		ID: api.OrNull(s.ID), Account: s.Account, Entity: api.OrNull(s.Entity), EntityName: s.EntityName, Final: s.FinalizedAt != 0, From: api.Moment(s.From), To: api.Moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
 		Previous: api.OrNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
@@ -401,7 +401,7 @@ func (a *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead 
 		}
 	}
 	// A capability's decimals never change, so they can be looked up if nothing was used of it.
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		if c := v.Capability(s.Invoice.Capability); c != nil {
 			w.Invoice.Decimals = int(c.Decimals)
 		}
@@ -412,10 +412,10 @@ func (a *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead 
 	return w
 }
 
-func (a *Handlers) wireStatement(s *fsm.Statement) client.Statement {
-	s = a.Machine().Names(s.Account).Statement(s)
+func (h *Handlers) wireStatement(s *fsm.Statement) client.Statement {
+	s = h.Machine().Names(s.Account).Statement(s)
 	w := client.Statement{
-		StatementHead: a.wireStatementHead(&s.StatementHead),
+		StatementHead: h.wireStatementHead(&s.StatementHead),
 		Usage:         make([]client.StatementUsage, len(s.Usage)),
 		Adjustments:   make([]client.StatementAdjustment, len(s.Adjustments)),
 	}

@@ -13,24 +13,24 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) invoiceRoutes() {
+func (h *Handlers) invoiceRoutes() {
 	const path = "/v1/accounts/{account}/invoice"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-invoice-settings", Tag: "statements",
-		Summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", Reach: api.OfAccount, Needs: "statement:read"}, a.getInvoice)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements",
-		Summary: "Replace the invoice settings; finalized statements do not change", Reach: api.OfAccount, Needs: "statement:write"}, a.putInvoice)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-invoice-settings", Tag: "statements",
+		Summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", Reach: api.OfAccount, Needs: "statement:read"}, h.getInvoice)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-invoice-settings", Tag: "statements",
+		Summary: "Replace the invoice settings; finalized statements do not change", Reach: api.OfAccount, Needs: "statement:write"}, h.putInvoice)
 }
 
 type getInvoiceInput struct {
 	Account string `path:"account"`
 }
 
-func (a *Handlers) getInvoice(_ context.Context, in *getInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) getInvoice(_ context.Context, in *getInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.Machine().InvoiceSettings(in.Account)
+	s, err := h.Machine().InvoiceSettings(in.Account)
 	return &api.Response[client.InvoiceSettings]{Index: index, Body: wireInvoiceSettings(&s)}, err
 }
 
@@ -39,7 +39,7 @@ type putInvoiceInput struct {
 	Body    client.InvoiceSettings
 }
 
-func (a *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
+func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
 	s, err := domainInvoiceSettings(&in.Body)
 	if err != nil {
 		return nil, err
@@ -47,13 +47,13 @@ func (a *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	if _, err := currency.ParseISO(s.Currency); err != nil {
 		return nil, api.InvalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
 	}
-	if err := a.domainRates(in.Account, &in.Body, &s); err != nil {
+	if err := h.domainRates(in.Account, &in.Body, &s); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, fsm.PutInvoice{Account: in.Account, Settings: s}); err != nil {
+	if err := h.Propose(ctx, fsm.PutInvoice{Account: in.Account, Settings: s}); err != nil {
 		return nil, err
 	}
-	return a.getInvoice(ctx, &getInvoiceInput{in.Account})
+	return h.getInvoice(ctx, &getInvoiceInput{in.Account})
 }
 
 // domainInvoiceSettings fills in the fields that a caller may leave out.

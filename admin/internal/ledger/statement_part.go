@@ -11,13 +11,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *Handlers) buyerRoutes() {
+func (h *Handlers) buyerRoutes() {
 	const path = "/v1/accounts/{account}/buyers/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-buyer", Tag: "statements",
-		Summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", Reach: api.OfAccount, Needs: "statement:read", At: "path.id"}, a.getBuyer)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-buyer", Tag: "statements",
+		Summary: "Get whom an entity's part of a statement is addressed to; if it is empty, that is the account's buyer", Reach: api.OfAccount, Needs: "statement:read", At: "path.id"}, h.getBuyer)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-buyer", Tag: "statements",
 		Summary: "Set whom an entity's part of the next statements is addressed to; an empty body clears it. statement:read with member:write is enough, too",
-		Reach:   api.OfAccount, Needs: "statement:write", Or: []people.Permission{"statement:read", "member:write"}, At: "path.id"}, a.putBuyer)
+		Reach:   api.OfAccount, Needs: "statement:write", Or: []people.Permission{"statement:read", "member:write"}, At: "path.id"}, h.putBuyer)
 }
 
 type buyerInput struct {
@@ -25,12 +25,12 @@ type buyerInput struct {
 	ID      string `path:"id" doc:"of an entity, such as an org"`
 }
 
-func (a *Handlers) getBuyer(_ context.Context, in *buyerInput) (*api.Response[client.Party], error) {
-	index, err := a.View(func(v *fsm.View) error { return mustHaveBilled(v, in.Account, in.ID) })
+func (h *Handlers) getBuyer(_ context.Context, in *buyerInput) (*api.Response[client.Party], error) {
+	index, err := h.View(func(v *fsm.View) error { return mustHaveBilled(v, in.Account, in.ID) })
 	if err != nil {
 		return nil, err
 	}
-	settings, err := a.Machine().InvoiceSettings(in.Account)
+	settings, err := h.Machine().InvoiceSettings(in.Account)
 	party, _ := settings.Buyers.Of(in.ID)
 	return &api.Response[client.Party]{Index: index, Body: wireParty(&party)}, err
 }
@@ -41,11 +41,11 @@ type putBuyerInput struct {
 	Body    client.Party
 }
 
-func (a *Handlers) putBuyer(ctx context.Context, in *putBuyerInput) (*api.Response[client.Party], error) {
-	if err := a.Propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: fsm.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
+func (h *Handlers) putBuyer(ctx context.Context, in *putBuyerInput) (*api.Response[client.Party], error) {
+	if err := h.Propose(ctx, fsm.PutBuyer{Account: in.Account, Buyer: fsm.Buyer{Entity: in.ID, Party: domainParty(&in.Body)}}); err != nil {
 		return nil, err
 	}
-	return a.getBuyer(ctx, &buyerInput{in.Account, in.ID})
+	return h.getBuyer(ctx, &buyerInput{in.Account, in.ID})
 }
 
 func mustHaveBilled(v *fsm.View, account, entity string) error {
@@ -60,15 +60,15 @@ func mustHaveBilled(v *fsm.View, account, entity string) error {
 
 // finalStatement returns a final statement, or an entity's part of it. If places is not nil, it takes one of them
 // while it reads lines.
-func (a *Handlers) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
-	whole, err := a.Machine().Statement(account, month)
+func (h *Handlers) finalStatement(ctx context.Context, account, month, entity string, places chan struct{}) (*fsm.Statement, error) {
+	whole, err := h.Machine().Statement(account, month)
 	if err != nil || entity == "" || entity == account {
 		return whole, err
 	}
 	release := func() {}
 	defer func() { release() }()
-	return report.StatementPart(ctx, a.Machine(), whole, entity, func() (err error) {
-		if _, err = a.View(func(v *fsm.View) error { return mustHaveBilled(v, account, entity) }); err == nil {
+	return report.StatementPart(ctx, h.Machine(), whole, entity, func() (err error) {
+		if _, err = h.View(func(v *fsm.View) error { return mustHaveBilled(v, account, entity) }); err == nil {
 			release, err = takePlace(places)
 		}
 		return err
@@ -90,8 +90,8 @@ func takePlace(places chan struct{}) (release func(), err error) {
 
 // BeginReading takes one of the places at which statements are added up, for other work that reads as many lines.
 // work is its name in the plural. release gives the place back.
-func (a *Handlers) BeginReading(work string) (release func(), err error) {
-	if release, err = takePlace(a.drafts); err != nil {
+func (h *Handlers) BeginReading(work string) (release func(), err error) {
+	if release, err = takePlace(h.drafts); err != nil {
 		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already running %d %s", maxDrafts, work)
 	}
 	return release, nil

@@ -39,7 +39,7 @@ func wireTax(t *fsm.Tax) *client.Tax {
 }
 
 // domainRates adds markups and tax to settings. A mistyped entity would silently bill at another rate, so it is refused.
-func (a *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
+func (h *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
 	if x.Tax != nil {
 		rate, err := domainRate("tax.percent", x.Tax.Percent)
 		if err != nil {
@@ -50,7 +50,7 @@ func (a *Handlers) domainRates(account string, x *client.InvoiceSettings, s *fsm
 	if len(x.Markups) == 0 {
 		return nil
 	}
-	_, err := a.View(func(v *fsm.View) error {
+	_, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func addCharges(w *client.Statement, s *fsm.Statement) {
 }
 
 // withDays reads what FOCUS needs beyond the statement. If places is not nil, it takes one of them meanwhile.
-func (a *Handlers) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
+func (h *Handlers) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
 	if s.format != formatFOCUS {
 		return s, nil
 	}
@@ -116,8 +116,8 @@ func (a *Handlers) withDays(ctx context.Context, s *stated, places chan struct{}
 		return nil, err
 	}
 	defer release()
-	rows, err := report.StatementDays(ctx, a.Machine(), s.Statement)
-	names := a.Machine().Names(s.Account)
+	rows, err := report.StatementDays(ctx, h.Machine(), s.Statement)
+	names := h.Machine().Names(s.Account)
 	subject, _ := s.Layout.GroupBy.Subject()
 	for i := range rows {
 		r := &rows[i]

@@ -16,15 +16,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-func (a *Handlers) usageRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
-		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.sumUsage)
-	a.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "model", "capability")
+func (h *Handlers) usageRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
+		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.sumUsage)
+	h.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "model", "capability")
 }
 
 // describeGroups documents that the group_by of a route is one of some names, or a subject. The store checks it.
-func (a *Handlers) describeGroups(path string, names ...any) {
-	for _, p := range a.OpenAPI().Paths[path].Get.Parameters {
+func (h *Handlers) describeGroups(path string, names ...any) {
+	for _, p := range h.OpenAPI().Paths[path].Get.Parameters {
 		if s := cmp.Or(p.Schema.Items, p.Schema); p.Name == "group_by" {
 			s.OneOf = []*huma.Schema{{Type: huma.TypeString, Enum: names}, {Type: huma.TypeString, Pattern: "^subject:[a-z0-9_]{1,32}$"}}
 			if p.Schema.Items != nil { // rankings have no sums by metadata
@@ -50,7 +50,7 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
-func (a *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.List[client.UsageSum]], error) {
+func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.List[client.UsageSum]], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (a *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	} else if in.To.IsZero() {
 		to = math.MaxInt64
 	}
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (a *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	for _, d := range in.GroupBy {
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
 	}
-	rows, next, err := a.reports.Source(ctx, in.Account, q)(q)
+	rows, next, err := h.reports.Source(ctx, in.Account, q)(q)
 	if err != nil {
 		return nil, err
 	}

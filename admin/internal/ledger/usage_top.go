@@ -17,10 +17,10 @@ import (
 // maxTopGroups bounds the groups that one ranking adds up in memory.
 const maxTopGroups = 1 << 20
 
-func (a *Handlers) usageTopRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
-		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, a.TopUsage)
-	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model", byTool)
+func (h *Handlers) usageTopRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
+		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.TopUsage)
+	h.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model", byTool)
 }
 
 // TopUsageInput is the input of TopUsage. A caller in Go gets none of the defaults.
@@ -40,7 +40,7 @@ type TopUsageInput struct {
 }
 
 // TopUsage ranks the groups of an account's usage. The caller's right to read them must have been judged.
-func (a *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Response[client.Top], error) {
+func (h *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Response[client.Top], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (a *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 		r.by = fsm.ByModel
 	}
 	out := &api.Response[client.Top]{}
-	if r.zone, out.Index, err = a.AccountZone(in.Account); err != nil {
+	if r.zone, out.Index, err = h.AccountZone(in.Account); err != nil {
 		return nil, err
 	}
 	q := r.grouped()
@@ -69,7 +69,7 @@ func (a *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 		q.Bucket, q.From, q.To = fsm.BucketHour, from, to
 		r.spans = usageSpans(from, to, r.zone)
 	}
-	r.source = UsageSource(a.reports.Source(ctx, in.Account, q, r.whole()))
+	r.source = UsageSource(h.reports.Source(ctx, in.Account, q, r.whole()))
 	if in.GroupBy == byTool {
 		r.source = r.source.onlyTools()
 	}
@@ -81,7 +81,7 @@ func (a *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 			return nil, err
 		}
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i := range r.top.Items {
 			if e := v.Entity(in.Account, api.OrEmpty(r.top.Items[i].ID)); e != nil && (r.by == fsm.ByEntity || r.by == fsm.ByKey) {
 				r.top.Items[i].Name, r.top.Items[i].Owner = e.Name, api.KeyOwnerName(ctx, v, in.Account, e.ID)
@@ -93,8 +93,8 @@ func (a *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 }
 
 // AccountZone returns the time zone of an account, and the log index at which it was read.
-func (a *Handlers) AccountZone(account string) (zone string, index uint64, err error) {
-	index, err = a.View(func(v *fsm.View) error {
+func (h *Handlers) AccountZone(account string) (zone string, index uint64, err error) {
+	index, err = h.View(func(v *fsm.View) error {
 		if x := v.Account(account); x != nil {
 			zone = x.Zone()
 		}

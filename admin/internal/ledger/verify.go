@@ -26,18 +26,18 @@ const (
 	verifyProgress = time.Second           // between two lines of progress in the answer; ten times that in the log
 )
 
-func (a *Handlers) verifyRoutes() {
+func (h *Handlers) verifyRoutes() {
 	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger/verify", ID: "verify-ledger", Tag: "ledger",
 		Summary: "Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress", Reach: api.OfAccount, Needs: "ledger:read"}
-	op := a.Operation(&rt)
+	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content: map[string]*huma.MediaType{
-			api.TypeJSON:   {Schema: api.SchemaOf[client.LedgerVerification](a.API)},
-			api.TypeNDJSON: {Schema: api.SchemaOf[client.VerifyReport](a.API)},
+			api.TypeJSON:   {Schema: api.SchemaOf[client.LedgerVerification](h.API)},
+			api.TypeNDJSON: {Schema: api.SchemaOf[client.VerifyReport](h.API)},
 		},
 	}
-	api.Register(a.API, &rt, op, func(_ context.Context, in *verifyInput) (*api.Stream, error) { return a.verifyLedger(in) })
+	api.Register(h.API, &rt, op, func(_ context.Context, in *verifyInput) (*api.Stream, error) { return h.verifyLedger(in) })
 }
 
 type verifyInput struct {
@@ -47,25 +47,25 @@ type verifyInput struct {
 
 // verifyLedger answers with the result of a verification. If it cannot be finished, the answer is
 // cut off.
-func (a *Handlers) verifyLedger(in *verifyInput) (*api.Stream, error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) verifyLedger(in *verifyInput) (*api.Stream, error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	select {
-	case a.verifies <- struct{}{}:
+	case h.verifies <- struct{}{}:
 	default:
 		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already verifying a ledger; use another node, or retry later")
 	}
 	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
-		defer func() { <-a.verifies }()
+		defer func() { <-h.verifies }()
 		streamed := streamType(in.Accept) == api.TypeNDJSON
 		w.Header().Set("Content-Type", api.TypeJSON)
 		if streamed {
 			w.Header().Set("Content-Type", api.TypeNDJSON)
 		}
 		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))
-		log := a.Log().With("request", w.Header().Get(api.HeaderRequestID), "account", in.Account)
+		log := h.Log().With("request", w.Header().Get(api.HeaderRequestID), "account", in.Account)
 		rc := http.NewResponseController(w)
 		p := &verifyPace{worked: time.Now(), told: time.Now(), logged: time.Now()}
 		p.tell = func(done, total uint64) error {
@@ -82,7 +82,7 @@ func (a *Handlers) verifyLedger(in *verifyInput) (*api.Stream, error) {
 			}
 			return rc.Flush()
 		}
-		found, err := report.Verify(r.Context(), a.Machine(), in.Account, p.step(r.Context()))
+		found, err := report.Verify(r.Context(), h.Machine(), in.Account, p.step(r.Context()))
 		if err != nil {
 			log.Info("verification cut off", "err", err)
 			panic(http.ErrAbortHandler)

@@ -36,12 +36,12 @@ var menus = []struct {
 	{"settings", nil, []people.Permission{"account:read", "token:read", "content:read"}},
 }
 
-func (a *Handlers) meRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/me", ID: "get-me", Tag: "members",
-		Summary: "Get the caller, their permissions in each account, and the console pages that they can open", Reach: api.OfAny, Needs: api.AnyMember}, a.getMe)
+func (h *Handlers) meRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/me", ID: "get-me", Tag: "members",
+		Summary: "Get the caller, their permissions in each account, and the console pages that they can open", Reach: api.OfAny, Needs: api.AnyMember}, h.getMe)
 }
 
-func (a *Handlers) getMe(ctx context.Context, _ *struct{}) (*api.Response[client.Me], error) {
+func (h *Handlers) getMe(ctx context.Context, _ *struct{}) (*api.Response[client.Me], error) {
 	who := api.Caller(ctx)
 	out := api.Response[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
 	if who.Token() != nil {
@@ -52,7 +52,7 @@ func (a *Handlers) getMe(ctx context.Context, _ *struct{}) (*api.Response[client
 		out.Body.Person, out.Body.Factors = &client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, factorsOf(p)
 	}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		out.Body.Operator = who.Operates(v)
 		if who.Token() != nil && who.Bound() == "" {
 			return nil // it may do the same in every account
@@ -64,17 +64,17 @@ func (a *Handlers) getMe(ctx context.Context, _ *struct{}) (*api.Response[client
 		}
 		return nil
 	})
-	a.addAddresses(ctx, &out.Body)
-	out.Body.SendsMail = a.Outside().Mail != nil
+	h.addAddresses(ctx, &out.Body)
+	out.Body.SendsMail = h.Outside().Mail != nil
 	return &out, err
 }
 
 // addAddresses says where the caller's programs reach the cluster.
-func (a *Handlers) addAddresses(ctx context.Context, me *client.Me) {
+func (h *Handlers) addAddresses(ctx context.Context, me *client.Me) {
 	r := api.BrowserOf(ctx).Request()
-	me.GatewayURL = api.ReachedAt(a.Outside().GatewayURL, r)
+	me.GatewayURL = api.ReachedAt(h.Outside().GatewayURL, r)
 	if me.Token != nil || slices.ContainsFunc(me.Accounts, func(x client.MyAccount) bool { return slices.Contains(x.Permissions[x.Account], "token:write") }) {
-		me.DataURL = api.ReachedAt(a.Outside().DataURL, r)
+		me.DataURL = api.ReachedAt(h.Outside().DataURL, r)
 	}
 }
 

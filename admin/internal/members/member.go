@@ -24,25 +24,25 @@ const invitationTTL = 7 * 24 * time.Hour
 // InvitationPrefix begins the secret of an invitation.
 const InvitationPrefix = "inv_"
 
-func (a *Handlers) memberRoutes() {
+func (h *Handlers) memberRoutes() {
 	const path, one = "/v1/accounts/{account}/members", "/v1/accounts/{account}/members/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "invite-member", Tag: "members",
-		Summary: "Invite a member, or add roles to an existing one; a new invitation replaces the previous one", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.inviteMember)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-members", Tag: "members",
-		Summary: "List an account's members by id, with the roles that the caller may see", Reach: api.OfAccount, Needs: "member:read", At: api.Anywhere}, a.listMembers)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-member", Tag: "members",
-		Summary: "Get a member; members can always read themselves", Reach: api.OfAccount, Needs: api.AnyMember}, a.getMember)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "remove-member", Tag: "members",
-		Summary: "Remove a member and all their access, their own API keys included, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.removeMember)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one + "/roles", ID: "put-member-roles", Tag: "members",
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "invite-member", Tag: "members",
+		Summary: "Invite a member, or add roles to an existing one; a new invitation replaces the previous one", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.inviteMember)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-members", Tag: "members",
+		Summary: "List an account's members by id, with the roles that the caller may see", Reach: api.OfAccount, Needs: "member:read", At: api.Anywhere}, h.listMembers)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-member", Tag: "members",
+		Summary: "Get a member; members can always read themselves", Reach: api.OfAccount, Needs: api.AnyMember}, h.getMember)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "remove-member", Tag: "members",
+		Summary: "Remove a member and all their access, their own API keys included, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.removeMember)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one + "/roles", ID: "put-member-roles", Tag: "members",
 		Summary: "Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns",
-		Reach:   api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.putMemberRoles)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/suspend", ID: "suspend-member", Tag: "members",
-		Summary: "Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.suspendMember(true))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/resume", ID: "resume-member", Tag: "members",
-		Summary: "Reinstate a suspended member and their own API keys; they must sign in again", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.suspendMember(false))
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/sign-out", ID: "sign-out-member", Tag: "members",
-		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, a.signOutMember)
+		Reach:   api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.putMemberRoles)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/suspend", ID: "suspend-member", Tag: "members",
+		Summary: "Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.suspendMember(true))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/resume", ID: "resume-member", Tag: "members",
+		Summary: "Reinstate a suspended member and their own API keys; they must sign in again", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.suspendMember(false))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/sign-out", ID: "sign-out-member", Tag: "members",
+		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.signOutMember)
 }
 
 type inviteMemberInput struct {
@@ -50,7 +50,7 @@ type inviteMemberInput struct {
 	Body    client.Member
 }
 
-func (a *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*api.Response[client.Member], error) {
+func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*api.Response[client.Member], error) {
 	if in.Body.Email == "" {
 		return nil, api.InvalidField("email", "is required: the email address to invite")
 	}
@@ -60,25 +60,25 @@ func (a *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 	invite := people.Invite{
 		By: who.By(in.Account), Account: in.Account, Member: "mem_" + ulid.Make().String(), Grants: domainGrants(in.Body.Roles),
 		Person:     people.Person{ID: "per_" + ulid.Make().String(), Email: in.Body.Email, Name: in.Body.Name},
-		Invitation: people.Invitation{Digest: digest, ExpiresAt: ends.UnixMilli(), Shown: !a.Outside().Mail.Delivers()},
+		Invitation: people.Invitation{Digest: digest, ExpiresAt: ends.UnixMilli(), Shown: !h.Outside().Mail.Delivers()},
 	}
-	if err := a.Propose(ctx, people.Body(invite)); err != nil {
+	if err := h.Propose(ctx, people.Body(invite)); err != nil {
 		return nil, err
 	}
 	var id string
 	invited := false
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		if m := people.Of(v).Invited(digest); m != nil {
 			id, invited = m.ID, true
 		} else if m := people.Of(v).MemberByEmail(in.Account, in.Body.Email); m != nil {
 			id = m.ID
 		}
 	})
-	out, err := a.readMember(ctx, in.Account, id)
+	out, err := h.readMember(ctx, in.Account, id)
 	if err == nil && invited {
-		link := a.InvitationLink(secret)
+		link := h.InvitationLink(secret)
 		out.Body.Invitation = &client.Invitation{ExpiresAt: api.Moment(ends.UnixMilli())}
-		if !a.mailInvitation(ctx, in.Account, &out.Body, link) {
+		if !h.mailInvitation(ctx, in.Account, &out.Body, link) {
 			out.Body.Invitation.Link = link
 		}
 	}
@@ -86,13 +86,13 @@ func (a *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 }
 
 // InvitationLink returns where the console takes an invitation. A browser sends nobody what stands after the #.
-func (a *Handlers) InvitationLink(secret string) string {
-	return a.Outside().PublicURL + api.ConsolePath + "#/invitation/" + secret
+func (h *Handlers) InvitationLink(secret string) string {
+	return h.Outside().PublicURL + api.ConsolePath + "#/invitation/" + secret
 }
 
 // mailInvitation sends an invitation, and reports whether it is on its way to the one who is invited.
-func (a *Handlers) mailInvitation(ctx context.Context, account string, m *client.Member, link string) bool {
-	return a.MailLink(ctx, mail.Message{
+func (h *Handlers) mailInvitation(ctx context.Context, account string, m *client.Member, link string) bool {
+	return h.MailLink(ctx, mail.Message{
 		To: m.Email, Subject: "Invitation to " + account + " on Bursar",
 		Text: fmt.Sprintf("You are invited to join the account %s.\n\nAccept with this link. It works once, until %s:\n%s\n\nIf you did not expect this, you can ignore it.\n",
 			account, m.Invitation.ExpiresAt.Format("2 January 2006, 15:04 MST"), link),
@@ -101,13 +101,13 @@ func (a *Handlers) mailInvitation(ctx context.Context, account string, m *client
 
 // MailLink sends a mail with a link, and reports whether it is on its way. The holder of the link becomes the person
 // it is for, so nobody else gets it if a mail can be sent. failed and about are for the log if it cannot.
-func (a *Handlers) MailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
+func (h *Handlers) MailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
 	// A caller can end the context by closing his half of the connection, and still read the answer.
-	err := a.Outside().Mail.Send(context.WithoutCancel(ctx), m)
+	err := h.Outside().Mail.Send(context.WithoutCancel(ctx), m)
 	if err != nil && !errors.Is(err, mail.ErrNoServer) {
-		a.Log().WarnContext(ctx, failed, append(about, "err", err)...)
+		h.Log().WarnContext(ctx, failed, append(about, "err", err)...)
 	}
-	return err == nil && a.Outside().Mail.Delivers()
+	return err == nil && h.Outside().Mail.Delivers()
 }
 
 func domainGrants(roles []client.HeldRole) (out []people.Grant) {
@@ -124,20 +124,20 @@ type listMembersInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listMembers(ctx context.Context, in *listMembersInput) (*api.Response[client.List[client.Member]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+func (h *Handlers) listMembers(ctx context.Context, in *listMembersInput) (*api.Response[client.List[client.Member]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	var items []people.Member
 	var next string
 	if in.Search != "" {
-		a.Machine().View(func(v *fsm.View) { items, next = people.Of(v).FindMembers(in.Account, in.Search, in.After, in.Limit) })
-	} else if items, next, err = people.ListMembers(a.Machine(), in.Account, in.After, in.Limit); err != nil {
+		h.Machine().View(func(v *fsm.View) { items, next = people.Of(v).FindMembers(in.Account, in.Search, in.After, in.Limit) })
+	} else if items, next, err = people.ListMembers(h.Machine(), in.Account, in.After, in.Limit); err != nil {
 		return nil, err
 	}
 	page := client.List[client.Member]{Items: []client.Member{}, Next: api.OrNull(next)}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for i := range items {
 			if x, ok := MemberSeen(ctx, v, &items[i]); ok {
 				who := api.Caller(ctx)
@@ -149,14 +149,14 @@ func (a *Handlers) listMembers(ctx context.Context, in *listMembersInput) (*api.
 	return &api.Response[client.List[client.Member]]{Index: index, Body: page}, nil
 }
 
-func (a *Handlers) getMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
-	return a.readMember(ctx, in.Account, in.ID)
+func (h *Handlers) getMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
+	return h.readMember(ctx, in.Account, in.ID)
 }
 
-func (a *Handlers) readMember(ctx context.Context, account, id string) (*api.Response[client.Member], error) {
+func (h *Handlers) readMember(ctx context.Context, account, id string) (*api.Response[client.Member], error) {
 	var out api.Response[client.Member]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		m, ok := people.Of(v).Member(account, id), false
 		if m != nil && !m.Removed {
 			out.Body, ok = MemberSeen(ctx, v, m)
@@ -198,37 +198,37 @@ type putMemberRolesInput struct {
 	Body    client.MemberRoles
 }
 
-func (a *Handlers) putMemberRoles(ctx context.Context, in *putMemberRolesInput) (*api.Response[client.Member], error) {
+func (h *Handlers) putMemberRoles(ctx context.Context, in *putMemberRolesInput) (*api.Response[client.Member], error) {
 	who := api.Caller(ctx)
-	return a.changeMember(ctx, in.Account, in.ID, people.SetRoles{By: who.By(in.Account), Account: in.Account, Member: in.ID, Grants: domainGrants(in.Body.Roles)})
+	return h.changeMember(ctx, in.Account, in.ID, people.SetRoles{By: who.By(in.Account), Account: in.Account, Member: in.ID, Grants: domainGrants(in.Body.Roles)})
 }
 
-func (a *Handlers) suspendMember(suspended bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Member], error) {
+func (h *Handlers) suspendMember(suspended bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Member], error) {
 	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
 		who := api.Caller(ctx)
-		return a.changeMember(ctx, in.Account, in.ID, people.SetStatus{By: who.By(in.Account), Account: in.Account, Member: in.ID, Suspended: suspended})
+		return h.changeMember(ctx, in.Account, in.ID, people.SetStatus{By: who.By(in.Account), Account: in.Account, Member: in.ID, Suspended: suspended})
 	}
 }
 
-func (a *Handlers) signOutMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
+func (h *Handlers) signOutMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
 	who := api.Caller(ctx)
-	return a.changeMember(ctx, in.Account, in.ID, people.SignOut{By: who.By(in.Account), Account: in.Account, Member: in.ID})
+	return h.changeMember(ctx, in.Account, in.ID, people.SignOut{By: who.By(in.Account), Account: in.Account, Member: in.ID})
 }
 
-func (a *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+func (h *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	who := api.Caller(ctx)
-	if err := a.Propose(ctx, people.Body(people.RemoveMember{By: who.By(in.Account), Account: in.Account, Member: in.ID})); err != nil {
+	if err := h.Propose(ctx, people.Body(people.RemoveMember{By: who.By(in.Account), Account: in.Account, Member: in.ID})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) changeMember(ctx context.Context, account, id string, c people.Command) (*api.Response[client.Member], error) {
-	before, unseen := a.readMember(ctx, account, id)
-	if err := a.Propose(ctx, people.Body(c)); err != nil {
+func (h *Handlers) changeMember(ctx context.Context, account, id string, c people.Command) (*api.Response[client.Member], error) {
+	before, unseen := h.readMember(ctx, account, id)
+	if err := h.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
-	out, err := a.readMember(ctx, account, id)
+	out, err := h.readMember(ctx, account, id)
 	if err != nil && unseen == nil { // the caller took the last role that they could see
 		out.Body, err = before.Body, nil
 		out.Body.Roles = []client.HeldRole{}

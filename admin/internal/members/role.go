@@ -10,20 +10,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) roleRoutes() {
+func (h *Handlers) roleRoutes() {
 	const path = "/v1/accounts/{account}/roles"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-roles", Tag: "members",
-		Summary: "List an account's roles: the built-in ones, then its own", Reach: api.OfAccount, Needs: "role:read", At: api.Anywhere}, a.listRoles)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-role", Tag: "members",
-		Summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", Reach: api.OfAccount, Needs: "role:write"}, a.putRole)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-role", Tag: "members",
-		Summary: "Delete a role that no member has", Reach: api.OfAccount, Needs: "role:write"}, a.deleteRole)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-roles", Tag: "members",
+		Summary: "List an account's roles: the built-in ones, then its own", Reach: api.OfAccount, Needs: "role:read", At: api.Anywhere}, h.listRoles)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-role", Tag: "members",
+		Summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", Reach: api.OfAccount, Needs: "role:write"}, h.putRole)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-role", Tag: "members",
+		Summary: "Delete a role that no member has", Reach: api.OfAccount, Needs: "role:write"}, h.deleteRole)
 }
 
-func (a *Handlers) listRoles(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Role]], error) {
+func (h *Handlers) listRoles(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Role]], error) {
 	out := api.Response[client.List[client.Role]]{Body: client.List[client.Role]{Items: []client.Role{}}}
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for _, r := range people.Of(v).Roles(in.Account) {
 			if r.ExistsAt(v.Version()) {
 				out.Body.Items = append(out.Body.Items, wireRole(r))
@@ -40,18 +40,18 @@ type putRoleInput struct {
 	Body    client.Role
 }
 
-func (a *Handlers) putRole(ctx context.Context, in *putRoleInput) (*api.Response[client.Role], error) {
+func (h *Handlers) putRole(ctx context.Context, in *putRoleInput) (*api.Response[client.Role], error) {
 	who := api.Caller(ctx)
 	r := people.Role{Account: in.Account, ID: in.ID, Name: in.Body.Name, Tier: in.Body.Tier}
 	for _, p := range in.Body.Permissions {
 		r.Permissions = append(r.Permissions, people.Permission(p))
 	}
-	if err := a.Propose(ctx, people.Body(people.PutRole{By: who.By(in.Account), Role: r})); err != nil {
+	if err := h.Propose(ctx, people.Body(people.PutRole{By: who.By(in.Account), Role: r})); err != nil {
 		return nil, err
 	}
 	var out api.Response[client.Role]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		stored := people.Of(v).Role(in.Account, in.ID)
 		if stored == nil {
 			return api.GoneAgain("role", in.ID)
@@ -62,12 +62,12 @@ func (a *Handlers) putRole(ctx context.Context, in *putRoleInput) (*api.Response
 	return &out, err
 }
 
-func (a *Handlers) deleteRole(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+func (h *Handlers) deleteRole(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	who := api.Caller(ctx)
-	if err := a.Propose(ctx, people.Body(people.DeleteRole{By: who.By(in.Account), Account: in.Account, ID: in.ID})); err != nil {
+	if err := h.Propose(ctx, people.Body(people.DeleteRole{By: who.By(in.Account), Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 func wireRole(r *people.Role) client.Role {

@@ -45,10 +45,10 @@ func tokenGives(role fsm.Role, action string) bool {
 	return false
 }
 
-func (a *Handlers) explainRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/explain", ID: "explain", Tag: "members", Reads: true,
+func (h *Handlers) explainRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/explain", ID: "explain", Tag: "members", Reads: true,
 		Summary: "Explain whether a member or token has a permission on an entity; callers can always ask about themselves, and about others if they can read members there",
-		Reach:   api.OfAccount, Needs: api.AnyMember}, a.explain)
+		Reach:   api.OfAccount, Needs: api.AnyMember}, h.explain)
 }
 
 type explainInput struct {
@@ -56,7 +56,7 @@ type explainInput struct {
 	Body    client.Question
 }
 
-func (a *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response[client.Explanation], error) {
+func (h *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response[client.Explanation], error) {
 	q := &in.Body
 	switch {
 	case (q.Member == "") == (q.Token == ""):
@@ -64,24 +64,24 @@ func (a *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response
 	case q.Action != string(people.PersonErase) && !people.Permission(q.Action).Valid():
 		return nil, api.InvalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
 	case q.Member != "":
-		return a.explainMember(ctx, in.Account, q, nil)
+		return h.explainMember(ctx, in.Account, q, nil)
 	}
 	var own *people.Token
 	var of *people.Member
-	a.Machine().View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, api.Now()) })
+	h.Machine().View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, api.Now()) })
 	if of != nil {
 		q.Member = of.ID
-		return a.explainMember(ctx, in.Account, q, own)
+		return h.explainMember(ctx, in.Account, q, own)
 	}
-	if err := a.Allow(ctx, in.Account, "token:read", in.Account); err != nil {
+	if err := h.Allow(ctx, in.Account, "token:read", in.Account); err != nil {
 		return nil, err
 	}
-	token, err := a.tokenSeen(ctx, q.Token)
+	token, err := h.tokenSeen(ctx, q.Token)
 	if err != nil {
 		return nil, err
 	}
 	var out api.Response[client.Explanation]
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
@@ -105,15 +105,15 @@ func (a *Handlers) explain(ctx context.Context, in *explainInput) (*api.Response
 
 // explainMember answers with the judgement that decides the member's own requests, or those of a
 // personal token of the member, if by is one.
-func (a *Handlers) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*api.Response[client.Explanation], error) {
+func (h *Handlers) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*api.Response[client.Explanation], error) {
 	if who := api.Caller(ctx); !who.Is(q.Member) {
-		if err := a.Allow(ctx, account, "member:read", q.Entity); err != nil {
+		if err := h.Allow(ctx, account, "member:read", q.Entity); err != nil {
 			return nil, err
 		}
 	}
 	var out api.Response[client.Explanation]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		s := people.Of(v)
 		m := s.Member(account, q.Member)
 		if v.Account(account) == nil || m == nil || m.Removed {

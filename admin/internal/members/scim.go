@@ -26,10 +26,10 @@ import (
 // scimPath is where directories find us.
 const scimPath = "/scim/v2"
 
-func (a *Handlers) scimRoutes(mux *http.ServeMux) {
-	server := scimServer(a.Outside().PublicURL, scimUsers{a}, scimGroups{a})
+func (h *Handlers) scimRoutes(mux *http.ServeMux) {
+	server := scimServer(h.Outside().PublicURL, scimUsers{h}, scimGroups{h})
 	handler := func(w http.ResponseWriter, r *http.Request) {
-		c, err := a.directoryOf(r)
+		c, err := h.directoryOf(r)
 		if err != nil {
 			scim.WriteError(w, scimError(err))
 			return
@@ -45,16 +45,16 @@ func (a *Handlers) scimRoutes(mux *http.ServeMux) {
 
 // directoryOf finds the directory that calls, by its token. As in the guard, one that was revoked is refused
 // by a node that was cut off, too.
-func (a *Handlers) directoryOf(r *http.Request) (*scimCaller, error) {
+func (h *Handlers) directoryOf(r *http.Request) (*scimCaller, error) {
 	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	c := &scimCaller{digest: api.TokenDigest(strings.TrimSpace(secret))}
 	if !strings.EqualFold(scheme, "Bearer") || len(secret) > api.MaxAuthorizationBytes {
 		return nil, errDirectoryToken
 	}
-	if err := a.Barrier(r.Context()); err != nil {
+	if err := h.Barrier(r.Context()); err != nil {
 		return nil, err
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		if d := people.Of(v).DirectoryOf(c.digest); d != nil && subtle.ConstantTimeCompare(d.Digest[:], c.digest[:]) == 1 {
 			c.account = d.Account
 		}
@@ -77,13 +77,13 @@ type scimCaller struct {
 func directory(r *http.Request) *scimCaller { return r.Context().Value(directoryKey{}).(*scimCaller) }
 
 // proposeSCIM commits what a directory says.
-func (a *Handlers) proposeSCIM(r *http.Request, c people.Command) error {
-	err := a.Propose(r.Context(), people.Body(c))
+func (h *Handlers) proposeSCIM(r *http.Request, c people.Command) error {
+	err := h.Propose(r.Context(), people.Body(c))
 	if err == nil {
 		return nil
 	}
 	p := api.ProblemOf(err)
-	a.LogProblem(r.Context(), p, "")
+	h.LogProblem(r.Context(), p, "")
 	return scimError(p)
 }
 

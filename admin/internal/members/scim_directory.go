@@ -13,18 +13,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) directoryRoutes() {
+func (h *Handlers) directoryRoutes() {
 	const path = "/v1/accounts/{account}/scim"
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-directory", Tag: "members",
-		Summary: "Connect a SCIM directory and map its groups to roles; the first response has its token", Reach: api.OfAccount, Needs: "member:write"}, a.putDirectory)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-directory", Tag: "members",
-		Summary: "Get the account's SCIM directory and its groups", Reach: api.OfAccount, Needs: "member:read"}, a.getDirectory)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-directory", Tag: "members",
-		Summary: "Disconnect the directory: its token is revoked and its groups grant no roles; members are kept", Reach: api.OfAccount, Needs: "member:write"}, a.deleteDirectory)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/rotate", ID: "rotate-directory", Tag: "members",
-		Summary: "Rotate the directory's token; the previous one is revoked when the call returns", Reach: api.OfAccount, Needs: "member:write"}, a.rotateDirectory)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/leavers", ID: "list-leavers", Tag: "members",
-		Summary: "List suspended or removed members whose API keys still work", Reach: api.OfAccount, Needs: "member:read"}, a.listLeavers)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-directory", Tag: "members",
+		Summary: "Connect a SCIM directory and map its groups to roles; the first response has its token", Reach: api.OfAccount, Needs: "member:write"}, h.putDirectory)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-directory", Tag: "members",
+		Summary: "Get the account's SCIM directory and its groups", Reach: api.OfAccount, Needs: "member:read"}, h.getDirectory)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-directory", Tag: "members",
+		Summary: "Disconnect the directory: its token is revoked and its groups grant no roles; members are kept", Reach: api.OfAccount, Needs: "member:write"}, h.deleteDirectory)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/rotate", ID: "rotate-directory", Tag: "members",
+		Summary: "Rotate the directory's token; the previous one is revoked when the call returns", Reach: api.OfAccount, Needs: "member:write"}, h.rotateDirectory)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/leavers", ID: "list-leavers", Tag: "members",
+		Summary: "List suspended or removed members whose API keys still work", Reach: api.OfAccount, Needs: "member:read"}, h.listLeavers)
 }
 
 type putDirectoryInput struct {
@@ -32,50 +32,50 @@ type putDirectoryInput struct {
 	Body    client.Directory
 }
 
-func (a *Handlers) putDirectory(ctx context.Context, in *putDirectoryInput) (*api.Response[client.Directory], error) {
+func (h *Handlers) putDirectory(ctx context.Context, in *putDirectoryInput) (*api.Response[client.Directory], error) {
 	who := api.Caller(ctx)
 	c := people.PutDirectory{By: who.By(in.Account), Account: in.Account}
 	for _, r := range in.Body.Roles {
 		c.Roles = append(c.Roles, people.GroupRole(r))
 	}
 	known, secret := false, ""
-	a.Machine().View(func(v *fsm.View) { known = people.Of(v).Directory(in.Account) != nil })
+	h.Machine().View(func(v *fsm.View) { known = people.Of(v).Directory(in.Account) != nil })
 	if !known {
 		secret, c.Digest = api.NewToken()
 	}
-	return a.changeDirectory(ctx, c, secret)
+	return h.changeDirectory(ctx, c, secret)
 }
 
-func (a *Handlers) rotateDirectory(ctx context.Context, in *api.AccountInput) (*api.Response[client.Directory], error) {
+func (h *Handlers) rotateDirectory(ctx context.Context, in *api.AccountInput) (*api.Response[client.Directory], error) {
 	who := api.Caller(ctx)
 	secret, digest := api.NewToken()
-	return a.changeDirectory(ctx, people.PutDirectory{By: who.By(in.Account), Account: in.Account, Keep: true, Digest: digest}, secret)
+	return h.changeDirectory(ctx, people.PutDirectory{By: who.By(in.Account), Account: in.Account, Keep: true, Digest: digest}, secret)
 }
 
-func (a *Handlers) changeDirectory(ctx context.Context, c people.PutDirectory, secret string) (*api.Response[client.Directory], error) {
-	if err := a.Propose(ctx, people.Body(c)); err != nil {
+func (h *Handlers) changeDirectory(ctx context.Context, c people.PutDirectory, secret string) (*api.Response[client.Directory], error) {
+	if err := h.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
-	out, err := a.getDirectory(ctx, &api.AccountInput{Account: c.Account})
+	out, err := h.getDirectory(ctx, &api.AccountInput{Account: c.Account})
 	if err == nil {
 		out.Body.Token = secret
 	}
 	return out, err
 }
 
-func (a *Handlers) deleteDirectory(ctx context.Context, in *api.AccountInput) (*api.Done, error) {
-	if err := a.AllowOwner(ctx, in.Account); err != nil {
+func (h *Handlers) deleteDirectory(ctx context.Context, in *api.AccountInput) (*api.Done, error) {
+	if err := h.AllowOwner(ctx, in.Account); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, people.Body(people.DeleteDirectory{Account: in.Account})); err != nil {
+	if err := h.Propose(ctx, people.Body(people.DeleteDirectory{Account: in.Account})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.Response[client.Directory], error) {
-	out := &api.Response[client.Directory]{Body: client.Directory{URL: a.Outside().PublicURL + scimPath, Roles: []client.GroupRole{}, Groups: []client.DirectoryGroup{}}}
-	index, err := a.View(func(v *fsm.View) error {
+func (h *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.Response[client.Directory], error) {
+	out := &api.Response[client.Directory]{Body: client.Directory{URL: h.Outside().PublicURL + scimPath, Roles: []client.GroupRole{}, Groups: []client.DirectoryGroup{}}}
+	index, err := h.View(func(v *fsm.View) error {
 		s := people.Of(v)
 		d := s.Directory(in.Account)
 		if d == nil {
@@ -96,12 +96,12 @@ func (a *Handlers) getDirectory(_ context.Context, in *api.AccountInput) (*api.R
 
 // listLeavers lists those who are gone and know the secrets of keys that have not stopped with them: shared
 // keys that they made, and their own if they left before cluster version 5.
-func (a *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Leaver]], error) {
-	if err := a.Allow(ctx, in.Account, "key:read", in.Account); err != nil {
+func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Leaver]], error) {
+	if err := h.Allow(ctx, in.Account, "key:read", in.Account); err != nil {
 		return nil, err
 	}
 	gone := map[string]*client.Leaver{}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		for _, m := range people.Of(v).Gone(in.Account) {
 			x := &client.Leaver{Member: m.ID, Status: string(m.Status), LeftAt: api.Moment(m.UpdatedAt)}
 			if p := people.Of(v).Person(m.Person); p != nil {
@@ -116,7 +116,7 @@ func (a *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.
 	}
 	for after, more := "", len(gone) > 0; more; more = after != "" && ctx.Err() == nil {
 		var keys []access.Key
-		if keys, after, err = access.List(a.Machine(), in.Account, "", after, fsm.MaxPage, api.Now()); err != nil {
+		if keys, after, err = access.List(h.Machine(), in.Account, "", after, fsm.MaxPage, api.Now()); err != nil {
 			return nil, err
 		}
 		for i := range keys {

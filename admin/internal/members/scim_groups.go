@@ -13,7 +13,7 @@ import (
 )
 
 // scimGroups are the groups of the calling directory. It implements scim.Handler.
-type scimGroups struct{ a *Handlers }
+type scimGroups struct{ h *Handlers }
 
 // Create makes a group.
 func (h scimGroups) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {
@@ -25,7 +25,7 @@ func (h scimGroups) Create(r *http.Request, attributes scim.Resource) (scim.Reso
 // Get returns a group.
 func (h scimGroups) Get(r *http.Request, id string) (x scim.Resource, err error) {
 	found := false
-	h.a.Machine().View(func(v *fsm.View) {
+	h.h.Machine().View(func(v *fsm.View) {
 		if g := people.Of(v).Group(directory(r).account, id); g != nil {
 			x, found = scimGroup(v, g, withMembers(r)), true
 		}
@@ -41,7 +41,7 @@ func withMembers(r *http.Request) bool { return !scim.Excludes(r, "members") }
 
 // List lists groups in the order in which they came.
 func (h scimGroups) List(r *http.Request, q scim.Query) (page scim.Page, err error) {
-	h.a.Machine().View(func(v *fsm.View) {
+	h.h.Machine().View(func(v *fsm.View) {
 		name, text := q.Equality()
 		groups := slices.DeleteFunc(slices.Clone(people.Of(v).Groups(directory(r).account)), func(g *people.Group) bool {
 			if name == "displayName" {
@@ -74,7 +74,7 @@ func (h scimGroups) Patch(r *http.Request, id string, ops []scim.Operation) (sci
 
 func (h scimGroups) change(r *http.Request, c people.PutGroup) (scim.Resource, error) {
 	c.Digest = directory(r).digest
-	if err := h.a.proposeSCIM(r, c); err != nil {
+	if err := h.h.proposeSCIM(r, c); err != nil {
 		return nil, err
 	}
 	return h.Get(r, c.ID)
@@ -82,7 +82,7 @@ func (h scimGroups) change(r *http.Request, c people.PutGroup) (scim.Resource, e
 
 // Delete deletes a group. Its members lose what it gave.
 func (h scimGroups) Delete(r *http.Request, id string) error {
-	return h.a.proposeSCIM(r, people.PutGroup{Digest: directory(r).digest, ID: id, Gone: true})
+	return h.h.proposeSCIM(r, people.PutGroup{Digest: directory(r).digest, ID: id, Gone: true})
 }
 
 func scimGroup(v *fsm.View, g *people.Group, withMembers bool) scim.Resource {

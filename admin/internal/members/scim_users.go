@@ -15,7 +15,7 @@ import (
 )
 
 // scimUsers are the members of the calling directory's account. It implements scim.Handler.
-type scimUsers struct{ a *Handlers }
+type scimUsers struct{ h *Handlers }
 
 // Create invites somebody.
 func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {
@@ -25,12 +25,12 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: time.Now().Add(invitationTTL).UnixMilli()},
 		Set:        h.storable(userSet(attributes)),
 	}
-	if err := h.a.proposeSCIM(r, c); err != nil {
+	if err := h.h.proposeSCIM(r, c); err != nil {
 		return nil, err
 	}
 	account, id := directory(r).account, ""
 	var invited *client.Member
-	h.a.Machine().View(func(v *fsm.View) {
+	h.h.Machine().View(func(v *fsm.View) {
 		s := people.Of(v)
 		id = s.MemberNamed(account, *c.Set.UserName)
 		if m := s.Invited(digest); m != nil && len(s.Providers(account)) == 0 { // else the provider signs him in
@@ -39,7 +39,7 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 		}
 	})
 	if invited != nil {
-		h.a.mailInvitation(r.Context(), account, invited, h.a.InvitationLink(secret))
+		h.h.mailInvitation(r.Context(), account, invited, h.h.InvitationLink(secret))
 	}
 	return h.Get(r, id)
 }
@@ -47,7 +47,7 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 // Get returns a member.
 func (h scimUsers) Get(r *http.Request, id string) (x scim.Resource, err error) {
 	found := false
-	h.a.Machine().View(func(v *fsm.View) {
+	h.h.Machine().View(func(v *fsm.View) {
 		if l := people.Of(v).Listed(directory(r).account, id); l != nil {
 			x, found = scimUser(v, l), true
 		}
@@ -61,7 +61,7 @@ func (h scimUsers) Get(r *http.Request, id string) (x scim.Resource, err error) 
 // List lists members in the order in which they came.
 func (h scimUsers) List(r *http.Request, q scim.Query) (page scim.Page, err error) {
 	account := directory(r).account
-	h.a.Machine().View(func(v *fsm.View) {
+	h.h.Machine().View(func(v *fsm.View) {
 		s := people.Of(v)
 		ids := s.MemberIDs(account)
 		switch name, text := q.Equality(); { // directories ask this before every change, so it has to be quick
@@ -94,7 +94,7 @@ func (h scimUsers) Patch(r *http.Request, id string, ops []scim.Operation) (scim
 
 func (h scimUsers) change(r *http.Request, c people.ListMember) (scim.Resource, error) {
 	c.Digest, c.Set = directory(r).digest, h.storable(c.Set)
-	if err := h.a.proposeSCIM(r, c); err != nil {
+	if err := h.h.proposeSCIM(r, c); err != nil {
 		return nil, err
 	}
 	return h.Get(r, c.Member)
@@ -102,7 +102,7 @@ func (h scimUsers) change(r *http.Request, c people.ListMember) (scim.Resource, 
 
 // storable leaves out what a cluster in the middle of an upgrade cannot keep. Those attributes show their defaults.
 func (h scimUsers) storable(set people.ListedSet) people.ListedSet {
-	if h.a.Machine().Version() < fsm.Version3 {
+	if h.h.Machine().Version() < fsm.Version3 {
 		set.Unset, set.Primary = 0, nil
 	}
 	return set
@@ -110,7 +110,7 @@ func (h scimUsers) storable(set people.ListedSet) people.ListedSet {
 
 // Delete suspends a member and takes him off the list.
 func (h scimUsers) Delete(r *http.Request, id string) error {
-	return h.a.proposeSCIM(r, people.ListMember{Digest: directory(r).digest, Member: id, Gone: true})
+	return h.h.proposeSCIM(r, people.ListMember{Digest: directory(r).digest, Member: id, Gone: true})
 }
 
 // scimUser converts a member.

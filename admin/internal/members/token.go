@@ -13,13 +13,13 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) tokenRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Tag: "tokens",
-		Summary: "List access tokens, without their secrets; a token of one account sees that account's", Reach: api.OfAny, Needs: "token:read"}, a.listTokens)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Tag: "tokens",
-		Summary: "Create an access token with at most the caller's permissions; its secret is returned only once", Reach: api.OfAny, Needs: "token:write"}, a.createToken)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: "/v1/tokens/{id}", ID: "delete-token", Tag: "tokens",
-		Summary: "Revoke a token on every node", Reach: api.OfAny, Needs: "token:write"}, a.deleteToken)
+func (h *Handlers) tokenRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Tag: "tokens",
+		Summary: "List access tokens, without their secrets; a token of one account sees that account's", Reach: api.OfAny, Needs: "token:read"}, h.listTokens)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Tag: "tokens",
+		Summary: "Create an access token with at most the caller's permissions; its secret is returned only once", Reach: api.OfAny, Needs: "token:write"}, h.createToken)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: "/v1/tokens/{id}", ID: "delete-token", Tag: "tokens",
+		Summary: "Revoke a token on every node", Reach: api.OfAny, Needs: "token:write"}, h.deleteToken)
 }
 
 type listTokensInput struct {
@@ -28,13 +28,13 @@ type listTokensInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listTokens(ctx context.Context, in *listTokensInput) (*api.Response[client.List[client.Token]], error) {
-	account, err := a.AccountFilter(ctx, in.Account, "token:read")
+func (h *Handlers) listTokens(ctx context.Context, in *listTokensInput) (*api.Response[client.List[client.Token]], error) {
+	account, err := h.AccountFilter(ctx, in.Account, "token:read")
 	if err != nil {
 		return nil, err
 	}
-	index := a.Applied()
-	items, next, err := a.Machine().ListTokens(account, in.After, in.Limit)
+	index := h.Applied()
+	items, next, err := h.Machine().ListTokens(account, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func (a *Handlers) listTokens(ctx context.Context, in *listTokensInput) (*api.Re
 
 type createTokenInput struct{ Body client.Token }
 
-func (a *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.Response[client.Token], error) {
+func (h *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.Response[client.Token], error) {
 	x := &in.Body
 	token := fsm.Token{ID: "tok_" + ulid.Make().String(), Name: x.Name, Role: fsm.Role(x.Role), Account: api.OrEmpty(x.Account)}
 	switch {
@@ -52,14 +52,14 @@ func (a *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	case x.ExpiresAt != nil && !x.ExpiresAt.After(time.Now()):
 		return nil, api.InvalidField("expires_at", "is in the past")
 	}
-	if err := a.mayHandOut(ctx, &token); err != nil {
+	if err := h.mayHandOut(ctx, &token); err != nil {
 		return nil, err
 	}
 	if x.ExpiresAt != nil {
 		token.ExpiresAt = x.ExpiresAt.UnixMilli()
 	}
 	if token.Account != "" {
-		_, err := a.View(func(v *fsm.View) error {
+		_, err := h.View(func(v *fsm.View) error {
 			if v.Account(token.Account) == nil {
 				return api.InvalidField("account", "there is no account %q", token.Account)
 			}
@@ -76,12 +76,12 @@ func (a *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 	} else if who.Person() != nil {
 		token.Member = who.In(token.Account).ID
 	}
-	if err := a.Propose(api.ActingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
+	if err := h.Propose(api.ActingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
 		return nil, err
 	}
 	var out api.Response[client.Token]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		stored := v.TokenByDigest(digest)
 		if stored == nil {
 			return api.GoneAgain("token", token.ID)
@@ -94,7 +94,7 @@ func (a *Handlers) createToken(ctx context.Context, in *createTokenInput) (*api.
 }
 
 // mayHandOut refuses to make or revoke a token that may do more than the caller.
-func (a *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
+func (h *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	who := api.Caller(ctx)
 	if who.Token() != nil && api.TokenPower(t.Role) > api.TokenPower(who.Token().Role) {
 		return api.Forbidden("role %s may not grant or revoke role %s", who.Token().Role, t.Role)
@@ -110,11 +110,11 @@ func (a *Handlers) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	case t.Account == "":
 		return api.InvalidField("account", "is required: you can create access tokens only for your own accounts")
 	}
-	if err := a.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
+	if err := h.Allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
 		return err
 	}
 	ok := false
-	a.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
+	h.Machine().View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
 		return api.Forbidden("a token with role %s may do more in the account than you may give", t.Role)
 	}
@@ -125,28 +125,28 @@ type tokenInput struct {
 	ID string `path:"id"`
 }
 
-func (a *Handlers) deleteToken(ctx context.Context, in *tokenInput) (*api.Done, error) {
-	token, err := a.tokenSeen(ctx, in.ID)
+func (h *Handlers) deleteToken(ctx context.Context, in *tokenInput) (*api.Done, error) {
+	token, err := h.tokenSeen(ctx, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.mayHandOut(ctx, token); err != nil {
+	if err := h.mayHandOut(ctx, token); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(api.ActingIn(ctx, token.Account), fsm.DeleteToken{ID: token.ID}); err != nil {
+	if err := h.Propose(api.ActingIn(ctx, token.Account), fsm.DeleteToken{ID: token.ID}); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // tokenSeen returns a token by id among those of the accounts that the caller reaches.
-func (a *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
+func (h *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error) {
 	who := api.Caller(ctx)
 	if who.Token() != nil {
-		return a.findToken(who.Bound(), id)
+		return h.findToken(who.Bound(), id)
 	}
 	for _, account := range who.Accounts() {
-		if t, err := a.findToken(account, id); err == nil {
+		if t, err := h.findToken(account, id); err == nil {
 			return t, nil
 		}
 	}
@@ -154,9 +154,9 @@ func (a *Handlers) tokenSeen(ctx context.Context, id string) (*fsm.Token, error)
 }
 
 // findToken returns a token by id among those of an account (empty: all).
-func (a *Handlers) findToken(account, id string) (*fsm.Token, error) {
+func (h *Handlers) findToken(account, id string) (*fsm.Token, error) {
 	for after := ""; ; {
-		items, next, err := a.Machine().ListTokens(account, after, api.PageMax)
+		items, next, err := h.Machine().ListTokens(account, after, api.PageMax)
 		if err != nil {
 			return nil, err
 		}

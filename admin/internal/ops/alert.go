@@ -17,9 +17,9 @@ func Deliverer(m *fsm.Machine, v *api.Vault, o api.Outside, log *slog.Logger) *d
 	return deliver.New(deliver.Config{Machine: m, Open: v.Open, Wire: namedAlert(m), Mail: o.Mail, Allow: o.Allow, PublicURL: o.PublicURL, Log: log})
 }
 
-func (a *Handlers) alertRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/alerts", ID: "list-alerts", Tag: "alerts",
-		Summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", Reach: api.OfAccount, Needs: "alert:read", At: "query.entity", Parts: true}, a.listAlerts)
+func (h *Handlers) alertRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/alerts", ID: "list-alerts", Tag: "alerts",
+		Summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", Reach: api.OfAccount, Needs: "alert:read", At: "query.entity", Parts: true}, h.listAlerts)
 }
 
 type listAlertsInput struct {
@@ -30,14 +30,14 @@ type listAlertsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Response[client.List[client.Alert]], error) {
+func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Response[client.List[client.Alert]], error) {
 	if in.Event != "" && !fsm.ValidEventPattern(in.Event) {
 		return nil, api.InvalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
 	}
 	if _, err := api.SeqAfter(in.After); err != nil {
 		return nil, err
 	}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
@@ -50,18 +50,18 @@ func (a *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 		return nil, err
 	}
 	see := func(_ *fsm.View, x *fsm.Alert, may func(string) bool) bool { return may(x.Entity) }
-	alerts, next, err := api.ListPart(ctx, a.API, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
+	alerts, next, err := api.ListPart(ctx, h.API, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
 		seq, err := api.SeqAfter(after)
 		if err != nil {
 			return nil, "", err
 		}
-		page, next, err := a.Machine().ListAlerts(in.Account, fsm.AlertFilter{Entity: in.Entity, Event: in.Event}, seq, limit)
+		page, next, err := h.Machine().ListAlerts(in.Account, fsm.AlertFilter{Entity: in.Entity, Event: in.Event}, seq, limit)
 		return page, api.SeqCursor(next), err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &api.Response[client.List[client.Alert]]{Index: index, Body: api.ListOf(alerts, next, namedAlert(a.Machine()))}, nil
+	return &api.Response[client.List[client.Alert]]{Index: index, Body: api.ListOf(alerts, next, namedAlert(h.Machine()))}, nil
 }
 
 // namedAlert returns wireAlert with the target's name. Call the result outside any view.

@@ -23,29 +23,29 @@ import (
 	mailer "github.com/bursar-dev/bursar/internal/mail"
 )
 
-func (a *Handlers) channelRoutes() {
+func (h *Handlers) channelRoutes() {
 	const path, one = "/v1/accounts/{account}/channels", "/v1/accounts/{account}/channels/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-channels", Tag: "alerts",
-		Summary: "List an account's alert channels", Reach: api.OfAccount, Needs: "alert:read", At: api.Anywhere}, a.listChannels)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-channel", Tag: "alerts",
-		Summary: "Get a channel, without its secret", Reach: api.OfAccount, Needs: "alert:read", At: api.InHandler}, a.getChannel)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-channel", Tag: "alerts",
-		Summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.putChannel)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-channel", Tag: "alerts",
-		Summary: "Delete a channel with its deliveries", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.deleteChannel)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-channel", Tag: "alerts",
-		Summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.rotateChannel)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/test", ID: "test-channel", Tag: "alerts",
-		Summary: "Send a test alert and return the result", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.testChannel)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one + "/deliveries", ID: "list-deliveries", Tag: "alerts",
-		Summary: "A channel's latest deliveries with their attempts, newest first", Reach: api.OfAccount, Needs: "alert:read", At: api.InHandler}, a.listDeliveries)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/deliveries/{delivery}/replay", ID: "replay-delivery", Tag: "alerts",
-		Summary: "Retry a finished delivery under the same id", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, a.replayDelivery)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-channels", Tag: "alerts",
+		Summary: "List an account's alert channels", Reach: api.OfAccount, Needs: "alert:read", At: api.Anywhere}, h.listChannels)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-channel", Tag: "alerts",
+		Summary: "Get a channel, without its secret", Reach: api.OfAccount, Needs: "alert:read", At: api.InHandler}, h.getChannel)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-channel", Tag: "alerts",
+		Summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, h.putChannel)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-channel", Tag: "alerts",
+		Summary: "Delete a channel with its deliveries", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, h.deleteChannel)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-channel", Tag: "alerts",
+		Summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, h.rotateChannel)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/test", ID: "test-channel", Tag: "alerts",
+		Summary: "Send a test alert and return the result", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, h.testChannel)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one + "/deliveries", ID: "list-deliveries", Tag: "alerts",
+		Summary: "A channel's latest deliveries with their attempts, newest first", Reach: api.OfAccount, Needs: "alert:read", At: api.InHandler}, h.listDeliveries)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/deliveries/{delivery}/replay", ID: "replay-delivery", Tag: "alerts",
+		Summary: "Retry a finished delivery under the same id", Reach: api.OfAccount, Needs: "alert:write", At: api.InHandler}, h.replayDelivery)
 }
 
-func (a *Handlers) listChannels(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Channel]], error) {
+func (h *Handlers) listChannels(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Channel]], error) {
 	out := &api.Response[client.List[client.Channel]]{Body: client.List[client.Channel]{Items: []client.Channel{}}}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		may := api.Sees(ctx, v, in.Account, "alert:read")
 		for _, c := range notice.Of(v).Channels(in.Account) {
 			if may == nil || may(placeOf(c)) {
@@ -55,29 +55,29 @@ func (a *Handlers) listChannels(ctx context.Context, in *api.AccountInput) (*api
 		return api.MustHaveAccount(v, in.Account)
 	})
 	for i := range out.Body.Items {
-		err = cmp.Or(err, a.noteFailing(in.Account, &out.Body.Items[i]))
+		err = cmp.Or(err, h.noteFailing(in.Account, &out.Body.Items[i]))
 	}
 	out.Index = index
 	return out, err
 }
 
-func (a *Handlers) getChannel(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Channel], error) {
-	c, index, err := a.channel(ctx, in.Account, in.ID, "alert:read")
+func (h *Handlers) getChannel(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Channel], error) {
+	c, index, err := h.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
 	out := &api.Response[client.Channel]{Index: index, Body: wireChannel(c)}
-	return out, a.noteFailing(in.Account, &out.Body)
+	return out, h.noteFailing(in.Account, &out.Body)
 }
 
 // noteFailing says why an active channel does not deliver, if that is known.
-func (a *Handlers) noteFailing(account string, c *client.Channel) (err error) {
+func (h *Handlers) noteFailing(account string, c *client.Channel) (err error) {
 	switch {
 	case c.Status != "active":
-	case c.Type == notice.Email && a.Outside().Mail == nil:
+	case c.Type == notice.Email && h.Outside().Mail == nil:
 		c.Failing = mailer.ErrNoServer.Error()
 	default:
-		c.Failing, err = notice.Failure(a.Machine(), account, c.ID)
+		c.Failing, err = notice.Failure(h.Machine(), account, c.ID)
 	}
 	return err
 }
@@ -86,8 +86,8 @@ func (a *Handlers) noteFailing(account string, c *client.Channel) (err error) {
 func placeOf(c *notice.Channel) string { return cmp.Or(c.Entity, c.Account) }
 
 // channel reads a channel that must be there, for a caller who must have a permission where it belongs.
-func (a *Handlers) channel(ctx context.Context, account, id string, needs people.Permission) (c *notice.Channel, index uint64, err error) {
-	index, err = a.View(func(v *fsm.View) error {
+func (h *Handlers) channel(ctx context.Context, account, id string, needs people.Permission) (c *notice.Channel, index uint64, err error) {
+	index, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (a *Handlers) channel(ctx context.Context, account, id string, needs people
 		return nil
 	})
 	if err == nil {
-		err = a.Allow(ctx, account, needs, placeOf(c))
+		err = h.Allow(ctx, account, needs, placeOf(c))
 	}
 	return c, index, err
 }
@@ -108,7 +108,7 @@ type putChannelInput struct {
 	Body    client.Channel
 }
 
-func (a *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Response[client.Channel], error) {
+func (h *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Response[client.Channel], error) {
 	x := &in.Body
 	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: api.OrEmpty(x.Entity), Concerned: x.ToConcerned}
 	if len(c.Events) == 0 {
@@ -118,22 +118,22 @@ func (a *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Re
 		c.Disabled = "an administrator disabled it"
 	}
 	var old *notice.Channel
-	a.Machine().View(func(v *fsm.View) { old = notice.Of(v).Channel(in.Account, in.ID) })
+	h.Machine().View(func(v *fsm.View) { old = notice.Of(v).Channel(in.Account, in.ID) })
 	places := []string{placeOf(c)}
 	if old != nil {
 		places = append(places, placeOf(old))
 	}
-	if err := a.Allow(ctx, in.Account, "alert:write", places...); err != nil {
+	if err := h.Allow(ctx, in.Account, "alert:write", places...); err != nil {
 		return nil, err
 	}
-	if err := a.checkReceiver(c); err != nil {
+	if err := h.checkReceiver(c); err != nil {
 		return nil, err
 	}
 	if strings.HasSuffix(c.URL, api.SecretMask) && (old == nil || old.URL != c.URL) {
 		return nil, api.InvalidField("url", "ends with %s, which stands for a secret; give the whole address", api.SecretMask)
 	}
 	if shown := shownURL(c); shown != c.URL {
-		sealed, err := a.Seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
+		sealed, err := h.Seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
 		if err != nil {
 			return nil, err
 		}
@@ -142,20 +142,20 @@ func (a *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Re
 	secret := ""
 	if c.Type == notice.Webhook && (old == nil || len(old.Secrets) == 0) {
 		var err error
-		if secret, c.Secrets, err = a.newChannelSecret(ctx, c.Account, c.ID); err != nil {
+		if secret, c.Secrets, err = h.newChannelSecret(ctx, c.Account, c.ID); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Propose(ctx, notice.Body(notice.Command{Put: c})); err != nil {
+	if err := h.Propose(ctx, notice.Body(notice.Command{Put: c})); err != nil {
 		return nil, err
 	}
-	return a.withSecret(ctx, c.Account, c.ID, secret, c.Secrets)
+	return h.withSecret(ctx, c.Account, c.ID, secret, c.Secrets)
 }
 
 // withSecret answers with a channel, and with the secret that was made for it if the channel has it. A
 // write of somebody else may have been first.
-func (a *Handlers) withSecret(ctx context.Context, account, id, secret string, made []notice.Secret) (*api.Response[client.Channel], error) {
-	c, index, err := a.channel(ctx, account, id, "alert:write")
+func (h *Handlers) withSecret(ctx context.Context, account, id, secret string, made []notice.Secret) (*api.Response[client.Channel], error) {
+	c, index, err := h.channel(ctx, account, id, "alert:write")
 	if err != nil {
 		return nil, err
 	}
@@ -163,23 +163,23 @@ func (a *Handlers) withSecret(ctx context.Context, account, id, secret string, m
 	if secret != "" && len(c.Secrets) > 0 && bytes.Equal(c.Secrets[0].Sealed, made[0].Sealed) {
 		out.Body.Secret = secret
 	}
-	_ = a.noteFailing(account, &out.Body) // the secret is shown only now, so nothing may keep it back
+	_ = h.noteFailing(account, &out.Body) // the secret is shown only now, so nothing may keep it back
 	return out, nil
 }
 
 // secretPrefixWebhook begins the secret of a webhook, as Standard Webhooks has it.
 const secretPrefixWebhook = "whsec_"
 
-func (a *Handlers) newChannelSecret(ctx context.Context, account, id string) (secret string, sealed []notice.Secret, err error) {
+func (h *Handlers) newChannelSecret(ctx context.Context, account, id string) (secret string, sealed []notice.Secret, err error) {
 	var b [32]byte
 	rand.Read(b[:]) // never fails: crypto/rand aborts the process instead
 	secret = secretPrefixWebhook + base64.StdEncoding.EncodeToString(b[:])
-	s, err := a.Seal(ctx, secret, account, notice.SecretField(id))
+	s, err := h.Seal(ctx, secret, account, notice.SecretField(id))
 	return secret, []notice.Secret{{Sealed: s}}, err
 }
 
 // checkReceiver checks where a channel's messages go, as far as that can be known before a call.
-func (a *Handlers) checkReceiver(c *notice.Channel) error {
+func (h *Handlers) checkReceiver(c *notice.Channel) error {
 	if c.Type == notice.Email {
 		for _, to := range c.To {
 			if parsed, err := mail.ParseAddress(to); err != nil || parsed.Address != to {
@@ -197,7 +197,7 @@ func (a *Handlers) checkReceiver(c *notice.Channel) error {
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
-		if len(a.Outside().Allow) == 0 || err == nil && !a.Outside().Allow.Includes(ip) {
+		if len(h.Outside().Allow) == 0 || err == nil && !h.Outside().Allow.Includes(ip) {
 			return api.InvalidField("url", "is plain http, which is only for addresses that --outbound-allow names; use https")
 		}
 	}
@@ -214,14 +214,14 @@ func shownURL(c *notice.Channel) string {
 	return c.URL[:last+1] + api.SecretMask
 }
 
-func (a *Handlers) deleteChannel(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
+func (h *Handlers) deleteChannel(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+	if _, _, err := h.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, notice.Body(notice.Command{Delete: &notice.Name{Account: in.Account, ID: in.ID}})); err != nil {
+	if err := h.Propose(ctx, notice.Body(notice.Command{Delete: &notice.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 type rotateChannelInput struct {
@@ -230,37 +230,37 @@ type rotateChannelInput struct {
 	Body    client.Rotation
 }
 
-func (a *Handlers) rotateChannel(ctx context.Context, in *rotateChannelInput) (*api.Response[client.Channel], error) {
-	c, _, err := a.channel(ctx, in.Account, in.ID, "alert:write")
+func (h *Handlers) rotateChannel(ctx context.Context, in *rotateChannelInput) (*api.Response[client.Channel], error) {
+	c, _, err := h.channel(ctx, in.Account, in.ID, "alert:write")
 	if err != nil {
 		return nil, err
 	}
 	secret, made := "", []notice.Secret{{}}
 	if c.Type == notice.Webhook { // others are refused, because they have none
-		if secret, made, err = a.newChannelSecret(ctx, in.Account, in.ID); err != nil {
+		if secret, made, err = h.newChannelSecret(ctx, in.Account, in.ID); err != nil {
 			return nil, err
 		}
 	}
 	rotate := notice.Rotate{Name: notice.Name{Account: in.Account, ID: in.ID}, Sealed: made[0].Sealed, OverlapMS: in.Body.OverlapMS}
-	if err := a.Propose(ctx, notice.Body(notice.Command{Rotate: &rotate})); err != nil {
+	if err := h.Propose(ctx, notice.Body(notice.Command{Rotate: &rotate})); err != nil {
 		return nil, err
 	}
-	return a.withSecret(ctx, in.Account, in.ID, secret, made)
+	return h.withSecret(ctx, in.Account, in.ID, secret, made)
 }
 
 // testPatience is how long a test waits for its first attempt.
 const testPatience = 5 * time.Second
 
-func (a *Handlers) testChannel(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Delivery], error) {
-	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
+func (h *Handlers) testChannel(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Delivery], error) {
+	if _, _, err := h.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
 	id := ulid.Make()
-	if err := a.Propose(ctx, notice.Body(notice.Command{Test: &notice.Test{Name: notice.Name{Account: in.Account, ID: in.ID}, Delivery: id}})); err != nil {
+	if err := h.Propose(ctx, notice.Body(notice.Command{Test: &notice.Test{Name: notice.Name{Account: in.Account, ID: in.ID}, Delivery: id}})); err != nil {
 		return nil, err
 	}
 	for end := time.Now().Add(testPatience); ; {
-		out, err := a.delivery(in.Account, in.ID, id)
+		out, err := h.delivery(in.Account, in.ID, id)
 		if err != nil || len(out.Body.Attempts) > 0 || time.Now().After(end) {
 			return out, err
 		}
@@ -273,9 +273,9 @@ func (a *Handlers) testChannel(ctx context.Context, in *api.ObjectInput) (*api.R
 }
 
 // delivery reads a delivery that must be there.
-func (a *Handlers) delivery(account, channel string, id ulid.ULID) (*api.Response[client.Delivery], error) {
-	index := a.Applied()
-	d, err := notice.Read(a.Machine(), account, channel, id)
+func (h *Handlers) delivery(account, channel string, id ulid.ULID) (*api.Response[client.Delivery], error) {
+	index := h.Applied()
+	d, err := notice.Read(h.Machine(), account, channel, id)
 	if err == nil && d == nil {
 		err = api.NotFound("channel %q has no delivery %q", channel, notice.IDPrefix+id.String())
 	}
@@ -292,15 +292,15 @@ type listDeliveriesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*api.Response[client.List[client.Delivery]], error) {
-	_, index, err := a.channel(ctx, in.Account, in.ID, "alert:read")
+func (h *Handlers) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*api.Response[client.List[client.Delivery]], error) {
+	_, index, err := h.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := notice.ParseID(in.After); !ok && in.After != "" {
 		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
-	deliveries, next, err := notice.List(a.Machine(), in.Account, in.ID, in.After, in.Limit)
+	deliveries, next, err := notice.List(h.Machine(), in.Account, in.ID, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -313,22 +313,22 @@ type deliveryInput struct {
 	Delivery string `path:"delivery"`
 }
 
-func (a *Handlers) replayDelivery(ctx context.Context, in *deliveryInput) (*api.Response[client.Delivery], error) {
-	if _, _, err := a.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
+func (h *Handlers) replayDelivery(ctx context.Context, in *deliveryInput) (*api.Response[client.Delivery], error) {
+	if _, _, err := h.channel(ctx, in.Account, in.ID, "alert:write"); err != nil {
 		return nil, err
 	}
 	id, _ := notice.ParseID(in.Delivery)
-	d, err := notice.Read(a.Machine(), in.Account, in.ID, id)
+	d, err := notice.Read(h.Machine(), in.Account, in.ID, id)
 	if err == nil && d == nil {
 		err = api.NotFound("channel %q has no delivery %q", in.ID, in.Delivery)
 	}
 	if err == nil {
-		err = a.Propose(ctx, notice.Body(notice.Command{Replay: d}))
+		err = h.Propose(ctx, notice.Body(notice.Command{Replay: d}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return a.delivery(in.Account, in.ID, id)
+	return h.delivery(in.Account, in.ID, id)
 }
 
 func wireChannel(c *notice.Channel) client.Channel {

@@ -19,25 +19,25 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) auditRoutes() {
-	handleAudit(a, api.Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
-		Summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: api.OfAny, Needs: "audit:read"}, a.listAudit)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
+func (h *Handlers) auditRoutes() {
+	handleAudit(h, api.Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
+		Summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: api.OfAny, Needs: "audit:read"}, h.listAudit)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
 		Summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", Reach: api.OfAll},
 		func(context.Context, *api.Nothing) (*api.Response[client.AuditVerification], error) {
-			return a.verification(a.Machine().VerifyAudit)
+			return h.verification(h.Machine().VerifyAudit)
 		})
-	handleAudit(a, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit", ID: "list-account-audit", Tag: "audit",
-		Summary: "An account's own audit trail, newest first; streams as /v1/audit does", Reach: api.OfAccount, Needs: "audit:read"}, a.listAccountAudit)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/verify", ID: "verify-account-audit", Tag: "audit",
+	handleAudit(h, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit", ID: "list-account-audit", Tag: "audit",
+		Summary: "An account's own audit trail, newest first; streams as /v1/audit does", Reach: api.OfAccount, Needs: "audit:read"}, h.listAccountAudit)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/verify", ID: "verify-account-audit", Tag: "audit",
 		Summary: "Recompute the hash chain of an account's own audit trail on this node", Reach: api.OfAccount, Needs: "audit:read"},
 		func(_ context.Context, in *api.AccountInput) (*api.Response[client.AuditVerification], error) {
-			if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+			if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
 			}
-			return a.verification(func() (uint64, uint64, error) { return a.Machine().VerifyAccountAudit(in.Account) })
+			return h.verification(func() (uint64, uint64, error) { return h.Machine().VerifyAccountAudit(in.Account) })
 		})
-	a.checkpointRoutes()
+	h.checkpointRoutes()
 }
 
 // auditFilter has the parameters of both lists.
@@ -67,36 +67,36 @@ type accountAuditInput struct {
 // pageOfAudit reads a page of entries, as fsm.Machine.ListAudit.
 type pageOfAudit func(f fsm.AuditFilter, after uint64, limit int) ([]fsm.AuditEntry, uint64, error)
 
-func (a *Handlers) listAudit(ctx context.Context, in *listAuditInput) (*api.Stream, error) {
-	account, err := a.AccountFilter(ctx, in.Account, "audit:read")
+func (h *Handlers) listAudit(ctx context.Context, in *listAuditInput) (*api.Stream, error) {
+	account, err := h.AccountFilter(ctx, in.Account, "audit:read")
 	if err != nil {
 		return nil, err
 	}
-	return a.answerAudit(ctx, account, &in.auditFilter, a.Machine().ListAudit)
+	return h.answerAudit(ctx, account, &in.auditFilter, h.Machine().ListAudit)
 }
 
-func (a *Handlers) listAccountAudit(ctx context.Context, in *accountAuditInput) (*api.Stream, error) {
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
+func (h *Handlers) listAccountAudit(ctx context.Context, in *accountAuditInput) (*api.Stream, error) {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	return a.answerAudit(ctx, in.Account, &in.auditFilter, a.Machine().ListAccountAudit)
+	return h.answerAudit(ctx, in.Account, &in.auditFilter, h.Machine().ListAccountAudit)
 }
 
 // handleAudit registers a list that is either a page or a stream.
-func handleAudit[I any](a *Handlers, rt api.Route, f func(context.Context, *I) (*api.Stream, error)) {
-	op := a.Operation(&rt)
+func handleAudit[I any](h *Handlers, rt api.Route, f func(context.Context, *I) (*api.Stream, error)) {
+	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Headers:     map[string]*huma.Param{api.HeaderIndex: {Schema: &huma.Schema{Type: huma.TypeInteger, Format: "int64", Description: "log index the response was read at"}}},
 		Content: map[string]*huma.MediaType{
-			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.AuditEntry]](a.API)},
-			api.TypeNDJSON: {Schema: api.SchemaOf[client.AuditEntry](a.API)},
+			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.AuditEntry]](h.API)},
+			api.TypeNDJSON: {Schema: api.SchemaOf[client.AuditEntry](h.API)},
 		},
 	}
-	api.Register(a.API, &rt, op, f)
+	api.Register(h.API, &rt, op, f)
 }
 
-func (a *Handlers) answerAudit(ctx context.Context, account string, in *auditFilter, read pageOfAudit) (*api.Stream, error) {
+func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFilter, read pageOfAudit) (*api.Stream, error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -107,14 +107,14 @@ func (a *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 	}
 	filter := fsm.AuditFilter{Account: account, Action: in.Action, Actor: in.Actor, Target: in.Target, Outcome: in.Outcome, From: from, To: to, OldestFirst: in.Order == "asc"}
 	if streamed, profile := auditStream(in.Accept); streamed {
-		return a.streamAudit(ctx, filter, after, profile, read)
+		return h.streamAudit(ctx, filter, after, profile, read)
 	}
-	index := a.Applied()
+	index := h.Applied()
 	items, next, err := read(filter, after, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	list := api.ListOf(items, api.SeqCursor(next), namedAudit(a.Machine()))
+	list := api.ListOf(items, api.SeqCursor(next), namedAudit(h.Machine()))
 	return api.NewStream(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", api.TypeJSON)
 		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))
@@ -141,7 +141,7 @@ func auditStream(accept string) (streamed bool, profile string) {
 }
 
 // streamAudit answers with every matching entry, the one about this export included.
-func (a *Handlers) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uint64, profile string, read pageOfAudit) (*api.Stream, error) {
+func (h *Handlers) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uint64, profile string, read pageOfAudit) (*api.Stream, error) {
 	contentType := api.TypeNDJSON
 	switch profile {
 	case "":
@@ -150,14 +150,14 @@ func (a *Handlers) streamAudit(ctx context.Context, filter fsm.AuditFilter, afte
 	default:
 		return nil, api.InvalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
 	}
-	if err := a.NoteExport(ctx, "audit.export", filter.Account, contentType); err != nil {
+	if err := h.NoteExport(ctx, "audit.export", filter.Account, contentType); err != nil {
 		return nil, err
 	}
-	return a.StreamPages(contentType, a.Applied(), func(w io.Writer) func() (bool, error) {
+	return h.StreamPages(contentType, h.Applied(), func(w io.Writer) func() (bool, error) {
 		enc := auditEncoder(w)
 		return func() (bool, error) {
 			items, next, err := read(filter, after, api.StreamPage)
-			wire := namedAudit(a.Machine())
+			wire := namedAudit(h.Machine())
 			for i := range items {
 				if err != nil {
 					break
@@ -181,8 +181,8 @@ func auditEncoder(w io.Writer) *json.Encoder {
 	return e
 }
 
-func (a *Handlers) verification(verify func() (entries, brokenAt uint64, err error)) (*api.Response[client.AuditVerification], error) {
-	index := a.Applied()
+func (h *Handlers) verification(verify func() (entries, brokenAt uint64, err error)) (*api.Response[client.AuditVerification], error) {
+	index := h.Applied()
 	entries, brokenAt, err := verify()
 	if err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func (a *Handlers) verification(verify func() (entries, brokenAt uint64, err err
 	out := api.Response[client.AuditVerification]{Index: index, Body: client.AuditVerification{Valid: brokenAt == 0, Entries: entries}}
 	if brokenAt != 0 {
 		out.Body.BrokenAt = &brokenAt
-		a.Log().Error("the audit trail's hash chain is broken", "seq", brokenAt)
+		h.Log().Error("the audit trail's hash chain is broken", "seq", brokenAt)
 	}
 	return &out, nil
 }

@@ -23,14 +23,14 @@ import (
 
 const signerField = "signer" // see Vault.Open
 
-func (a *Handlers) checkpointRoutes() {
-	handleText(a, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/checkpoint", ID: "get-audit-checkpoint", Tag: "audit",
+func (h *Handlers) checkpointRoutes() {
+	handleText(h, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/audit/checkpoint", ID: "get-audit-checkpoint", Tag: "audit",
 		Summary: "Get a signed checkpoint of an account's audit trail; store it elsewhere, and verify the trail against it later", Reach: api.OfAccount, Needs: "audit:read"},
-		func(ctx context.Context, in *api.AccountInput) ([]byte, error) { return a.checkpoint(ctx, in.Account) })
-	handleText(a, api.Route{Method: http.MethodGet, Path: "/v1/audit/key", ID: "get-audit-key", Tag: "audit",
+		func(ctx context.Context, in *api.AccountInput) ([]byte, error) { return h.checkpoint(ctx, in.Account) })
+	handleText(h, api.Route{Method: http.MethodGet, Path: "/v1/audit/key", ID: "get-audit-key", Tag: "audit",
 		Summary: "The public key that verifies checkpoints of audit trails, the same on every node; needs no token", Reach: api.OfNobody, Local: true},
 		func(ctx context.Context, _ *api.Nothing) ([]byte, error) {
-			s, err := a.signer(ctx)
+			s, err := h.signer(ctx)
 			if err != nil {
 				return nil, err
 			}
@@ -39,10 +39,10 @@ func (a *Handlers) checkpointRoutes() {
 }
 
 // handleText is handle for an answer that is a text and not JSON.
-func handleText[I any](a *Handlers, rt api.Route, f func(context.Context, *I) ([]byte, error)) {
-	op := a.Operation(&rt)
+func handleText[I any](h *Handlers, rt api.Route, f func(context.Context, *I) ([]byte, error)) {
+	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{Description: http.StatusText(http.StatusOK), Content: map[string]*huma.MediaType{"text/plain": {}}}
-	api.Register(a.API, &rt, op, func(ctx context.Context, in *I) (*api.Stream, error) {
+	api.Register(h.API, &rt, op, func(ctx context.Context, in *I) (*api.Stream, error) {
 		text, err := f(ctx, in)
 		if err != nil {
 			return nil, err
@@ -56,18 +56,18 @@ func handleText[I any](a *Handlers, rt api.Route, f func(context.Context, *I) ([
 
 // checkpoint signs the end of an account's trail. Its time is that of the last entry, so every node signs
 // the same bytes.
-func (a *Handlers) checkpoint(ctx context.Context, account string) ([]byte, error) {
-	if _, err := a.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
+func (h *Handlers) checkpoint(ctx context.Context, account string) ([]byte, error) {
+	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
 		return nil, err
 	}
-	s, err := a.signer(ctx)
+	s, err := h.signer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if !a.Vault().HasMasterKey() {
+	if !h.Vault().HasMasterKey() {
 		return nil, errNoSigner
 	}
-	private, err := a.Vault().Open(s.Sealed, "", signerField)
+	private, err := h.Vault().Open(s.Sealed, "", signerField)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (a *Handlers) checkpoint(ctx context.Context, account string) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	last, _, err := a.Machine().ListAccountAudit(fsm.AuditFilter{Account: account}, 0, 1)
+	last, _, err := h.Machine().ListAccountAudit(fsm.AuditFilter{Account: account}, 0, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -91,38 +91,38 @@ var errNoSigner = api.StartedWithout("master-key-file",
 	"this node has no master key to sign with: start it with --master-key-file, or use a node that has one")
 
 // signer returns the cluster's signer. The first call makes it.
-func (a *Handlers) signer(ctx context.Context) (s *sealed.Signer, err error) {
+func (h *Handlers) signer(ctx context.Context) (s *sealed.Signer, err error) {
 	find := func(v *fsm.View) { s = sealed.SignerOf(v) }
-	if a.Machine().View(find); s != nil {
+	if h.Machine().View(find); s != nil {
 		return s, nil
 	}
-	if err := a.Barrier(ctx); err != nil { // this node may be behind
+	if err := h.Barrier(ctx); err != nil { // this node may be behind
 		return nil, err
 	}
-	if a.Machine().View(find); s != nil {
+	if h.Machine().View(find); s != nil {
 		return s, nil
 	}
-	if !a.Vault().HasMasterKey() {
+	if !h.Vault().HasMasterKey() {
 		return nil, errNoSigner
 	}
 	// The node makes the key, whoever happens to ask first.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.WriteWait)
 	defer cancel()
-	if err := a.makeSigner(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
+	if err := h.makeSigner(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()})); err != nil && !errors.Is(err, fsm.ErrConflict) { // another node was first
 		return nil, err
 	}
-	if err := a.Barrier(ctx); err != nil {
+	if err := h.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	if a.Machine().View(find); s == nil {
+	if h.Machine().View(find); s == nil {
 		return nil, errors.New("the cluster has no signer, though one was made")
 	}
 	return s, nil
 }
 
-func (a *Handlers) makeSigner(ctx context.Context) error {
+func (h *Handlers) makeSigner(ctx context.Context) error {
 	cluster := ""
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		set, _ := v.Settings()
 		cluster = set.ClusterID
 	})
@@ -130,9 +130,9 @@ func (a *Handlers) makeSigner(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	secret, err := a.Seal(ctx, private, "", signerField)
+	secret, err := h.Seal(ctx, private, "", signerField)
 	if err != nil {
 		return err
 	}
-	return a.Propose(ctx, sealed.PutSigner(sealed.Signer{Verifier: public, Sealed: secret}))
+	return h.Propose(ctx, sealed.PutSigner(sealed.Signer{Verifier: public, Sealed: secret}))
 }

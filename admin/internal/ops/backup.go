@@ -23,30 +23,30 @@ const maxBackups = 1
 // typeBackup is the content type of a backup.
 const typeBackup = "application/octet-stream"
 
-func (a *Handlers) backupRoutes() {
-	download(a, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup", ID: "backup-cluster", Tag: "cluster",
+func (h *Handlers) backupRoutes() {
+	download(h, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup", ID: "backup-cluster", Tag: "cluster",
 		Summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", Reach: api.OfAll, Backs: true},
 		func(ctx context.Context, _ *api.Nothing) (*api.Stream, error) {
-			return a.backup(ctx, a.Machine().WriteBackup)
+			return h.backup(ctx, h.Machine().WriteBackup)
 		})
-	download(a, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup/state", ID: "backup-cluster-state", Tag: "cluster",
+	download(h, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup/state", ID: "backup-cluster-state", Tag: "cluster",
 		Summary: "Download a backup without the ledger's segments, for `bursar backups run`, which copies each once", Reach: api.OfAll, Backs: true},
 		func(ctx context.Context, _ *api.Nothing) (*api.Stream, error) {
-			return a.backup(ctx, a.Machine().WriteBackupState)
+			return h.backup(ctx, h.Machine().WriteBackupState)
 		})
-	download(a, api.Route{Method: http.MethodGet, Path: "/v1/cluster/backup/segment", ID: "backup-segment", Tag: "cluster",
-		Summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", Reach: api.OfAll, Backs: true}, a.backupSegment)
-	a.backupStatusRoutes()
+	download(h, api.Route{Method: http.MethodGet, Path: "/v1/cluster/backup/segment", ID: "backup-segment", Tag: "cluster",
+		Summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", Reach: api.OfAll, Backs: true}, h.backupSegment)
+	h.backupStatusRoutes()
 }
 
 // download registers a route whose response is a file.
-func download[I any](a *Handlers, rt api.Route, f func(context.Context, *I) (*api.Stream, error)) {
-	op := a.Operation(&rt)
+func download[I any](h *Handlers, rt api.Route, f func(context.Context, *I) (*api.Stream, error)) {
+	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content:     map[string]*huma.MediaType{typeBackup: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}},
 	}
-	api.Register(a.API, &rt, op, f)
+	api.Register(h.API, &rt, op, f)
 }
 
 type backupSegmentInput struct {
@@ -54,18 +54,18 @@ type backupSegmentInput struct {
 	Through uint64 `query:"through" required:"true" minimum:"1" doc:"its last line"`
 }
 
-func (a *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*api.Stream, error) {
+func (h *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*api.Stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
-	found, _, err := a.Machine().ListSegments(in.Ledger, in.Through-1, 1)
+	found, _, err := h.Machine().ListSegments(in.Ledger, in.Through-1, 1)
 	if err != nil {
 		return nil, err
 	}
 	if len(found) == 0 || found[0].File.Through != in.Through {
 		return nil, api.NotFound("no segment ends with line %d; retention may have dropped it", in.Through)
 	}
-	files, f := a.Machine().SegmentFiles(), &found[0].File
+	files, f := h.Machine().SegmentFiles(), &found[0].File
 	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
 		return nil, &fsm.Error{Code: fsm.CodeConflict, Message: "segment " + f.Name() + " is lost: no sound copy exists"}
 	} else if err != nil {
@@ -74,7 +74,7 @@ func (a *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", typeBackup)
 		if err := files.Export(r.Context(), f, api.NewPacedWriter(w)); err != nil {
-			a.Log().Warn("backup cut off", "request", w.Header().Get(api.HeaderRequestID), "err", err)
+			h.Log().Warn("backup cut off", "request", w.Header().Get(api.HeaderRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
 	}), nil
@@ -82,29 +82,29 @@ func (a *Handlers) backupSegment(ctx context.Context, in *backupSegmentInput) (*
 
 // backup records the backup in the log, and then streams this node's state, which includes that
 // record. If the stream breaks, it is cut off, and the reader notices that the end is missing.
-func (a *Handlers) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*api.Stream, error) {
+func (h *Handlers) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*api.Stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
 	select {
-	case a.backups <- struct{}{}:
+	case h.backups <- struct{}{}:
 	default:
 		return nil, api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "this node is already sending a backup")
 	}
-	if err := a.Propose(ctx, fsm.Backup{}); err != nil {
-		<-a.backups
+	if err := h.Propose(ctx, fsm.Backup{}); err != nil {
+		<-h.backups
 		return nil, err
 	}
 	return api.NewStream(func(w http.ResponseWriter, r *http.Request) {
-		defer func() { <-a.backups }()
+		defer func() { <-h.backups }()
 		began := time.Now()
 		w.Header().Set("Content-Type", typeBackup)
-		w.Header().Set(api.HeaderIndex, strconv.FormatUint(a.Applied(), 10))
+		w.Header().Set(api.HeaderIndex, strconv.FormatUint(h.Applied(), 10))
 		index, err := write(r.Context(), pause.Writer(api.NewPacedWriter(w)))
 		if err != nil {
-			a.Log().Warn("backup cut off", "request", w.Header().Get(api.HeaderRequestID), "err", err)
+			h.Log().Warn("backup cut off", "request", w.Header().Get(api.HeaderRequestID), "err", err)
 			panic(http.ErrAbortHandler)
 		}
-		a.Log().Info("backup sent", "request", w.Header().Get(api.HeaderRequestID), "index", index, "took", time.Since(began))
+		h.Log().Info("backup sent", "request", w.Header().Get(api.HeaderRequestID), "index", index, "took", time.Since(began))
 	}), nil
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/bursar-dev/bursar/fsm/backup"
 )
 
-func (a *Handlers) backupStatusRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/backup", ID: "get-backup-status", Tag: "cluster",
-		Summary: "When a scheduled backup last succeeded, and last failed", Reach: api.OfAll}, a.getBackupStatus)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup/report", ID: "report-backup", Tag: "cluster",
-		Summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", Reach: api.OfAll, Backs: true}, a.reportBackup)
+func (h *Handlers) backupStatusRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/backup", ID: "get-backup-status", Tag: "cluster",
+		Summary: "When a scheduled backup last succeeded, and last failed", Reach: api.OfAll}, h.getBackupStatus)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/backup/report", ID: "report-backup", Tag: "cluster",
+		Summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", Reach: api.OfAll, Backs: true}, h.reportBackup)
 }
 
 // mayBackUp refuses all but root and backup tokens.
@@ -29,19 +29,19 @@ func mayBackUp(ctx context.Context) error {
 
 type reportBackupInput struct{ Body client.BackupReport }
 
-func (a *Handlers) reportBackup(ctx context.Context, in *reportBackupInput) (*api.Done, error) {
+func (h *Handlers) reportBackup(ctx context.Context, in *reportBackupInput) (*api.Done, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, backup.Report(in.Body).Body()); err != nil {
+	if err := h.Propose(ctx, backup.Report(in.Body).Body()); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) getBackupStatus(context.Context, *api.Nothing) (*api.Response[client.BackupStatus], error) {
+func (h *Handlers) getBackupStatus(context.Context, *api.Nothing) (*api.Response[client.BackupStatus], error) {
 	var s backup.Status
-	index, err := a.View(func(v *fsm.View) error { s = backup.Of(v); return nil })
+	index, err := h.View(func(v *fsm.View) error { s = backup.Of(v); return nil })
 	return &api.Response[client.BackupStatus]{Index: index, Body: client.BackupStatus{
 		LastSuccessAt: api.MomentOrNull(s.SucceededAt), Location: s.Location, Bytes: s.Bytes, LastFailureAt: api.MomentOrNull(s.FailedAt), Error: s.Error, Failures: s.Failures,
 	}}, err

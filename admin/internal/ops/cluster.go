@@ -12,24 +12,24 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) clusterRoutes() {
+func (h *Handlers) clusterRoutes() {
 	const node = "/v1/cluster/nodes/{id}"
 	// Local, because it is needed most when the cluster is in trouble. The answer names the node
 	// that gives it.
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster", ID: "get-cluster", Tag: "cluster",
-		Summary: "The cluster as this node sees it", Reach: api.OfAll, Local: true}, a.getCluster)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: node + "/remove", ID: "remove-node", Tag: "cluster",
-		Summary: "Remove a node; its leases stay in doubt until they are forfeited", Reach: api.OfAll}, a.removeNode)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: node + "/forfeit", ID: "forfeit-node", Tag: "cluster",
-		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", Reach: api.OfAll}, a.forfeitNode)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/transfer-leadership", ID: "transfer-leadership", Tag: "cluster",
-		Summary: "Transfer leadership to another node", Reach: api.OfAll}, a.transferLeadership)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
-		Summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", Reach: api.OfAll}, a.resetTime)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster", ID: "get-cluster", Tag: "cluster",
+		Summary: "The cluster as this node sees it", Reach: api.OfAll, Local: true}, h.getCluster)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: node + "/remove", ID: "remove-node", Tag: "cluster",
+		Summary: "Remove a node; its leases stay in doubt until they are forfeited", Reach: api.OfAll}, h.removeNode)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: node + "/forfeit", ID: "forfeit-node", Tag: "cluster",
+		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", Reach: api.OfAll}, h.forfeitNode)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/transfer-leadership", ID: "transfer-leadership", Tag: "cluster",
+		Summary: "Transfer leadership to another node", Reach: api.OfAll}, h.transferLeadership)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
+		Summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", Reach: api.OfAll}, h.resetTime)
 }
 
-func (a *Handlers) getCluster(context.Context, *api.Nothing) (*api.Response[client.Cluster], error) {
-	return a.readCluster()
+func (h *Handlers) getCluster(context.Context, *api.Nothing) (*api.Response[client.Cluster], error) {
+	return h.readCluster()
 }
 
 type removeNodeInput struct {
@@ -37,20 +37,20 @@ type removeNodeInput struct {
 	AcceptLoss bool   `query:"accept_loss" doc:"remove the node even if it may have the last copies of sealed ledger lines; without this, a 409 names them"`
 }
 
-func (a *Handlers) removeNode(ctx context.Context, in *removeNodeInput) (*api.Response[client.Cluster], error) {
-	if err := a.mustHaveNode(in.ID); err != nil {
+func (h *Handlers) removeNode(ctx context.Context, in *removeNodeInput) (*api.Response[client.Cluster], error) {
+	if err := h.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.WriteWait)
 	defer cancel()
-	remove := a.Cluster().Remove
+	remove := h.Cluster().Remove
 	if in.AcceptLoss {
-		remove = a.Cluster().RemoveAcceptingLoss
+		remove = h.Cluster().RemoveAcceptingLoss
 	}
 	if err := remove(ctx, api.Caller(ctx).Actor(), in.ID); err != nil {
 		return nil, api.Unconfirmed(ctx, err)
 	}
-	return a.readCluster()
+	return h.readCluster()
 }
 
 type forfeitInput struct {
@@ -58,50 +58,50 @@ type forfeitInput struct {
 	Body client.ForfeitNode
 }
 
-func (a *Handlers) forfeitNode(ctx context.Context, in *forfeitInput) (*api.Response[client.Cluster], error) {
-	if err := a.mustHaveNode(in.ID); err != nil {
+func (h *Handlers) forfeitNode(ctx context.Context, in *forfeitInput) (*api.Response[client.Cluster], error) {
+	if err := h.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, fsm.Forfeit{Name: in.ID, Charge: in.Body.Charge}); err != nil {
+	if err := h.Propose(ctx, fsm.Forfeit{Name: in.ID, Charge: in.Body.Charge}); err != nil {
 		return nil, err
 	}
-	return a.readCluster()
+	return h.readCluster()
 }
 
 type transferInput struct{ Body client.TransferLeadership }
 
-func (a *Handlers) transferLeadership(ctx context.Context, in *transferInput) (*api.Response[client.Cluster], error) {
+func (h *Handlers) transferLeadership(ctx context.Context, in *transferInput) (*api.Response[client.Cluster], error) {
 	to := in.Body.To
 	if to != "" {
-		known := slices.ContainsFunc(a.nodeStates(), func(m client.ClusterNode) bool { return m.ID == to && m.Voter })
+		known := slices.ContainsFunc(h.nodeStates(), func(m client.ClusterNode) bool { return m.ID == to && m.Voter })
 		if !known {
 			return nil, api.InvalidField("to", "there is no voter %q", to)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.WriteWait)
 	defer cancel()
-	if err := a.Cluster().TransferLeadership(ctx, to); err != nil {
+	if err := h.Cluster().TransferLeadership(ctx, to); err != nil {
 		return nil, err
 	}
-	return a.readCluster()
+	return h.readCluster()
 }
 
 type resetTimeInput struct{ Body client.ResetTime }
 
 // resetTime asks for the caller's clock as a witness: the nodes' own may all be behind.
-func (a *Handlers) resetTime(ctx context.Context, in *resetTimeInput) (*api.Response[client.Cluster], error) {
+func (h *Handlers) resetTime(ctx context.Context, in *resetTimeInput) (*api.Response[client.Cluster], error) {
 	if here := time.UnixMilli(api.Now()); here.Sub(in.Body.Now).Abs() > time.Minute {
 		return nil, api.InvalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
 			in.Body.Now.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339))
 	}
-	if err := a.Propose(ctx, fsm.ResetTime{}); err != nil {
+	if err := h.Propose(ctx, fsm.ResetTime{}); err != nil {
 		return nil, err
 	}
-	return a.readCluster()
+	return h.readCluster()
 }
 
-func (a *Handlers) mustHaveNode(name string) error {
-	_, err := a.View(func(v *fsm.View) error {
+func (h *Handlers) mustHaveNode(name string) error {
+	_, err := h.View(func(v *fsm.View) error {
 		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
 			return api.NotFound("no node %q", name)
 		}
@@ -110,11 +110,11 @@ func (a *Handlers) mustHaveNode(name string) error {
 	return err
 }
 
-func (a *Handlers) readCluster() (*api.Response[client.Cluster], error) {
-	index := a.Applied()
-	s := a.Cluster().Status()
-	members := a.nodeStates()
-	if err := a.addInDoubt(members); err != nil {
+func (h *Handlers) readCluster() (*api.Response[client.Cluster], error) {
+	index := h.Applied()
+	s := h.Cluster().Status()
+	members := h.nodeStates()
+	if err := h.addInDoubt(members); err != nil {
 		return nil, err
 	}
 	return &api.Response[client.Cluster]{Index: index, Body: client.Cluster{
@@ -137,8 +137,8 @@ func segmentCopies(c *cluster.CopyStatus) *client.SegmentCopies {
 
 // nodeStates joins what raft and the replica know about the nodes. Only the replica has removed
 // nodes.
-func (a *Handlers) nodeStates() []client.ClusterNode {
-	s := a.Cluster().Status()
+func (h *Handlers) nodeStates() []client.ClusterNode {
+	s := h.Cluster().Status()
 	out := []client.ClusterNode{}
 	for i := range s.Nodes {
 		m := &s.Nodes[i]
@@ -155,7 +155,7 @@ func (a *Handlers) nodeStates() []client.ClusterNode {
 		}
 		out = append(out, w)
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, n := range v.Nodes() {
 			i := slices.IndexFunc(out, func(m client.ClusterNode) bool { return m.ID == n.Name })
 			if i < 0 {
@@ -183,20 +183,20 @@ func nodeStatus(n *fsm.Node, s *cluster.Status) string {
 
 // addInDoubt adds, by capability, what nodes that are not live have leased of present budgets. It
 // walks every budget, so it runs only if there is such a node.
-func (a *Handlers) addInDoubt(list []client.ClusterNode) error {
+func (h *Handlers) addInDoubt(list []client.ClusterNode) error {
 	doubtful := false
-	a.Machine().View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), api.InDoubt) })
+	h.Machine().View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), api.InDoubt) })
 	if !doubtful {
 		return nil
 	}
 	at := api.Now()
 	for after := ""; ; {
-		accounts, next, err := a.Machine().ListAccounts(after, api.PageMax)
+		accounts, next, err := h.Machine().ListAccounts(after, api.PageMax)
 		if err != nil {
 			return err
 		}
 		for i := range accounts {
-			if err := a.addInDoubtOf(list, accounts[i].ID, at); err != nil {
+			if err := h.addInDoubtOf(list, accounts[i].ID, at); err != nil {
 				return err
 			}
 		}
@@ -208,11 +208,11 @@ func (a *Handlers) addInDoubt(list []client.ClusterNode) error {
 }
 
 // addInDoubtOf does so for one account.
-func (a *Handlers) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
+func (h *Handlers) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
 	type held struct{ node, capability string }
 	var sums map[held]int64
 	var known api.Nodes
-	err := a.Machine().Rows(fsm.RowQuery{Account: account, Now: at}, func(v *fsm.View) error {
+	err := h.Machine().Rows(fsm.RowQuery{Account: account, Now: at}, func(v *fsm.View) error {
 		known, sums = api.NodesOf(v), map[held]int64{}
 		return nil
 	}, func(r fsm.TreeRow) {
@@ -242,14 +242,14 @@ func addAmount(a, b int64) int64 {
 	return 1<<63 - 1
 }
 
-func (a *Handlers) vaultRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/keyset/rotate", ID: "rotate-keyset", Tag: "providers",
-		Summary: "Rotate the data encryption key; stored secrets stay readable", Reach: api.OfAll}, a.rotateKeyset)
+func (h *Handlers) vaultRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/keyset/rotate", ID: "rotate-keyset", Tag: "providers",
+		Summary: "Rotate the data encryption key; stored secrets stay readable", Reach: api.OfAll}, h.rotateKeyset)
 }
 
-func (a *Handlers) rotateKeyset(ctx context.Context, _ *struct{}) (*api.Done, error) {
-	if err := a.RotateKeyset(ctx); err != nil {
+func (h *Handlers) rotateKeyset(ctx context.Context, _ *struct{}) (*api.Done, error) {
+	if err := h.RotateKeyset(ctx); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-func (a *Handlers) healthRoutes() {
+func (h *Handlers) healthRoutes() {
 	// For every caller, because every caller's calls fail with the cluster. It names no node.
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/health", ID: "get-health", Tag: "cluster",
-		Summary: "Whether a node is down or the quorum is lost, as this node sees it; it needs no leader", Reach: api.OfAny, Needs: api.AnyMember, Local: true}, a.getHealth)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster/health", ID: "get-health", Tag: "cluster",
+		Summary: "Whether a node is down or the quorum is lost, as this node sees it; it needs no leader", Reach: api.OfAny, Needs: api.AnyMember, Local: true}, h.getHealth)
 }
 
-func (a *Handlers) getHealth(context.Context, *api.Nothing) (*api.Response[client.Health], error) {
-	return &api.Response[client.Health]{Index: a.Applied(), Body: healthOf(a.nodeStates(), a.Cluster().Status().Leader != "", a.Ready() == nil)}, nil
+func (h *Handlers) getHealth(context.Context, *api.Nothing) (*api.Response[client.Health], error) {
+	return &api.Response[client.Health]{Index: h.Applied(), Body: healthOf(h.nodeStates(), h.Cluster().Status().Leader != "", h.Ready() == nil)}, nil
 }
 
 func healthOf(nodes []client.ClusterNode, leader, ready bool) client.Health {

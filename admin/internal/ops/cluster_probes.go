@@ -11,20 +11,20 @@ import (
 
 // probeRoutes serves load balancers and monitoring. These paths need no token and say nothing about
 // accounts.
-func (a *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
-	a.DescribePlain("/healthz", "get-healthz", "200 while the process is up", api.TypeJSON)
+func (h *Handlers) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
+	h.DescribePlain("/healthz", "get-healthz", "200 while the process is up", api.TypeJSON)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) { ok(w) })
 
-	a.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", api.TypeJSON)
+	h.DescribePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", api.TypeJSON)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		if err := a.Ready(); err != nil {
+		if err := h.Ready(); err != nil {
 			api.NewProblem(http.StatusServiceUnavailable, api.CodeUnavailable, "%v", err).Write(w)
 			return
 		}
 		ok(w)
 	})
 
-	a.DescribePlain("/metrics", "get-metrics", "Prometheus metrics of this node", "text/plain")
+	h.DescribePlain("/metrics", "get-metrics", "Prometheus metrics of this node", "text/plain")
 	if g == nil {
 		g = prometheus.NewRegistry()
 	}

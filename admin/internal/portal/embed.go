@@ -16,9 +16,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) embedRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/embeds", ID: "create-embed", Tag: "accounts",
-		Summary: "Create a short-lived token with which your own page shows one entity's budgets to that customer's admins", Reach: api.OfAccount, Needs: api.AnyMember, At: api.InHandler}, a.createEmbed)
+func (h *Handlers) embedRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/embeds", ID: "create-embed", Tag: "accounts",
+		Summary: "Create a short-lived token with which your own page shows one entity's budgets to that customer's admins", Reach: api.OfAccount, Needs: api.AnyMember, At: api.InHandler}, h.createEmbed)
 }
 
 // embedTTL is how long a token lasts if its maker does not say.
@@ -29,7 +29,7 @@ type createEmbedInput struct {
 	Body    client.Embed
 }
 
-func (a *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.Response[client.Embed], error) {
+func (h *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.Response[client.Embed], error) {
 	x := &in.Body
 	if x.Entity == "" {
 		return nil, api.InvalidField("entity", "is required: the top entity of the embedded view")
@@ -56,16 +56,16 @@ func (a *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.
 	for _, p := range x.Permissions {
 		token.Only = append(token.Only, people.Permission(p))
 	}
-	if err := a.mayEmbed(rights, &token); err != nil {
+	if err := h.mayEmbed(rights, &token); err != nil {
 		return nil, err
 	}
 	who.MarkJudged()
-	if err := a.Propose(ctx, embed.Body(embed.Command{Make: &token})); err != nil {
+	if err := h.Propose(ctx, embed.Body(embed.Command{Make: &token})); err != nil {
 		return nil, err
 	}
 	var out api.Response[client.Embed]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		made := embed.Of(v).Token(token.Digest)
 		if made == nil {
 			return api.GoneAgain("token", token.ID)
@@ -79,8 +79,8 @@ func (a *Handlers) createEmbed(ctx context.Context, in *createEmbedInput) (*api.
 // mayEmbed refuses permissions that the maker does not have himself, at the entity or for what is below
 // it. Without that a page could not do more either, because each of its requests is judged as its
 // maker's. But the maker would learn it from his customers.
-func (a *Handlers) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
-	a.Machine().View(func(v *fsm.View) {
+func (h *Handlers) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
+	h.Machine().View(func(v *fsm.View) {
 		if v.Entity(token.Account, token.Entity) == nil {
 			err = api.NoEntity(token.Account, token.Entity)
 			return

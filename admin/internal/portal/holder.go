@@ -16,16 +16,16 @@ import (
 )
 
 // RegisterHolder adds the routes below client.HolderPrefix, which only gateways reach. Register leaves them out.
-func (a *Handlers) RegisterHolder() {
+func (h *Handlers) RegisterHolder() {
 	at := func(method, path, id string) api.Route {
 		return api.Route{Method: method, Path: client.HolderPrefix + path, ID: id, Reach: api.OfAny, Needs: api.AnyMember, Keys: true}
 	}
-	api.Handle(a.API, at(http.MethodGet, "balance", "get-balance"), a.keyBalance)
-	api.Handle(a.API, at(http.MethodGet, "requests", "list-pending-requests"), a.pendingRequests)
-	api.Handle(a.API, at(http.MethodPost, "keys", "create-key"), a.createChild)
-	api.Handle(a.API, at(http.MethodGet, "keys", "list-keys"), a.listChildKeys)
-	api.Handle(a.API, at(http.MethodGet, "keys/{id}", "get-key"), a.getChild)
-	api.Handle(a.API, at(http.MethodDelete, "keys/{id}", "revoke-key"), a.revokeChild)
+	api.Handle(h.API, at(http.MethodGet, "balance", "get-balance"), h.keyBalance)
+	api.Handle(h.API, at(http.MethodGet, "requests", "list-pending-requests"), h.pendingRequests)
+	api.Handle(h.API, at(http.MethodPost, "keys", "create-key"), h.createChild)
+	api.Handle(h.API, at(http.MethodGet, "keys", "list-keys"), h.listChildKeys)
+	api.Handle(h.API, at(http.MethodGet, "keys/{id}", "get-key"), h.getChild)
+	api.Handle(h.API, at(http.MethodDelete, "keys/{id}", "revoke-key"), h.revokeChild)
 }
 
 // items is a list that has no pages.
@@ -33,9 +33,9 @@ type items[T any] struct {
 	Items []T `json:"items"`
 }
 
-func (a *Handlers) keyBalance(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.Allowance]], error) {
+func (h *Handlers) keyBalance(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.Allowance]], error) {
 	key := api.Caller(ctx).Key()
-	index, lists, err := a.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget { return [][]api.HeldBudget{api.HeldByKey(v, key)} })
+	index, lists, err := h.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget { return [][]api.HeldBudget{api.HeldByKey(v, key)} })
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ type createChildInput struct {
 	}
 }
 
-func (a *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.Response[client.ChildKey], error) {
+func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.Response[client.ChildKey], error) {
 	who := api.Caller(ctx)
 	var trusted *access.TrustedParent
 	if t := who.TrustedToken(); t != nil {
@@ -58,23 +58,23 @@ func (a *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 			return nil, api.Forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
-		if a.Machine().Version() >= fsm.Version6 {
+		if h.Machine().Version() >= fsm.Version6 {
 			trusted.Token = t.Fingerprint()
 		}
 	}
-	if err := a.children.take(who.Key(), time.Now()); err != nil {
+	if err := h.children.take(who.Key(), time.Now()); err != nil {
 		return nil, err
 	}
 	who.MarkJudged() // the command judges the key
 	secret, digest := api.NewKeySecret()
 	id := access.IDPrefix + ulid.Make().String()
-	if err := a.Propose(ctx, access.Body(access.MakeChild{
+	if err := h.Propose(ctx, access.Body(access.MakeChild{
 		Parent: who.KeyDigest(), ID: id, Name: cmp.Or(in.Body.Name, "child key"), Digest: digest, Hint: access.Hint(secret),
 		TTLMS: in.Body.TTL, Budgets: budgets.DomainBudgets(in.Body.Budgets), Seed: api.NewKeySeed(), Trusted: trusted,
 	})); err != nil {
 		return nil, err
 	}
-	out, _, err := a.readChild(&who, id)
+	out, _, err := h.readChild(&who, id)
 	if err != nil {
 		return nil, err
 	}
@@ -82,9 +82,9 @@ func (a *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 	return out, nil
 }
 
-func (a *Handlers) listChildKeys(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.ChildKey]], error) {
+func (h *Handlers) listChildKeys(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.ChildKey]], error) {
 	out := api.Response[items[client.ChildKey]]{Body: items[client.ChildKey]{[]client.ChildKey{}}}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		out.Index = v.Index()
 		who := api.Caller(ctx)
 		for _, k := range access.Of(v).Children(who.Key(), api.Now()) {
@@ -100,12 +100,12 @@ type childInput struct {
 	ID string `path:"id"`
 }
 
-func (a *Handlers) getChild(ctx context.Context, in *childInput) (*api.Response[client.ChildKey], error) {
-	out, child, err := a.readChild(new(api.Caller(ctx)), in.ID)
+func (h *Handlers) getChild(ctx context.Context, in *childInput) (*api.Response[client.ChildKey], error) {
+	out, child, err := h.readChild(new(api.Caller(ctx)), in.ID)
 	if err != nil {
 		return nil, err
 	}
-	_, lists, err := a.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget { return [][]api.HeldBudget{api.HeldOfKey(v, child, client.OfKey)} })
+	_, lists, err := h.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget { return [][]api.HeldBudget{api.HeldOfKey(v, child, client.OfKey)} })
 	if err != nil {
 		return nil, err
 	}
@@ -113,14 +113,14 @@ func (a *Handlers) getChild(ctx context.Context, in *childInput) (*api.Response[
 	return out, nil
 }
 
-func (a *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, error) {
+func (h *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, error) {
 	who := api.Caller(ctx)
-	_, child, err := a.readChild(&who, in.ID)
+	_, child, err := h.readChild(&who, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if child.RevokedAt != 0 { // a repetition takes an entry of the log, too, because it waits for every node
-		if err := a.children.take(who.Key(), time.Now()); err != nil {
+		if err := h.children.take(who.Key(), time.Now()); err != nil {
 			return nil, err
 		}
 	}
@@ -128,12 +128,12 @@ func (a *Handlers) revokeChild(ctx context.Context, in *childInput) (*api.Done, 
 		return nil, api.Forbidden("this key is a login's; its member can end the login")
 	}
 	who.MarkJudged()
-	return a.keys.RevokeKey(ctx, &api.ObjectInput{Account: who.Key().Account, ID: in.ID})
+	return h.keys.RevokeKey(ctx, &api.ObjectInput{Account: who.Key().Account, ID: in.ID})
 }
 
 // readChild returns a key that a holder manages.
-func (a *Handlers) readChild(who *api.Identity, id string) (out *api.Response[client.ChildKey], child *access.Key, err error) {
-	a.Machine().View(func(v *fsm.View) {
+func (h *Handlers) readChild(who *api.Identity, id string) (out *api.Response[client.ChildKey], child *access.Key, err error) {
+	h.Machine().View(func(v *fsm.View) {
 		if child = access.Of(v).Key(who.Key().Account, id); child == nil || !who.Manages(v, child) {
 			err = api.NotFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
 			return

@@ -17,9 +17,9 @@ import (
 // maxHomeKeys bounds the keys of a member's home.
 const maxHomeKeys = 100
 
-func (a *Handlers) homeRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/me", ID: "get-home", Tag: "members",
-		Summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", Reach: api.OfAccount, Needs: api.AnyMember}, a.getHome)
+func (h *Handlers) homeRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/me", ID: "get-home", Tag: "members",
+		Summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", Reach: api.OfAccount, Needs: api.AnyMember}, h.getHome)
 }
 
 // home is where a member's calls come from.
@@ -72,16 +72,16 @@ type homeInput struct {
 	Account string `path:"account"`
 }
 
-func (a *Handlers) getHome(ctx context.Context, in *homeInput) (*api.Response[client.Home], error) {
+func (h *Handlers) getHome(ctx context.Context, in *homeInput) (*api.Response[client.Home], error) {
 	who := api.Caller(ctx)
 	if err := mayReadHome(&who); err != nil {
 		return nil, err
 	}
-	index, h, out, err := a.readHome(ctx, in.Account, func(v *fsm.View) *home { return homeOf(v, &who, in.Account) })
+	index, found, out, err := h.readHome(ctx, in.Account, func(v *fsm.View) *home { return homeOf(v, &who, in.Account) })
 	if err != nil {
 		return nil, err
 	}
-	if h == nil {
+	if found == nil {
 		return nil, api.NotFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
 	}
 	return &api.Response[client.Home]{Index: index, Body: out}, nil
@@ -95,40 +95,40 @@ func mayReadHome(who *api.Identity) error {
 }
 
 // readHome reads the budgets, keys and spend of the home that find returns, if that is not nil.
-func (a *Handlers) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, h *home, out client.Home, err error) {
+func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, found *home, out client.Home, err error) {
 	out = client.Home{Budgets: []client.Allowance{}, Keys: []client.HomeKey{}, Places: []client.KeyPlace{}}
-	index, lists, err := a.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget {
-		if h = find(v); h == nil {
+	index, lists, err := h.budgets.Allowances(ctx, func(v *fsm.View) [][]api.HeldBudget {
+		if found = find(v); found == nil {
 			return nil
 		}
-		return h.lists
+		return found.lists
 	})
-	if err != nil || h == nil {
+	if err != nil || found == nil {
 		return 0, nil, out, err
 	}
-	out.Member, out.Budgets = *h.owner, mergeAllowances(lists[len(h.keys):])
-	if out.Spend, err = a.spendOf(account, fsm.UsageQuery{Member: strings.ToLower(h.owner.Email)}); err != nil {
+	out.Member, out.Budgets = *found.owner, mergeAllowances(lists[len(found.keys):])
+	if out.Spend, err = h.spendOf(account, fsm.UsageQuery{Member: strings.ToLower(found.owner.Email)}); err != nil {
 		return 0, nil, out, err
 	}
-	for i, k := range h.keys {
+	for i, k := range found.keys {
 		x := client.HomeKey{Budgets: lists[i]}
-		if x.Key, err = a.keys.WireKey(k); err != nil {
+		if x.Key, err = h.keys.WireKey(k); err != nil {
 			return 0, nil, out, err
 		}
-		if x.Spend, err = a.spendOf(account, fsm.UsageQuery{Entity: k.ID}); err != nil {
+		if x.Spend, err = h.spendOf(account, fsm.UsageQuery{Entity: k.ID}); err != nil {
 			return 0, nil, out, err
 		}
 		out.Keys = append(out.Keys, x)
 	}
-	a.Machine().View(func(v *fsm.View) {
-		for _, id := range h.places {
+	h.Machine().View(func(v *fsm.View) {
+		for _, id := range found.places {
 			out.Places = append(out.Places, api.WirePlace(v.Entity(account, id)))
 		}
-		for i, k := range h.keys {
+		for i, k := range found.keys {
 			out.Keys[i].Place, out.Keys[i].Children = api.WirePlace(v.Entity(account, k.Entity)), len(access.Of(v).Children(k, api.Now()))
 		}
 	})
-	return index, h, out, nil
+	return index, found, out, nil
 }
 
 // mergeAllowances returns each budget of the lists once, the shared ones last.
@@ -149,14 +149,14 @@ func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
 }
 
 // spendOf returns the sums of this day and this month that match a query.
-func (a *Handlers) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
+func (h *Handlers) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
 	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
 	var zone string
-	a.Machine().View(func(v *fsm.View) { zone = v.Account(account).Timezone })
+	h.Machine().View(func(v *fsm.View) { zone = v.Account(account).Timezone })
 	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
 		q.Bucket = fsm.Bucket(every)
 		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
-		rows, _, err := report.Stored(context.Background(), a.Machine(), account)(q)
+		rows, _, err := report.Stored(context.Background(), h.Machine(), account)(q)
 		if err != nil {
 			return out, err
 		}

@@ -26,14 +26,14 @@ const (
 	activityReads  = 4  // of the ledger
 )
 
-func (a *Handlers) activityRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/members/{id}/activity", ID: "get-member-activity", Tag: "members",
+func (h *Handlers) activityRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/members/{id}/activity", ID: "get-member-activity", Tag: "members",
 		Summary: "A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role",
-		Reach:   api.OfAccount, Needs: api.AnyMember}, a.getActivity)
-	a.memberSpendRoutes()
+		Reach:   api.OfAccount, Needs: api.AnyMember}, h.getActivity)
+	h.memberSpendRoutes()
 }
 
-func (a *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Activity], error) {
+func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Activity], error) {
 	who := api.Caller(ctx)
 	own := who.Is(in.ID)
 	if own {
@@ -42,10 +42,10 @@ func (a *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 		}
 	}
 	var out client.Activity
-	var h *home
+	var found *home
 	var err error
 	var index uint64
-	index, h, out.Home, err = a.readHome(ctx, in.Account, func(v *fsm.View) *home {
+	index, found, out.Home, err = h.readHome(ctx, in.Account, func(v *fsm.View) *home {
 		m := people.Of(v).Member(in.Account, in.ID)
 		if m == nil || m.Removed || !own && !seesActivity(ctx, v, m) {
 			return nil
@@ -58,32 +58,32 @@ func (a *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	if err != nil {
 		return nil, err
 	}
-	if h == nil {
+	if found == nil {
 		return nil, api.NotFound("no member %q in account %q whose activity you may read", api.Shown(in.ID), in.Account)
 	}
-	member := strings.ToLower(h.owner.Email)
-	zone, _, err := a.ledger.AccountZone(in.Account)
+	member := strings.ToLower(found.owner.Email)
+	zone, _, err := h.ledger.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
 	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(api.Now())
 	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*api.DayMS + api.DayMS/2)
-	top, err := a.ledger.TopUsage(ctx, &ledger.TopUsageInput{
+	top, err := h.ledger.TopUsage(ctx, &ledger.TopUsageInput{
 		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: api.Moment(from), Member: member, Limit: activityModels,
 	})
 	if err != nil {
 		return nil, err
 	}
-	out.Month, out.Refusals = top.Body, a.refusalsOfKeys(ctx, in.Account, h.keys)
-	if out.Calls, err = a.recentCalls(ctx, in.Account, member, own); err != nil {
+	out.Month, out.Refusals = top.Body, h.refusalsOfKeys(ctx, in.Account, found.keys)
+	if out.Calls, err = h.recentCalls(ctx, in.Account, member, own); err != nil {
 		return nil, err
 	}
 	var offer *modelOffer
-	a.Machine().View(func(v *fsm.View) {
-		out.Models, out.Pending = usableModels(v, in.Account, h), pendingOf(ctx, v, in.Account, slices.Concat(h.lists...))
-		offer = modelOfferOf(v, in.Account, h)
+	h.Machine().View(func(v *fsm.View) {
+		out.Models, out.Pending = usableModels(v, in.Account, found), pendingOf(ctx, v, in.Account, slices.Concat(found.lists...))
+		offer = modelOfferOf(v, in.Account, found)
 	})
-	book, err := a.BookAt(0)
+	book, err := h.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
@@ -111,15 +111,15 @@ func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
 	return true
 }
 
-func (a *Handlers) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
+func (h *Handlers) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
 	calls := []client.RecentCall{}
 	for after, reads := uint64(0), 0; len(calls) < activityItems && reads < activityReads && (reads == 0 || after != 0); reads++ {
-		lines, next, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
+		lines, next, err := h.Machine().ListLedger(account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
 		if err != nil {
 			return nil, err
 		}
 		after = next
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			see := api.Sees(ctx, v, account, "ledger:read")
 			for i := range lines {
 				e := &lines[i].Event
@@ -138,10 +138,10 @@ func (a *Handlers) recentCalls(ctx context.Context, account, member string, own 
 }
 
 // refusalsOfKeys returns the latest refusals of some keys and of their child keys.
-func (a *Handlers) refusalsOfKeys(ctx context.Context, account string, tops []*access.Key) []client.RefusedCheck {
-	all, _ := a.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: api.PageMax})
+func (h *Handlers) refusalsOfKeys(ctx context.Context, account string, tops []*access.Key) []client.RefusedCheck {
+	all, _ := h.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: api.PageMax})
 	out := []client.RefusedCheck{}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		names := api.NodesOf(v)
 		for i := range all {
 			k := access.Of(v).Key(account, all[i].Key)

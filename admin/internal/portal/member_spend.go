@@ -25,10 +25,10 @@ const (
 	membersPerView = 256
 )
 
-func (a *Handlers) memberSpendRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/member-spend", ID: "list-member-spend", Tag: "members",
+func (h *Handlers) memberSpendRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/member-spend", ID: "list-member-spend", Tag: "members",
 		Summary: "List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs",
-		Reach:   api.OfAccount, Needs: "member:read", At: api.Anywhere}, a.listMemberSpend)
+		Reach:   api.OfAccount, Needs: "member:read", At: api.Anywhere}, h.listMemberSpend)
 }
 
 type listMemberSpendInput struct {
@@ -54,22 +54,22 @@ type spendRow struct {
 	last   int64  // as in memberSums
 }
 
-func (a *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.List[client.MemberSpend]], error) {
+func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.List[client.MemberSpend]], error) {
 	offset, err := strconv.Atoi(cmp.Or(in.After, "0"))
 	if err != nil || offset < 0 {
 		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
-	zone, index, err := a.ledger.AccountZone(in.Account)
+	zone, index, err := h.ledger.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
-	sums, err := a.sumsOfMembers(ctx, in.Account, zone)
+	sums, err := h.sumsOfMembers(ctx, in.Account, zone)
 	if err != nil {
 		return nil, err
 	}
-	rows := a.spendRows(ctx, in, sums)
+	rows := h.spendRows(ctx, in, sums)
 	if in.SortBy == "limit" {
-		a.addLimits(rows)
+		h.addLimits(rows)
 	}
 	slices.SortFunc(rows, in.compare)
 	page := client.List[client.MemberSpend]{Items: []client.MemberSpend{}}
@@ -77,14 +77,14 @@ func (a *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 		rows, page.Next = rows[:in.Limit], new(strconv.Itoa(offset+in.Limit))
 	}
 	if in.SortBy != "limit" {
-		a.addLimits(rows)
+		h.addLimits(rows)
 	}
-	if err := a.addLastCalls(in.Account, rows); err != nil {
+	if err := h.addLastCalls(in.Account, rows); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(rows, in.compare) // the times are exact now
 	who := api.Caller(ctx)
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, r := range rows {
 			r.Member, _ = members.MemberSeen(ctx, v, r.stored)
 			r.Member.ReadOnly = who.Token() == nil && !people.Of(v).MayRule(v, who.In(in.Account), r.stored)
@@ -95,7 +95,7 @@ func (a *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 }
 
 // sumsOfMembers returns the sums by email. It reads a row for each member and day with calls, and no line.
-func (a *Handlers) sumsOfMembers(ctx context.Context, account, zone string) (map[string]memberSums, error) {
+func (h *Handlers) sumsOfMembers(ctx context.Context, account, zone string) (map[string]memberSums, error) {
 	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal()
 	today, tomorrow := day.Period(api.Now())
 	first, _ := day.Period(today - (lastCallDays-1)*api.DayMS + api.DayMS/2)
@@ -103,7 +103,7 @@ func (a *Handlers) sumsOfMembers(ctx context.Context, account, zone string) (map
 	sums := map[string]memberSums{}
 	spans := []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: today}, {Bucket: fsm.BucketHour, From: today, To: tomorrow}}
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Limit: fsm.MaxPage}
-	return sums, ledger.UsageSource(report.Stored(ctx, a.Machine(), account)).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	return sums, ledger.UsageSource(report.Stored(ctx, h.Machine(), account)).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
 		s, usd := sums[row.Member], api.AmountsOf(row.Usage)[fsm.CapUSD]
 		if row.Bucket >= month && !ledger.AddExactly(&s.month, usd) || row.Bucket >= today && !ledger.AddExactly(&s.today, usd) {
 			return ledger.ErrSumTooLarge(fsm.CapUSD)
@@ -117,12 +117,12 @@ func (a *Handlers) sumsOfMembers(ctx context.Context, account, zone string) (map
 }
 
 // spendRows returns the members that the caller may see and that match the search.
-func (a *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
+func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums map[string]memberSums) (rows []spendRow) {
 	var ids []string
-	a.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(in.Account) })
+	h.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(in.Account) })
 	who, search := api.Caller(ctx), strings.ToLower(in.Search)
 	for some := range slices.Chunk(ids, membersPerView) {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			for _, id := range some {
 				m := people.Of(v).Member(in.Account, id)
 				if m == nil || m.Removed {
@@ -145,9 +145,9 @@ func (a *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 }
 
 // addLimits gives each row whose spend is shown the member's own hard dollar budget that has the least remaining.
-func (a *Handlers) addLimits(rows []spendRow) {
+func (h *Handlers) addLimits(rows []spendRow) {
 	for some := range slices.Chunk(rows, membersPerView) {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			for i := range some {
 				if some[i].Today != nil {
 					some[i].addLimit(v)
@@ -173,14 +173,14 @@ func (r *spendRow) addLimit(v *fsm.View) {
 }
 
 // addLastCalls finds the exact time within the hour or day that the sums have named.
-func (a *Handlers) addLastCalls(account string, rows []spendRow) error {
+func (h *Handlers) addLastCalls(account string, rows []spendRow) error {
 	const linesRead = 4 // the latest may be corrections, or out of order
 	for i := range rows {
 		r := &rows[i]
 		if r.last == 0 {
 			continue
 		}
-		lines, _, err := a.Machine().ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + api.DayMS, SkipWrittenOff: true}, 0, linesRead)
+		lines, _, err := h.Machine().ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + api.DayMS, SkipWrittenOff: true}, 0, linesRead)
 		if err != nil {
 			return err
 		}

@@ -16,9 +16,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) nameRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/names", ID: "list-names", Tag: "entities", Reads: true,
-		Summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", Reach: api.OfAccount, Needs: api.AnyMember}, a.listNames)
+func (h *Handlers) nameRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/names", ID: "list-names", Tag: "entities", Reads: true,
+		Summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", Reach: api.OfAccount, Needs: api.AnyMember}, h.listNames)
 }
 
 type listNamesInput struct {
@@ -26,25 +26,25 @@ type listNamesInput struct {
 	Body    client.NamesQuery
 }
 
-func (a *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Response[client.List[client.Name]], error) {
+func (h *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Response[client.List[client.Name]], error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(in.Body.IDs)))
 	budgets := map[string]fsm.Assignment{} // they are read from the store, which no view may wait for
 	for _, id := range ids {
 		if !strings.HasPrefix(id, "asg_") {
 			continue
 		}
-		if x, err := a.Machine().Assignment(in.Account, id); err == nil {
+		if x, err := h.Machine().Assignment(in.Account, id); err == nil {
 			budgets[id] = x
 		} else if !errors.Is(err, fsm.ErrNotFound) {
 			return nil, err
 		}
 	}
-	tops, err := a.topsOfEnded(in.Account, ids)
+	tops, err := h.topsOfEnded(in.Account, ids)
 	if err != nil {
 		return nil, err
 	}
 	out := api.Response[client.List[client.Name]]{Body: client.List[client.Name]{Items: []client.Name{}}}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		n := newNamer(ctx, v, in.Account)
 		for _, id := range ids {
 			var name client.Name
@@ -152,9 +152,9 @@ func (n *namer) token(id string) client.Name {
 
 // topsOfEnded maps each of the ids that was a child key, and has ended, to the key at its top. Logins and runs end
 // all the time, and the ledger and refusals still name them. It reads the store, so call it outside a view.
-func (a *Handlers) topsOfEnded(account string, ids []string) (map[string]string, error) {
+func (h *Handlers) topsOfEnded(account string, ids []string) (map[string]string, error) {
 	var unknown []string
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, id := range ids {
 			if strings.HasPrefix(id, "key_") && v.Entity(account, id) == nil {
 				unknown = append(unknown, id)
@@ -163,7 +163,7 @@ func (a *Handlers) topsOfEnded(account string, ids []string) (map[string]string,
 	})
 	tops := map[string]string{}
 	for _, id := range unknown {
-		above, err := access.GoneAbove(a.Machine(), account, id)
+		above, err := access.GoneAbove(h.Machine(), account, id)
 		if err != nil {
 			return nil, err
 		}

@@ -16,20 +16,20 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
-func (a *Handlers) requestRoutes() {
+func (h *Handlers) requestRoutes() {
 	const path, one = "/v1/accounts/{account}/requests", "/v1/accounts/{account}/requests/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-request", Tag: "budgets",
-		Summary: "Request a temporary raise of a budget; an API key authenticates with its own secret", Reach: api.OfAccount, Needs: people.Write("request"), At: api.InHandler, Keys: true}, a.createRequest)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-requests", Tag: "budgets",
-		Summary: "List the requests that the caller made or can approve, oldest first", Reach: api.OfAccount, Needs: people.Read("request"), Own: people.Write("request"), At: api.InHandler, Keys: true}, a.listRequests)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one + "/spend", ID: "get-request-spend", Tag: "budgets",
-		Summary: "What the holder of a request's budget has spent today and this month, by model; for those who may decide it, or read that ledger", Reach: api.OfAccount, Needs: people.Read("request"), At: api.InHandler}, a.getRequestSpend)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/approve", ID: "approve-request", Tag: "budgets",
-		Summary: "Approve a request, optionally with another amount or end; it takes effect when the call returns", Reach: api.OfAccount, Needs: people.RequestApprove, At: api.InHandler}, a.approveRequest)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/deny", ID: "deny-request", Tag: "budgets",
-		Summary: "Deny a request", Reach: api.OfAccount, Needs: people.RequestApprove, At: api.InHandler}, a.denyRequest)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: one + "/withdraw", ID: "withdraw-request", Tag: "budgets",
-		Summary: "Withdraw your own request", Reach: api.OfAccount, Needs: people.Write("request"), At: api.InHandler, Keys: true}, a.withdrawRequest)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-request", Tag: "budgets",
+		Summary: "Request a temporary raise of a budget; an API key authenticates with its own secret", Reach: api.OfAccount, Needs: people.Write("request"), At: api.InHandler, Keys: true}, h.createRequest)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-requests", Tag: "budgets",
+		Summary: "List the requests that the caller made or can approve, oldest first", Reach: api.OfAccount, Needs: people.Read("request"), Own: people.Write("request"), At: api.InHandler, Keys: true}, h.listRequests)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one + "/spend", ID: "get-request-spend", Tag: "budgets",
+		Summary: "What the holder of a request's budget has spent today and this month, by model; for those who may decide it, or read that ledger", Reach: api.OfAccount, Needs: people.Read("request"), At: api.InHandler}, h.getRequestSpend)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/approve", ID: "approve-request", Tag: "budgets",
+		Summary: "Approve a request, optionally with another amount or end; it takes effect when the call returns", Reach: api.OfAccount, Needs: people.RequestApprove, At: api.InHandler}, h.approveRequest)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/deny", ID: "deny-request", Tag: "budgets",
+		Summary: "Deny a request", Reach: api.OfAccount, Needs: people.RequestApprove, At: api.InHandler}, h.denyRequest)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/withdraw", ID: "withdraw-request", Tag: "budgets",
+		Summary: "Withdraw your own request", Reach: api.OfAccount, Needs: people.Write("request"), At: api.InHandler, Keys: true}, h.withdrawRequest)
 }
 
 type createRequestInput struct {
@@ -37,12 +37,12 @@ type createRequestInput struct {
 	Body    client.Request
 }
 
-func (a *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
+func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*api.Response[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
 	if key := api.Caller(ctx).Key(); key != nil && key.Parent != "" {
 		return nil, api.Forbidden("a child key cannot request more; send the request with its top-level parent key")
 	}
-	budget, err := a.askedFor(ctx, in.Account, &in.Body)
+	budget, err := h.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
 		return nil, err
 	}
@@ -62,22 +62,22 @@ func (a *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*
 	if who.Key() != nil {
 		x.KeyOwner = who.Key().Member
 	}
-	if err := a.Propose(ctx, request.Body(request.Command{Make: &x})); err != nil {
+	if err := h.Propose(ctx, request.Body(request.Command{Make: &x})); err != nil {
 		return nil, err
 	}
-	return a.readRequest(ctx, in.Account, x.ID)
+	return h.readRequest(ctx, in.Account, x.ID)
 }
 
 // askedFor returns the budget that a request is about, if the caller may ask for more of it. He may if
 // it is where he may ask, or above that: what stops him usually lies above.
-func (a *Handlers) askedFor(ctx context.Context, account string, x *client.Request) (*fsm.Assignment, error) {
+func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Request) (*fsm.Assignment, error) {
 	id := x.Assignment
 	if of := x.Refusal; of != nil {
 		if id != "" {
 			return nil, api.InvalidField("refusal", "or assignment: name one of the two, and not both")
 		}
 		if id = of.Assignment; id == "" {
-			a.Machine().View(func(v *fsm.View) {
+			h.Machine().View(func(v *fsm.View) {
 				if found := server.RefusedBy(v, account, &of.Denial); found != nil {
 					id = found.ID
 				}
@@ -89,14 +89,14 @@ func (a *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 	}
 	if strings.HasPrefix(id, api.DuePrefix) {
 		var err error
-		if id, err = a.dueBudget(ctx, account, id); err != nil {
+		if id, err = h.dueBudget(ctx, account, id); err != nil {
 			return nil, err
 		}
 	}
 	who := api.Caller(ctx)
-	found, err := a.budgets.Assignment(account, id)
+	found, err := h.budgets.Assignment(account, id)
 	if err == nil && who.Token() == nil {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			rights := who.In(account)
 			if anothersBudget(v, &who, &found) {
 				err = api.NotFound("no budget %q in account %q", id, account)
@@ -124,10 +124,10 @@ type listRequestsInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (a *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*api.Response[client.List[client.Request]], error) {
+func (h *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*api.Response[client.List[client.Request]], error) {
 	who, at := api.Caller(ctx), api.Now()
 	var overtaken map[string]bool
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		overtaken = request.Of(v).Overtaken(v, in.Account, at)
 		return api.MustHaveAccount(v, in.Account)
 	})
@@ -144,17 +144,17 @@ func (a *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*ap
 	}
 	list := func(after string, limit int) ([]request.Request, string, error) {
 		if in.Order == "desc" {
-			items, next := request.ListNewest(a.Machine(), in.Account, after, limit, keep)
+			items, next := request.ListNewest(h.Machine(), in.Account, after, limit, keep)
 			return items, next, nil
 		}
-		return request.List(a.Machine(), in.Account, after, limit, keep)
+		return request.List(h.Machine(), in.Account, after, limit, keep)
 	}
 	var items []request.Request
 	var next string
 	if who.Key() != nil {
 		items, next, err = list(in.After, in.Limit)
 	} else {
-		items, next, err = api.ListPart(ctx, a.API, in.Account, people.Read("request"), in.After, in.Limit,
+		items, next, err = api.ListPart(ctx, h.API, in.Account, people.Read("request"), in.After, in.Limit,
 			func(v *fsm.View, x *request.Request, may func(string) bool) bool {
 				return own(x) || may(x.Entity) || x.DecidedBy == who.Actor().ID || x.StatusAt(at) == request.Pending && request.AuthorityOf(v, who.In(in.Account), x).Decides()
 			}, list)
@@ -163,7 +163,7 @@ func (a *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*ap
 		return nil, err
 	}
 	out := &api.Response[client.List[client.Request]]{Index: index}
-	a.Machine().View(func(v *fsm.View) { out.Body = api.ListOf(items, next, newReviewer(ctx, v, in.Account).wire) })
+	h.Machine().View(func(v *fsm.View) { out.Body = api.ListOf(items, next, newReviewer(ctx, v, in.Account).wire) })
 	return out, nil
 }
 
@@ -172,10 +172,10 @@ type requestInput struct {
 	ID      string `path:"id"`
 }
 
-func (a *Handlers) readRequest(ctx context.Context, account, id string) (*api.Response[client.Request], error) {
+func (h *Handlers) readRequest(ctx context.Context, account, id string) (*api.Response[client.Request], error) {
 	var out api.Response[client.Request]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		x := request.Of(v).Request(account, id)
 		if x == nil {
 			return api.GoneAgain("request", id)

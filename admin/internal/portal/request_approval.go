@@ -20,12 +20,12 @@ type approveRequestInput struct {
 	Body    client.Approval
 }
 
-func (a *Handlers) approveRequest(ctx context.Context, in *approveRequestInput) (*api.Response[client.Request], error) {
+func (h *Handlers) approveRequest(ctx context.Context, in *approveRequestInput) (*api.Response[client.Request], error) {
 	d := request.Decide{To: request.Approved, Raise: budgets.RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
 	if in.Body.Until != nil {
 		d.Until = in.Body.Until.UnixMilli()
 	}
-	return a.decideRequest(ctx, in.Account, in.ID, d)
+	return h.decideRequest(ctx, in.Account, in.ID, d)
 }
 
 type denyRequestInput struct {
@@ -34,18 +34,18 @@ type denyRequestInput struct {
 	Body    client.Denied
 }
 
-func (a *Handlers) denyRequest(ctx context.Context, in *denyRequestInput) (*api.Response[client.Request], error) {
-	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Denied, Answer: in.Body.Reason})
+func (h *Handlers) denyRequest(ctx context.Context, in *denyRequestInput) (*api.Response[client.Request], error) {
+	return h.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Denied, Answer: in.Body.Reason})
 }
 
-func (a *Handlers) withdrawRequest(ctx context.Context, in *requestInput) (*api.Response[client.Request], error) {
-	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
+func (h *Handlers) withdrawRequest(ctx context.Context, in *requestInput) (*api.Response[client.Request], error) {
+	return h.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
 }
 
 // decideRequest ends a pending request. An approver decides it, or its requester withdraws it.
-func (a *Handlers) decideRequest(ctx context.Context, account, id string, d request.Decide) (*api.Response[client.Request], error) {
+func (h *Handlers) decideRequest(ctx context.Context, account, id string, d request.Decide) (*api.Response[client.Request], error) {
 	var x *request.Request
-	if _, err := a.View(func(v *fsm.View) error {
+	if _, err := h.View(func(v *fsm.View) error {
 		x = request.Of(v).Request(account, id)
 		return api.MustHaveAccount(v, account)
 	}); err != nil {
@@ -60,7 +60,7 @@ func (a *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 		return nil, api.NotFound("no request %q in account %q", id, account)
 	default:
 		var lead bool
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			if authority := request.AuthorityOf(v, who.In(account), x); authority.UpTo > 0 {
 				d, err = limitToLead(v, x, d, authority.UpTo)
 				lead = true
@@ -68,17 +68,17 @@ func (a *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 			}
 		})
 		if !lead {
-			err = a.Allow(ctx, account, people.RequestApprove, x.Entity)
+			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	d.Account, d.ID, d.By = account, id, who.Actor().ID
-	if err := a.Propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
+	if err := h.Propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
 		return nil, err
 	}
-	return a.readRequest(ctx, account, id)
+	return h.readRequest(ctx, account, id)
 }
 
 // limitToLead returns what a member's lead approves: d, if the default's approval limit covers it. The raise ends with

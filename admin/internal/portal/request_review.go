@@ -16,37 +16,37 @@ import (
 
 // dueBudget returns the id of the caller's budget that an id with DuePrefix stands for. It makes the
 // budget, as the first call would.
-func (a *Handlers) dueBudget(ctx context.Context, account, due string) (string, error) {
+func (h *Handlers) dueBudget(ctx context.Context, account, due string) (string, error) {
 	who := api.Caller(ctx)
 	find := func() (found api.HeldBudget) {
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			var all []api.HeldBudget
 			if who.Key() != nil {
 				all = api.HeldByKey(v, who.Key())
-			} else if h := homeOf(v, &who, account); h != nil {
-				all = slices.Concat(h.lists...)
+			} else if own := homeOf(v, &who, account); own != nil {
+				all = slices.Concat(own.lists...)
 			}
-			if i := slices.IndexFunc(all, func(h api.HeldBudget) bool { return h.DueID() == due }); i >= 0 {
+			if i := slices.IndexFunc(all, func(held api.HeldBudget) bool { return held.DueID() == due }); i >= 0 {
 				found = all[i]
 			}
 		})
 		return found
 	}
-	h := find()
-	if h.Assignment != nil && h.ID == "" {
+	held := find()
+	if held.Assignment != nil && held.ID == "" {
 		who.MarkJudged()
-		if err := a.Propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{h.Spender()}, Called: true}); err != nil {
+		if err := h.Propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{held.Spender()}, Called: true}); err != nil {
 			return "", err
 		}
-		h = find()
+		held = find()
 	}
 	switch {
-	case h.Assignment == nil:
+	case held.Assignment == nil:
 		return "", api.NotFound("no budget %q in account %q", due, account)
-	case h.ID == "":
-		return "", api.Conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
+	case held.ID == "":
+		return "", api.Conflict("default %q has as many members as its max allows; ask an administrator to raise that", held.Default)
 	}
-	return h.ID, nil
+	return held.ID, nil
 }
 
 // anothersBudget reports whether a budget is that of a subject's value, and the caller has nothing to do
@@ -158,9 +158,9 @@ func (r *reviewer) name(id string) string {
 }
 
 // pendingRequests lists the requests that the calls of the caller's key would wait for.
-func (a *Handlers) pendingRequests(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.PendingRequest]], error) {
+func (h *Handlers) pendingRequests(ctx context.Context, _ *api.Nothing) (*api.Response[items[client.PendingRequest]], error) {
 	key, out := api.Caller(ctx).Key(), new(api.Response[items[client.PendingRequest]])
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		out.Index, out.Body.Items = v.Index(), pendingOf(ctx, v, key.Account, api.HeldByKey(v, key))
 	})
 	return out, nil

@@ -17,11 +17,11 @@ const requestModels = 5
 
 // getRequestSpend shows what the holder of a request's budget has spent. Somebody who may decide the request sees that
 // without ledger:read, but only while it is pending.
-func (a *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.Response[client.RequestSpend], error) {
+func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.Response[client.RequestSpend], error) {
 	who := api.Caller(ctx)
 	q := ledger.TopUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
 	var zone string
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (a *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.
 	for every, into := range map[fsm.Every]*client.Top{fsm.EveryDay: &out.Body.Today, fsm.EveryMonth: &out.Body.Month} {
 		from, to := fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
 		q.From, q.To = api.Moment(from), api.Moment(to)
-		top, err := a.ledger.TopUsage(ctx, &q)
+		top, err := h.ledger.TopUsage(ctx, &q)
 		if err != nil {
 			return nil, err
 		}

@@ -24,9 +24,9 @@ const (
 
 // The console may call no other origin than its own, so the control plane makes its test call. The route
 // needs account:write because the call may come from a node's address, which a policy might not expect.
-func (a *Handlers) gatewayTestRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/gateway/test", ID: "test-gateway", Tag: "providers",
-		Summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", Reach: api.OfAccount, Needs: "account:write"}, a.testGateway)
+func (h *Handlers) gatewayTestRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/gateway/test", ID: "test-gateway", Tag: "providers",
+		Summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", Reach: api.OfAccount, Needs: "account:write"}, h.testGateway)
 }
 
 type testGatewayInput struct {
@@ -34,8 +34,8 @@ type testGatewayInput struct {
 	Body    client.GatewayTrial
 }
 
-func (a *Handlers) testGateway(ctx context.Context, in *testGatewayInput) (*api.Response[client.GatewayTest], error) {
-	index, err := a.View(func(v *fsm.View) error {
+func (h *Handlers) testGateway(ctx context.Context, in *testGatewayInput) (*api.Response[client.GatewayTest], error) {
+	index, err := h.View(func(v *fsm.View) error {
 		if who, ok := api.KeyCaller(v, in.Body.Key); !ok || who.In(in.Account) == nil {
 			return api.InvalidField("key", "is not an active API key of account %q", in.Account)
 		}
@@ -44,14 +44,14 @@ func (a *Handlers) testGateway(ctx context.Context, in *testGatewayInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	end, err := a.trials.begin(in.Account)
+	end, err := h.trials.begin(in.Account)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
-	resp, err := a.callGateway(ctx, &in.Body)
+	resp, err := h.callGateway(ctx, &in.Body)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (a *Handlers) testGateway(ctx context.Context, in *testGatewayInput) (*api.
 }
 
 // callGateway calls the gateway that --gateway-url names, unless this node has one of its own.
-func (a *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
+func (h *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
 	path, limit := "/v1/chat/completions", "max_completion_tokens"
 	if t.API == "anthropic" {
 		path, limit = "/v1/messages", "max_tokens"
@@ -73,9 +73,9 @@ func (a *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*ht
 	if err != nil {
 		return nil, err
 	}
-	transport, base := a.Outside().Gateway, "http://gateway"
+	transport, base := h.Outside().Gateway, "http://gateway"
 	if transport == nil {
-		transport, base = http.DefaultTransport, a.Outside().GatewayURL // the operator's choice, so it may be private
+		transport, base = http.DefaultTransport, h.Outside().GatewayURL // the operator's choice, so it may be private
 	}
 	if base == "" {
 		return nil, api.Conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
@@ -94,7 +94,7 @@ func (a *Handlers) callGateway(ctx context.Context, t *client.GatewayTrial) (*ht
 	if err == nil {
 		return resp, nil
 	}
-	p := api.Conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", a.Outside().GatewayURL)
+	p := api.Conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", h.Outside().GatewayURL)
 	if ctx.Err() != nil {
 		p = api.Conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
 	}

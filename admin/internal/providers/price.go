@@ -16,15 +16,15 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-func (a *Handlers) priceRoutes() {
+func (h *Handlers) priceRoutes() {
 	const path = "/v1/prices"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-prices", Tag: "prices",
-		Summary: "The imported prices: the version effective now, or another, and a list of all", Reach: api.OfAny, Needs: api.AnyMember}, a.getPrices)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
-		Summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", Reach: api.OfAll}, a.putPrices)
-	api.Handle(a.API, api.Route{Method: http.MethodPatch, Path: path, ID: "merge-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
-		Summary: "Merge a price map into the imported prices; the models that it does not name stay", Reach: api.OfAll}, a.mergePrices)
-	a.priceLayerRoutes()
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-prices", Tag: "prices",
+		Summary: "The imported prices: the version effective now, or another, and a list of all", Reach: api.OfAny, Needs: api.AnyMember}, h.getPrices)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
+		Summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", Reach: api.OfAll}, h.putPrices)
+	api.Handle(h.API, api.Route{Method: http.MethodPatch, Path: path, ID: "merge-prices", Tag: "prices", MaxBody: price.MaxMapBytes,
+		Summary: "Merge a price map into the imported prices; the models that it does not name stay", Reach: api.OfAll}, h.mergePrices)
+	h.priceLayerRoutes()
 }
 
 // priceMap is a price map exactly as it was sent, and priceEntry one model of it. No number in them
@@ -65,51 +65,51 @@ func effectiveAt(t time.Time) int64 {
 	return max(1, t.UnixMilli())
 }
 
-func (a *Handlers) putPrices(ctx context.Context, in *putPricesInput) (*api.Response[client.StoredPrices], error) {
-	return a.importPrices(ctx, in, false)
+func (h *Handlers) putPrices(ctx context.Context, in *putPricesInput) (*api.Response[client.StoredPrices], error) {
+	return h.importPrices(ctx, in, false)
 }
 
-func (a *Handlers) mergePrices(ctx context.Context, in *putPricesInput) (*api.Response[client.StoredPrices], error) {
-	return a.importPrices(ctx, in, true)
+func (h *Handlers) mergePrices(ctx context.Context, in *putPricesInput) (*api.Response[client.StoredPrices], error) {
+	return h.importPrices(ctx, in, true)
 }
 
-func (a *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*api.Response[client.StoredPrices], error) {
+func (h *Handlers) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*api.Response[client.StoredPrices], error) {
 	m, err := fsm.ParsePrices(in.Body)
 	if err != nil {
 		return nil, err
 	}
-	if a.Machine().Version() < fsm.Version6 {
+	if h.Machine().Version() < fsm.Version6 {
 		price.DropLaterFacts(m.Entries)
 	}
-	if a.Machine().Version() < fsm.Version5 {
+	if h.Machine().Version() < fsm.Version5 {
 		price.DropFacts(m.Entries)
 	}
 	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: m.Entries, Merge: merge}
-	_, old, err := a.importedAt(put.EffectiveAt)
+	_, old, err := h.importedAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
-	before, err := a.BookAt(put.EffectiveAt)
+	before, err := h.BookAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
-	if a.Machine().Version() < fsm.Version2 { // older nodes know neither the new keys nor how to merge
+	if h.Machine().Version() < fsm.Version2 { // older nodes know neither the new keys nor how to merge
 		if m.Reduce(); merge {
 			put.Entries, put.Merge = price.Merge(old, m.Entries), false
 		}
 	}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := &api.Response[client.StoredPrices]{Index: a.Applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
+	out := &api.Response[client.StoredPrices]{Index: h.Applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
 	for i, ignored := range m.Ignored {
 		out.Body.Ignored[i] = client.IgnoredPrice(ignored)
 	}
-	version, entries, err := a.importedAt(put.EffectiveAt)
+	version, entries, err := h.importedAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
-	book, err := a.BookAt(put.EffectiveAt)
+	book, err := h.BookAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
 	}
@@ -144,10 +144,10 @@ func withoutPrice(entries []price.Entry, book *price.Book) []string {
 }
 
 // importedAt returns the version that is in force at a time, or now if that is 0, with its entries.
-func (a *Handlers) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
-	a.Machine().View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, api.PriceTime(v))) })
+func (h *Handlers) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
+	h.Machine().View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, api.PriceTime(v))) })
 	if version.Version != 0 {
-		entries, err = a.Machine().PriceMap(version.Version)
+		entries, err = h.Machine().PriceMap(version.Version)
 	}
 	return version, entries, err
 }
@@ -160,11 +160,11 @@ type getPricesInput struct {
 	Model   string `query:"model" doc:"only the entry that prices this model; without version it may be from any layer"`
 }
 
-func (a *Handlers) getPrices(_ context.Context, in *getPricesInput) (*api.Response[client.PriceBook], error) {
+func (h *Handlers) getPrices(_ context.Context, in *getPricesInput) (*api.Response[client.PriceBook], error) {
 	out := &api.Response[client.PriceBook]{}
 	var version fsm.PriceVersion
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		all := v.PriceVersions()
 		version, _, _ = v.PricesAt(api.PriceTime(v))
 		if n := in.Version; n != 0 {
@@ -186,13 +186,13 @@ func (a *Handlers) getPrices(_ context.Context, in *getPricesInput) (*api.Respon
 	var entries []price.Entry
 	switch {
 	case in.Model != "":
-		m, err := a.pricesOfModel(in, version)
+		m, err := h.pricesOfModel(in, version)
 		if err != nil {
 			return nil, err
 		}
 		entries, out.Body.Source = []price.Entry{*m.Entry()}, m.Layer().String()
 	case version.Version != 0:
-		if entries, err = a.Machine().PriceMap(version.Version); err != nil {
+		if entries, err = h.Machine().PriceMap(version.Version); err != nil {
 			return nil, err
 		}
 	}
@@ -201,15 +201,15 @@ func (a *Handlers) getPrices(_ context.Context, in *getPricesInput) (*api.Respon
 }
 
 // pricesOfModel returns the entry that has a model's price.
-func (a *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
+func (h *Handlers) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
 	if in.Version != 0 {
-		book, err := a.Machine().PriceBook(version)
+		book, err := h.Machine().PriceBook(version)
 		if m := priceOf(book, in.Model); m != nil || err != nil {
 			return m, err
 		}
 		return nil, api.NotFound("version %d of the price book has no model %q", version.Version, in.Model)
 	}
-	book, err := a.BookAt(0)
+	book, err := h.BookAt(0)
 	if m := priceOf(book, in.Model); m != nil || err != nil {
 		return m, err
 	}

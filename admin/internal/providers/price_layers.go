@@ -14,16 +14,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-func (a *Handlers) priceLayerRoutes() {
+func (h *Handlers) priceLayerRoutes() {
 	const override = "/v1/prices/overrides/{model}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/prices/layers", ID: "get-price-layers", Tag: "prices",
-		Summary: "Summarize the price book's three sources: overrides, imported and built-in prices", Reach: api.OfAny, Needs: api.AnyMember}, a.getPriceLayers)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/prices/models", ID: "list-model-prices", Tag: "prices",
-		Summary: "List current prices by model, each with its source", Reach: api.OfAny, Needs: api.AnyMember}, a.listModelPrices)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: override, Rest: true, ID: "put-price-override", Tag: "prices",
-		Summary: "Set a model's prices, above the imported and built-in ones", Reach: api.OfAll}, a.putPriceOverride)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: override, Rest: true, ID: "delete-price-override", Tag: "prices",
-		Summary: "Remove a model's override; the imported or built-in prices apply again", Reach: api.OfAll}, a.deletePriceOverride)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/prices/layers", ID: "get-price-layers", Tag: "prices",
+		Summary: "Summarize the price book's three sources: overrides, imported and built-in prices", Reach: api.OfAny, Needs: api.AnyMember}, h.getPriceLayers)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/prices/models", ID: "list-model-prices", Tag: "prices",
+		Summary: "List current prices by model, each with its source", Reach: api.OfAny, Needs: api.AnyMember}, h.listModelPrices)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: override, Rest: true, ID: "put-price-override", Tag: "prices",
+		Summary: "Set a model's prices, above the imported and built-in ones", Reach: api.OfAll}, h.putPriceOverride)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: override, Rest: true, ID: "delete-price-override", Tag: "prices",
+		Summary: "Remove a model's override; the imported or built-in prices apply again", Reach: api.OfAll}, h.deletePriceOverride)
 }
 
 // priceOf returns the entry that prices a model, or nil.
@@ -32,9 +32,9 @@ func priceOf(book *price.Book, model string) *price.Model {
 	return m
 }
 
-func (a *Handlers) getPriceLayers(context.Context, *api.Nothing) (*api.Response[client.PriceLayers], error) {
+func (h *Handlers) getPriceLayers(context.Context, *api.Nothing) (*api.Response[client.PriceLayers], error) {
 	out := &api.Response[client.PriceLayers]{}
-	out.Index, _ = a.View(func(v *fsm.View) error {
+	out.Index, _ = h.View(func(v *fsm.View) error {
 		at := api.PriceTime(v)
 		catalog, overrides := v.PriceLayersAt(at)
 		out.Body = client.PriceLayers{Revision: v.PriceEditionAt(at).Revision, Overrides: len(overrides)}
@@ -67,9 +67,9 @@ func (in *listModelPricesInput) matches(m *price.Model) bool {
 	return in.Source == "" || in.Source == m.Layer().String()
 }
 
-func (a *Handlers) listModelPrices(_ context.Context, in *listModelPricesInput) (*api.Response[client.List[client.ModelPrice]], error) {
-	index := a.Applied()
-	book, err := a.BookAt(0)
+func (h *Handlers) listModelPrices(_ context.Context, in *listModelPricesInput) (*api.Response[client.List[client.ModelPrice]], error) {
+	index := h.Applied()
+	book, err := h.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
@@ -104,18 +104,18 @@ type putOverrideInput struct {
 	Body        priceEntry `verbatim:"true"`
 }
 
-func (a *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (*api.Response[client.PriceOverride], error) {
+func (h *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (*api.Response[client.PriceOverride], error) {
 	entry, err := fsm.ParsePriceOverride(in.Model, in.Body)
 	if err != nil {
 		return nil, err
 	}
-	if a.Machine().Version() < fsm.Version6 {
+	if h.Machine().Version() < fsm.Version6 {
 		entry.Facts = entry.Facts.First()
 	}
-	if a.Machine().Version() < fsm.Version5 {
+	if h.Machine().Version() < fsm.Version5 {
 		entry.Facts = 0
 	}
-	book, err := a.BookAt(0)
+	book, err := h.BookAt(0)
 	if err != nil {
 		return nil, err
 	}
@@ -124,11 +124,11 @@ func (a *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	}
 	had := priceOf(book, in.Model)
 	put := fsm.PutPriceOverride{Entry: entry, EffectiveAt: effectiveAt(in.EffectiveAt), First: !entry.Glob() && (had == nil || !had.Entry().Priced())}
-	if err := a.Propose(ctx, put); err != nil {
+	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}
 	out := &api.Response[client.PriceOverride]{}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		r := v.LatestPriceOverride(in.Model)
 		if r == nil || r.Override == nil {
 			return api.NotFound("the override of %q was deleted meanwhile", in.Model)
@@ -141,9 +141,9 @@ func (a *Handlers) putPriceOverride(ctx context.Context, in *putOverrideInput) (
 	return out, err
 }
 
-func (a *Handlers) deletePriceOverride(ctx context.Context, in *overrideInput) (*api.Done, error) {
-	if err := a.Propose(ctx, fsm.DeletePriceOverride{Model: in.Model}); err != nil {
+func (h *Handlers) deletePriceOverride(ctx context.Context, in *overrideInput) (*api.Done, error) {
+	if err := h.Propose(ctx, fsm.DeletePriceOverride{Model: in.Model}); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }

@@ -15,46 +15,46 @@ import (
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *Handlers) providerRoutes() {
+func (h *Handlers) providerRoutes() {
 	const all, own = "/v1/providers", "/v1/accounts/{account}/providers"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: all, ID: "list-providers", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: all, ID: "list-providers", Tag: "providers",
 		Summary: "List the providers for all accounts, without their credentials", Reach: api.OfAll},
 		func(_ context.Context, _ *struct{}) (*api.Response[client.List[client.Provider]], error) {
-			return a.listProviders("")
+			return h.listProviders("")
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: all + "/{id}", ID: "get-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: all + "/{id}", ID: "get-provider", Tag: "providers",
 		Summary: "Get a provider of the cluster, without its credential", Reach: api.OfAll},
 		func(_ context.Context, in *api.IDInput) (*api.Response[client.Provider], error) {
-			return a.getProvider("", in.ID)
+			return h.getProvider("", in.ID)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: all + "/{id}", ID: "put-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: all + "/{id}", ID: "put-provider", Tag: "providers",
 		Summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", Reach: api.OfAll},
 		func(ctx context.Context, in *putProviderInput) (*api.Response[client.Provider], error) {
-			return a.putProvider(ctx, "", in.ID, &in.Body)
+			return h.putProvider(ctx, "", in.ID, &in.Body)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: all + "/{id}", ID: "delete-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: all + "/{id}", ID: "delete-provider", Tag: "providers",
 		Summary: "Delete a provider of the cluster", Reach: api.OfAll},
-		func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return a.deleteProvider(ctx, "", in.ID) })
+		func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return h.deleteProvider(ctx, "", in.ID) })
 
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
 		Summary: "List an account's own providers, which are tried before the cluster's", Reach: api.OfAccount, Needs: "provider:read"},
 		func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Provider]], error) {
-			return a.listProviders(in.Account)
+			return h.listProviders(in.Account)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: own + "/{id}", ID: "get-account-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: own + "/{id}", ID: "get-account-provider", Tag: "providers",
 		Summary: "Get an account's own provider, without its credential", Reach: api.OfAccount, Needs: "provider:read"},
 		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Provider], error) {
-			return a.getProvider(in.Account, in.ID)
+			return h.getProvider(in.Account, in.ID)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: own + "/{id}", ID: "put-account-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: own + "/{id}", ID: "put-account-provider", Tag: "providers",
 		Summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", Reach: api.OfAccount, Needs: "provider:write"},
 		func(ctx context.Context, in *putAccountProviderInput) (*api.Response[client.Provider], error) {
-			return a.putProvider(ctx, in.Account, in.ID, &in.Body)
+			return h.putProvider(ctx, in.Account, in.ID, &in.Body)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: own + "/{id}", ID: "delete-account-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: own + "/{id}", ID: "delete-account-provider", Tag: "providers",
 		Summary: "Delete an account's own provider", Reach: api.OfAccount, Needs: "provider:write"},
 		func(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-			return a.deleteProvider(ctx, in.Account, in.ID)
+			return h.deleteProvider(ctx, in.Account, in.ID)
 		})
 }
 
@@ -77,9 +77,9 @@ type putAccountProviderInput struct {
 	Body    client.Provider
 }
 
-func (a *Handlers) listProviders(account string) (*api.Response[client.List[client.Provider]], error) {
+func (h *Handlers) listProviders(account string) (*api.Response[client.List[client.Provider]], error) {
 	out := &api.Response[client.List[client.Provider]]{Body: client.List[client.Provider]{Items: []client.Provider{}}}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		for _, p := range stored.Of(v).Providers(account) {
 			out.Body.Items = append(out.Body.Items, wireProvider(p))
 		}
@@ -89,9 +89,9 @@ func (a *Handlers) listProviders(account string) (*api.Response[client.List[clie
 	return out, err
 }
 
-func (a *Handlers) getProvider(account, id string) (*api.Response[client.Provider], error) {
+func (h *Handlers) getProvider(account, id string) (*api.Response[client.Provider], error) {
 	out := new(api.Response[client.Provider])
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccountOrNone(v, account); err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func gatewayProvider(id string, x *client.Provider) gateway.Provider {
 	}
 }
 
-func (a *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {
+func (h *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {
 	check := gatewayProvider(id, x)
 	check.Own = account != ""
 	if err := check.Validate(); err != nil {
@@ -130,27 +130,27 @@ func (a *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	}
 	if x.Credential != "" {
 		var err error
-		if p.Sealed, err = a.Seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
+		if p.Sealed, err = h.Seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
 			return nil, err
 		}
 	}
 	if x.Headers != nil {
 		var err error
-		if p.SealedHeaders, p.Headers, err = a.sealHeaders(ctx, x.Headers, account, stored.ProviderHeadersField(id)); err != nil {
+		if p.SealedHeaders, p.Headers, err = h.sealHeaders(ctx, x.Headers, account, stored.ProviderHeadersField(id)); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
+	if err := h.Propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
 		return nil, err
 	}
-	return a.getProvider(account, id)
+	return h.getProvider(account, id)
 }
 
-func (a *Handlers) deleteProvider(ctx context.Context, account, id string) (*api.Done, error) {
-	if err := a.Propose(ctx, stored.Body(stored.Command{DeleteProvider: &stored.Name{Account: account, ID: id}})); err != nil {
+func (h *Handlers) deleteProvider(ctx context.Context, account, id string) (*api.Done, error) {
+	if err := h.Propose(ctx, stored.Body(stored.Command{DeleteProvider: &stored.Name{Account: account, ID: id}})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // fieldsOf converts what the gateway says of a provider or a sink, "provider ID: FIELD: MESSAGE" line by line.

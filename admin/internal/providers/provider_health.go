@@ -11,32 +11,32 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func (a *Handlers) providerHealthRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/provider-health", ID: "list-provider-health", Tag: "providers",
+func (h *Handlers) providerHealthRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/provider-health", ID: "list-provider-health", Tag: "providers",
 		Summary: "Errors and latency of the cluster's providers in the last hour, over all accounts; nodes keep them in memory", Reach: api.OfAll},
 		func(ctx context.Context, _ *struct{}) (*api.Response[client.List[client.ProviderHealth]], error) {
-			return a.providerHealth(ctx, "")
+			return h.providerHealth(ctx, "")
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/provider-health", ID: "list-account-provider-health", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/provider-health", ID: "list-account-provider-health", Tag: "providers",
 		Summary: "Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory", Reach: api.OfAccount, Needs: "provider:read"},
 		func(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.ProviderHealth]], error) {
-			return a.providerHealth(ctx, in.Account)
+			return h.providerHealth(ctx, in.Account)
 		})
 }
 
-func (a *Handlers) providerHealth(ctx context.Context, account string) (*api.Response[client.List[client.ProviderHealth]], error) {
-	return listHealth(ctx, a, account, "", wireProviderHealth)
+func (h *Handlers) providerHealth(ctx context.Context, account string) (*api.Response[client.List[client.ProviderHealth]], error) {
+	return listHealth(ctx, h, account, "", wireProviderHealth)
 }
 
 // listHealth lists the health of one kind of service, as client.ProviderReport names it; "": of providers.
-func listHealth[W any](ctx context.Context, a *Handlers, account, service string, wire func(*enforcer.ProviderStats) W) (*api.Response[client.List[W]], error) {
-	index, err := a.View(func(v *fsm.View) error { return api.MustHaveAccountOrNone(v, account) })
+func listHealth[W any](ctx context.Context, h *Handlers, account, service string, wire func(*enforcer.ProviderStats) W) (*api.Response[client.List[W]], error) {
+	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccountOrNone(v, account) })
 	if err != nil {
 		return nil, err
 	}
 	var all []enforcer.ProviderStats
-	if a.providerStats != nil {
-		all = slices.DeleteFunc(a.providerStats(ctx, account), func(s enforcer.ProviderStats) bool { return s.Service != service })
+	if h.providerStats != nil {
+		all = slices.DeleteFunc(h.providerStats(ctx, account), func(s enforcer.ProviderStats) bool { return s.Service != service })
 	}
 	return &api.Response[client.List[W]]{Index: index, Body: api.ListOf(all, "", wire)}, nil
 }

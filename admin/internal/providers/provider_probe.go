@@ -29,16 +29,16 @@ func (t *trials) begin(account string) (end func(), err error) {
 	}
 }
 
-func (a *Handlers) providerTestRoutes() {
+func (h *Handlers) providerTestRoutes() {
 	const summary = "Test the connection to a provider, stored or not yet saved, and name the cause of a failure"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/providers/{id}/test", ID: "test-provider", Tag: "providers", Summary: summary, Reach: api.OfAll},
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/providers/{id}/test", ID: "test-provider", Tag: "providers", Summary: summary, Reach: api.OfAll},
 		func(ctx context.Context, in *testProviderInput) (*api.Response[client.ProviderTest], error) {
-			return a.testProvider(ctx, "", in.ID, in.Body.Provider)
+			return h.testProvider(ctx, "", in.ID, in.Body.Provider)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/providers/{id}/test", ID: "test-account-provider", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/providers/{id}/test", ID: "test-account-provider", Tag: "providers",
 		Summary: summary, Reach: api.OfAccount, Needs: "provider:write"},
 		func(ctx context.Context, in *testAccountProviderInput) (*api.Response[client.ProviderTest], error) {
-			return a.testProvider(ctx, in.Account, in.ID, in.Body.Provider)
+			return h.testProvider(ctx, in.Account, in.ID, in.Body.Provider)
 		})
 }
 
@@ -53,9 +53,9 @@ type testAccountProviderInput struct {
 	Body    client.ProviderTrial
 }
 
-func (a *Handlers) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*api.Response[client.ProviderTest], error) {
+func (h *Handlers) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*api.Response[client.ProviderTest], error) {
 	var old *stored.Provider
-	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.Provider(account, id) })
+	probe, index, err := h.probeFor(ctx, account, func(s *stored.State) { old = s.Provider(account, id) })
 	if err != nil {
 		return nil, err
 	}
@@ -67,13 +67,13 @@ func (a *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 	}
 	p := gatewayProvider(id, unsaved)
 	p.Own = account != ""
-	if err := a.addStoredSecrets(&p, old); err != nil {
+	if err := h.addStoredSecrets(&p, old); err != nil {
 		return nil, err
 	}
 	if err := p.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}
-	end, err := a.trials.begin(account)
+	end, err := h.trials.begin(account)
 	if err != nil {
 		return nil, err
 	}
@@ -82,12 +82,12 @@ func (a *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 }
 
 // addStoredSecrets gives p the secrets that it leaves out.
-func (a *Handlers) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
+func (h *Handlers) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
 	if old == nil {
 		return nil
 	}
 	return keptSecrets{
 		of:    &stored.Service{Account: old.Account, Sealed: old.Sealed, SealedHeaders: old.SealedHeaders, Headers: old.Headers},
 		moved: old.Moved(p.Kind, p.BaseURL, p.Project), credentialField: stored.CredentialField(old.ID), headersField: stored.ProviderHeadersField(old.ID),
-	}.addTo(a.Vault(), &p.Credential, &p.Headers)
+	}.addTo(h.Vault(), &p.Credential, &p.Headers)
 }

@@ -32,22 +32,22 @@ type serviceKind[S, W any] struct {
 	removal func(*stored.Name) stored.Command
 }
 
-func (a *Handlers) serviceRoutes() {
+func (h *Handlers) serviceRoutes() {
 	servers := &serviceKind[stored.MCPServer, client.MCPServer]{
 		name: "mcp-server", path: "/mcp-servers", noun: "MCP server", resource: "provider",
-		all: (*stored.State).MCPServers, one: (*stored.State).MCPServer, wire: server.WireMCPServer, put: a.putMCPServer,
+		all: (*stored.State).MCPServers, one: (*stored.State).MCPServer, wire: server.WireMCPServer, put: h.putMCPServer,
 		removal: func(n *stored.Name) stored.Command { return stored.Command{DeleteMCPServer: n} },
 	}
-	servers.clusterRoutes(a)
-	servers.accountRoutes(a, "account-")
+	servers.clusterRoutes(h)
+	servers.accountRoutes(h, "account-")
 	guardrails := &serviceKind[stored.Guardrail, client.Guardrail]{
 		name: "guardrail", path: "/guardrails", noun: "guardrail", resource: "content", // it gets prompts, as a sink may
-		all: (*stored.State).Guardrails, one: (*stored.State).Guardrail, wire: server.WireGuardrail, put: a.putGuardrail,
+		all: (*stored.State).Guardrails, one: (*stored.State).Guardrail, wire: server.WireGuardrail, put: h.putGuardrail,
 		removal: func(n *stored.Name) stored.Command { return stored.Command{DeleteGuardrail: n} },
 	}
-	guardrails.accountRoutes(a, "")
-	a.serviceTestRoutes()
-	a.serviceHealthRoutes()
+	guardrails.accountRoutes(h, "")
+	h.serviceTestRoutes()
+	h.serviceHealthRoutes()
 }
 
 type putServiceInput[W any] struct {
@@ -76,35 +76,35 @@ func (k *serviceKind[S, W]) routes(below, scope, whose string, reach api.Reach) 
 		of(http.MethodDelete, "/{id}", "delete", "", "Delete one of "+whose+" "+k.noun+"s", write)
 }
 
-func (k *serviceKind[S, W]) clusterRoutes(a *Handlers) {
+func (k *serviceKind[S, W]) clusterRoutes(h *Handlers) {
 	list, get, put, remove := k.routes("/v1", "", "the cluster's", api.OfAll)
-	api.Handle(a.API, list, func(context.Context, *struct{}) (*api.Response[client.List[W]], error) { return k.list(a, "") })
-	api.Handle(a.API, get, func(_ context.Context, in *api.IDInput) (*api.Response[W], error) { return k.get(a, "", in.ID) })
-	api.Handle(a.API, put, func(ctx context.Context, in *putServiceInput[W]) (*api.Response[W], error) {
-		return k.write(ctx, a, "", in.ID, &in.Body)
+	api.Handle(h.API, list, func(context.Context, *struct{}) (*api.Response[client.List[W]], error) { return k.list(h, "") })
+	api.Handle(h.API, get, func(_ context.Context, in *api.IDInput) (*api.Response[W], error) { return k.get(h, "", in.ID) })
+	api.Handle(h.API, put, func(ctx context.Context, in *putServiceInput[W]) (*api.Response[W], error) {
+		return k.write(ctx, h, "", in.ID, &in.Body)
 	})
-	api.Handle(a.API, remove, func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return k.remove(ctx, a, "", in.ID) })
+	api.Handle(h.API, remove, func(ctx context.Context, in *api.IDInput) (*api.Done, error) { return k.remove(ctx, h, "", in.ID) })
 }
 
-func (k *serviceKind[S, W]) accountRoutes(a *Handlers, scope string) {
+func (k *serviceKind[S, W]) accountRoutes(h *Handlers, scope string) {
 	list, get, put, remove := k.routes("/v1/accounts/{account}", scope, "an account's", api.OfAccount)
-	api.Handle(a.API, list, func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[W]], error) {
-		return k.list(a, in.Account)
+	api.Handle(h.API, list, func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[W]], error) {
+		return k.list(h, in.Account)
 	})
-	api.Handle(a.API, get, func(_ context.Context, in *api.ObjectInput) (*api.Response[W], error) {
-		return k.get(a, in.Account, in.ID)
+	api.Handle(h.API, get, func(_ context.Context, in *api.ObjectInput) (*api.Response[W], error) {
+		return k.get(h, in.Account, in.ID)
 	})
-	api.Handle(a.API, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*api.Response[W], error) {
-		return k.write(ctx, a, in.Account, in.ID, &in.Body)
+	api.Handle(h.API, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*api.Response[W], error) {
+		return k.write(ctx, h, in.Account, in.ID, &in.Body)
 	})
-	api.Handle(a.API, remove, func(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-		return k.remove(ctx, a, in.Account, in.ID)
+	api.Handle(h.API, remove, func(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+		return k.remove(ctx, h, in.Account, in.ID)
 	})
 }
 
-func (k *serviceKind[S, W]) list(a *Handlers, account string) (_ *api.Response[client.List[W]], err error) {
+func (k *serviceKind[S, W]) list(h *Handlers, account string) (_ *api.Response[client.List[W]], err error) {
 	out := &api.Response[client.List[W]]{Body: client.List[W]{Items: []W{}}}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for _, x := range k.all(stored.Of(v), account) {
 			out.Body.Items = append(out.Body.Items, k.wire(x))
 		}
@@ -113,9 +113,9 @@ func (k *serviceKind[S, W]) list(a *Handlers, account string) (_ *api.Response[c
 	return out, err
 }
 
-func (k *serviceKind[S, W]) get(a *Handlers, account, id string) (_ *api.Response[W], err error) {
+func (k *serviceKind[S, W]) get(h *Handlers, account, id string) (_ *api.Response[W], err error) {
 	out := new(api.Response[W])
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccountOrNone(v, account); err != nil {
 			return err
 		}
@@ -129,30 +129,30 @@ func (k *serviceKind[S, W]) get(a *Handlers, account, id string) (_ *api.Respons
 	return out, err
 }
 
-func (k *serviceKind[S, W]) write(ctx context.Context, a *Handlers, account, id string, x *W) (*api.Response[W], error) {
+func (k *serviceKind[S, W]) write(ctx context.Context, h *Handlers, account, id string, x *W) (*api.Response[W], error) {
 	command, err := k.put(ctx, account, id, x)
 	if err == nil {
-		err = a.Propose(ctx, stored.Body(command))
+		err = h.Propose(ctx, stored.Body(command))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return k.get(a, account, id)
+	return k.get(h, account, id)
 }
 
-func (k *serviceKind[S, W]) remove(ctx context.Context, a *Handlers, account, id string) (*api.Done, error) {
-	if err := a.Propose(ctx, stored.Body(k.removal(&stored.Name{Account: account, ID: id}))); err != nil {
+func (k *serviceKind[S, W]) remove(ctx context.Context, h *Handlers, account, id string) (*api.Done, error) {
+	if err := h.Propose(ctx, stored.Body(k.removal(&stored.Name{Account: account, ID: id}))); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
+func (h *Handlers) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
 	m, err := checkMCPServer(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
 	}
-	return stored.Command{PutMCPServer: m}, a.sealService(ctx, &m.Service, x.Credential, x.Headers, stored.MCPCredentialField(id), stored.MCPHeadersField(id))
+	return stored.Command{PutMCPServer: m}, h.sealService(ctx, &m.Service, x.Credential, x.Headers, stored.MCPCredentialField(id), stored.MCPHeadersField(id))
 }
 
 // checkMCPServer returns the stored form of a valid server, without its secrets.
@@ -172,12 +172,12 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 	return m, checkService(&f, &m.Service, x.Headers)
 }
 
-func (a *Handlers) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
+func (h *Handlers) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
 	g, err := checkGuardrail(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
 	}
-	return stored.Command{PutGuardrail: g}, a.sealService(ctx, &g.Service, x.Credential, x.Headers, stored.GuardrailCredentialField(id), stored.GuardrailHeadersField(id))
+	return stored.Command{PutGuardrail: g}, h.sealService(ctx, &g.Service, x.Credential, x.Headers, stored.GuardrailCredentialField(id), stored.GuardrailHeadersField(id))
 }
 
 // checkGuardrail returns the stored form of a valid guardrail, without its secrets.
@@ -223,12 +223,12 @@ func checkService(f *fsm.Faults, s *stored.Service, headers map[string]string) e
 }
 
 // sealService encrypts the secrets of a service.
-func (a *Handlers) sealService(ctx context.Context, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
+func (h *Handlers) sealService(ctx context.Context, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
 	if secret != "" {
-		s.Sealed, err = a.Seal(ctx, secret, s.Account, secretField)
+		s.Sealed, err = h.Seal(ctx, secret, s.Account, secretField)
 	}
 	if headers != nil && err == nil {
-		s.SealedHeaders, s.Headers, err = a.sealHeaders(ctx, headers, s.Account, headersField)
+		s.SealedHeaders, s.Headers, err = h.sealHeaders(ctx, headers, s.Account, headersField)
 	}
 	return err
 }

@@ -14,40 +14,40 @@ import (
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *Handlers) serviceTestRoutes() {
+func (h *Handlers) serviceTestRoutes() {
 	const summary = "Test the connection to an MCP server, stored or not yet saved, and list its tools"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/mcp-servers/{id}/test", ID: "test-mcp-server", Tag: "providers", Summary: summary, Reach: api.OfAll},
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/mcp-servers/{id}/test", ID: "test-mcp-server", Tag: "providers", Summary: summary, Reach: api.OfAll},
 		func(ctx context.Context, in *putServiceInput[client.MCPServerTrial]) (*api.Response[client.ServiceTest], error) {
-			return a.testMCPServer(ctx, "", in.ID, in.Body.MCPServer)
+			return h.testMCPServer(ctx, "", in.ID, in.Body.MCPServer)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/mcp-servers/{id}/test", ID: "test-account-mcp-server", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/mcp-servers/{id}/test", ID: "test-account-mcp-server", Tag: "providers",
 		Summary: summary, Reach: api.OfAccount, Needs: "provider:write"},
 		func(ctx context.Context, in *putAccountServiceInput[client.MCPServerTrial]) (*api.Response[client.ServiceTest], error) {
-			return a.testMCPServer(ctx, in.Account, in.ID, in.Body.MCPServer)
+			return h.testMCPServer(ctx, in.Account, in.ID, in.Body.MCPServer)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/guardrails/{id}/test", ID: "test-guardrail", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/guardrails/{id}/test", ID: "test-guardrail", Tag: "providers",
 		Summary: "Test the connection to a guardrail's service, stored or not yet saved, with one harmless text", Reach: api.OfAccount, Needs: "content:write"},
 		func(ctx context.Context, in *putAccountServiceInput[client.GuardrailTrial]) (*api.Response[client.ServiceTest], error) {
-			return a.testGuardrail(ctx, in.Account, in.ID, in.Body.Guardrail)
+			return h.testGuardrail(ctx, in.Account, in.ID, in.Body.Guardrail)
 		})
 }
 
-func (a *Handlers) serviceHealthRoutes() {
+func (h *Handlers) serviceHealthRoutes() {
 	type list = api.Response[client.List[client.ServiceHealth]]
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/mcp-server-health", ID: "list-mcp-server-health", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/mcp-server-health", ID: "list-mcp-server-health", Tag: "providers",
 		Summary: "Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory", Reach: api.OfAll},
 		func(ctx context.Context, _ *struct{}) (*list, error) {
-			return listHealth(ctx, a, "", client.ServiceMCPServer, wireServiceHealth)
+			return listHealth(ctx, h, "", client.ServiceMCPServer, wireServiceHealth)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/mcp-server-health", ID: "list-account-mcp-server-health", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/mcp-server-health", ID: "list-account-mcp-server-health", Tag: "providers",
 		Summary: "Errors and latency of an account's requests in the last hour, by MCP server; nodes keep them in memory", Reach: api.OfAccount, Needs: "provider:read"},
 		func(ctx context.Context, in *api.AccountInput) (*list, error) {
-			return listHealth(ctx, a, in.Account, client.ServiceMCPServer, wireServiceHealth)
+			return listHealth(ctx, h, in.Account, client.ServiceMCPServer, wireServiceHealth)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/guardrail-health", ID: "list-guardrail-health", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/guardrail-health", ID: "list-guardrail-health", Tag: "providers",
 		Summary: "Errors and latency of an account's guardrails in the last hour; nodes keep them in memory", Reach: api.OfAccount, Needs: "content:read"},
 		func(ctx context.Context, in *api.AccountInput) (*list, error) {
-			return listHealth(ctx, a, in.Account, client.ServiceGuardrail, wireServiceHealth)
+			return listHealth(ctx, h, in.Account, client.ServiceGuardrail, wireServiceHealth)
 		})
 }
 
@@ -59,9 +59,9 @@ func wireServiceHealth(s *enforcer.ProviderStats) client.ServiceHealth {
 	}
 }
 
-func (a *Handlers) testMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (*api.Response[client.ServiceTest], error) {
+func (h *Handlers) testMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (*api.Response[client.ServiceTest], error) {
 	var old *stored.MCPServer
-	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.MCPServer(account, id) })
+	probe, index, err := h.probeFor(ctx, account, func(s *stored.State) { old = s.MCPServer(account, id) })
 	switch {
 	case err != nil:
 		return nil, err
@@ -75,18 +75,18 @@ func (a *Handlers) testMCPServer(ctx context.Context, account, id string, x *cli
 	}
 	if old != nil {
 		kept := keptSecrets{of: &old.Service, moved: x.URL != old.URL, credentialField: stored.MCPCredentialField(id), headersField: stored.MCPHeadersField(id)}
-		if err := kept.addTo(a.Vault(), &x.Credential, &x.Headers); err != nil {
+		if err := kept.addTo(h.Vault(), &x.Credential, &x.Headers); err != nil {
 			return nil, err
 		}
 	}
-	return a.runServiceTest(account, index, func() client.ServiceTest {
+	return h.runServiceTest(account, index, func() client.ServiceTest {
 		return probe.TestMCPServer(ctx, &gateway.MCPServer{MCPServer: *x, Own: account != ""})
 	})
 }
 
-func (a *Handlers) testGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (*api.Response[client.ServiceTest], error) {
+func (h *Handlers) testGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (*api.Response[client.ServiceTest], error) {
 	var old *stored.Guardrail
-	probe, index, err := a.probeFor(ctx, account, func(s *stored.State) { old = s.Guardrail(account, id) })
+	probe, index, err := h.probeFor(ctx, account, func(s *stored.State) { old = s.Guardrail(account, id) })
 	switch {
 	case err != nil:
 		return nil, err
@@ -101,17 +101,17 @@ func (a *Handlers) testGuardrail(ctx context.Context, account, id string, x *cli
 	if old != nil {
 		moved := x.URL != old.URL || x.Type != old.Type || x.Region != old.Region
 		kept := keptSecrets{of: &old.Service, moved: moved, credentialField: stored.GuardrailCredentialField(id), headersField: stored.GuardrailHeadersField(id)}
-		if err := kept.addTo(a.Vault(), &x.Credential, &x.Headers); err != nil {
+		if err := kept.addTo(h.Vault(), &x.Credential, &x.Headers); err != nil {
 			return nil, err
 		}
 	}
-	return a.runServiceTest(account, index, func() client.ServiceTest { return probe.TestGuardrail(ctx, account, *x) })
+	return h.runServiceTest(account, index, func() client.ServiceTest { return probe.TestGuardrail(ctx, account, *x) })
 }
 
 // probeFor returns the probe for the caller, and has find look at the stored providers and services.
-func (a *Handlers) probeFor(ctx context.Context, account string, find func(*stored.State)) (probe gateway.Probe, index uint64, err error) {
-	probe = gateway.Probe{Allow: a.Outside().Allow, AllowShared: a.Outside().ProviderAllow}
-	index, err = a.View(func(v *fsm.View) error {
+func (h *Handlers) probeFor(ctx context.Context, account string, find func(*stored.State)) (probe gateway.Probe, index uint64, err error) {
+	probe = gateway.Probe{Allow: h.Outside().Allow, AllowShared: h.Outside().ProviderAllow}
+	index, err = h.View(func(v *fsm.View) error {
 		who := api.Caller(ctx)
 		probe.Discreet = !who.Operates(v)
 		find(stored.Of(v))
@@ -120,8 +120,8 @@ func (a *Handlers) probeFor(ctx context.Context, account string, find func(*stor
 	return probe, index, err
 }
 
-func (a *Handlers) runServiceTest(account string, index uint64, test func() client.ServiceTest) (*api.Response[client.ServiceTest], error) {
-	end, err := a.trials.begin(account)
+func (h *Handlers) runServiceTest(account string, index uint64, test func() client.ServiceTest) (*api.Response[client.ServiceTest], error) {
+	end, err := h.trials.begin(account)
 	if err != nil {
 		return nil, err
 	}

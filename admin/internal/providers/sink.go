@@ -14,19 +14,19 @@ import (
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-func (a *Handlers) sinkRoutes() {
+func (h *Handlers) sinkRoutes() {
 	const path = "/v1/accounts/{account}/sinks"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-sinks", Tag: "providers",
-		Summary: "List an account's log exports (sinks)", Reach: api.OfAccount, Needs: "content:read"}, a.listSinks)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-sink", Tag: "providers",
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-sinks", Tag: "providers",
+		Summary: "List an account's log exports (sinks)", Reach: api.OfAccount, Needs: "content:read"}, h.listSinks)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-sink", Tag: "providers",
 		Summary: "Get a sink, without the values of its headers", Reach: api.OfAccount, Needs: "content:read"},
 		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Sink], error) {
-			return a.getSink(in.Account, in.ID)
+			return h.getSink(in.Account, in.ID)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-sink", Tag: "providers",
-		Summary: "Create or change a log export (sink): metadata, and content only with privacy false", Reach: api.OfAccount, Needs: "content:write"}, a.putSink)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-sink", Tag: "providers",
-		Summary: "Delete a log export (sink)", Reach: api.OfAccount, Needs: "content:write"}, a.deleteSink)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-sink", Tag: "providers",
+		Summary: "Create or change a log export (sink): metadata, and content only with privacy false", Reach: api.OfAccount, Needs: "content:write"}, h.putSink)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-sink", Tag: "providers",
+		Summary: "Delete a log export (sink)", Reach: api.OfAccount, Needs: "content:write"}, h.deleteSink)
 }
 
 type putSinkInput struct {
@@ -35,9 +35,9 @@ type putSinkInput struct {
 	Body    client.Sink
 }
 
-func (a *Handlers) listSinks(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Sink]], error) {
+func (h *Handlers) listSinks(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Sink]], error) {
 	out := &api.Response[client.List[client.Sink]]{Body: client.List[client.Sink]{Items: []client.Sink{}}}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		for _, s := range stored.Of(v).Sinks(in.Account) {
 			out.Body.Items = append(out.Body.Items, wireSink(s))
 		}
@@ -47,9 +47,9 @@ func (a *Handlers) listSinks(_ context.Context, in *api.AccountInput) (*api.Resp
 	return out, err
 }
 
-func (a *Handlers) getSink(account, id string) (*api.Response[client.Sink], error) {
+func (h *Handlers) getSink(account, id string) (*api.Response[client.Sink], error) {
 	out := new(api.Response[client.Sink])
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func (a *Handlers) getSink(account, id string) (*api.Response[client.Sink], erro
 // million is what a sample of 1 is stored as.
 const million = 1_000_000
 
-func (a *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response[client.Sink], error) {
+func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response[client.Sink], error) {
 	x := &in.Body
 	s := &stored.Sink{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, Sample: million, Content: x.Privacy != nil && !*x.Privacy}
 	if x.Entity != nil {
@@ -82,31 +82,31 @@ func (a *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 	}
 	if x.Headers != nil {
 		var err error
-		if s.Sealed, s.Headers, err = a.sealHeaders(ctx, x.Headers, in.Account, stored.HeadersField(in.ID)); err != nil {
+		if s.Sealed, s.Headers, err = h.sealHeaders(ctx, x.Headers, in.Account, stored.HeadersField(in.ID)); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Propose(ctx, stored.Body(stored.Command{PutSink: s})); err != nil {
+	if err := h.Propose(ctx, stored.Body(stored.Command{PutSink: s})); err != nil {
 		return nil, err
 	}
-	return a.getSink(in.Account, in.ID)
+	return h.getSink(in.Account, in.ID)
 }
 
 // sealHeaders encrypts the headers of a sink or a provider, and returns their names.
-func (a *Handlers) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
+func (h *Handlers) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
 	text, err := json.Marshal(headers)
 	if err != nil {
 		return nil, nil, err
 	}
-	sealed, err = a.Seal(ctx, string(text), account, field)
+	sealed, err = h.Seal(ctx, string(text), account, field)
 	return sealed, slices.Sorted(maps.Keys(headers)), err
 }
 
-func (a *Handlers) deleteSink(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-	if err := a.Propose(ctx, stored.Body(stored.Command{DeleteSink: &stored.Name{Account: in.Account, ID: in.ID}})); err != nil {
+func (h *Handlers) deleteSink(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+	if err := h.Propose(ctx, stored.Body(stored.Command{DeleteSink: &stored.Name{Account: in.Account, ID: in.ID}})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 func wireSink(s *stored.Sink) client.Sink {

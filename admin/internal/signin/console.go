@@ -19,32 +19,32 @@ import (
 const sessionPath = api.ConsolePath + "session"
 
 // consoleRoutes serve the console's files and its sessions.
-func (a *Handlers) consoleRoutes(mux *http.ServeMux) {
-	mux.Handle("GET "+api.ConsolePath, http.StripPrefix(api.ConsolePath, console.Handler(a.frames)))
+func (h *Handlers) consoleRoutes(mux *http.ServeMux) {
+	mux.Handle("GET "+api.ConsolePath, http.StripPrefix(api.ConsolePath, console.Handler(h.frames)))
 	mux.HandleFunc("GET /console", func(w http.ResponseWriter, r *http.Request) { api.LeadTo(w, "console/") })
 	mux.HandleFunc("GET "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
-		_, err := a.Identify(r) // an answer either way: a browser reports every 401 as an error of the page
+		_, err := h.Identify(r) // an answer either way: a browser reports every 401 as an error of the page
 		w.Header().Set("Content-Type", api.TypeJSON)
 		fmt.Fprintf(w, `{"signed_in":%t}`+"\n", err == nil)
 	})
 	mux.HandleFunc("POST "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
-		if err := a.signInToken(w, r); err != nil {
-			a.Refuse(w, r, err)
+		if err := h.signInToken(w, r); err != nil {
+			h.Refuse(w, r, err)
 			return
 		}
 		w.WriteHeader(http.StatusNoContent)
 	})
 	mux.HandleFunc("DELETE "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
-		if _, err := a.signOut(a.InBrowser(w, r), nil); err != nil {
-			a.Refuse(w, r, err)
+		if _, err := h.signOut(h.InBrowser(w, r), nil); err != nil {
+			h.Refuse(w, r, err)
 			return
 		}
 		w.WriteHeader(http.StatusNoContent)
 	})
 }
 
-func (a *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
-	who, err := a.Identify(r)
+func (h *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
+	who, err := h.Identify(r)
 	switch {
 	case err != nil:
 		return err
@@ -53,14 +53,14 @@ func (a *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
 	case who.Token() == nil || r.Header.Get("Authorization") == "":
 		return api.Forbidden("this is for access tokens of the cluster; a person signs in with POST /v1/session")
 	}
-	ctx := a.InBrowser(w, r)
+	ctx := h.InBrowser(w, r)
 	b := api.BrowserOf(ctx)
 	secret, digest := api.NewSecret("")
 	ends := time.Now().Add(api.SessionTTL).UnixMilli()
 	if who.Token().ExpiresAt != 0 {
 		ends = min(ends, who.Token().ExpiresAt)
 	}
-	err = a.Propose(api.AsActor(ctx, who.Actor()), people.Body(people.SignIn{Session: people.Session{
+	err = h.Propose(api.AsActor(ctx, who.Actor()), people.Body(people.SignIn{Session: people.Session{
 		Digest: digest, ID: "ses_" + ulid.Make().String(), Token: who.Token().ID, IP: b.IP(), Agent: b.Agent(), ExpiresAt: ends,
 	}}))
 	if err == nil {
@@ -71,7 +71,7 @@ func (a *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
 
 // frames returns the sites whose pages may show an account's governance view, which the browser is told
 // with the page. What the view may show is decided by its token.
-func (a *Handlers) frames(account string) (origins []string) {
-	a.Machine().View(func(v *fsm.View) { origins = embed.Of(v).Origins(account) })
+func (h *Handlers) frames(account string) (origins []string) {
+	h.Machine().View(func(v *fsm.View) { origins = embed.Of(v).Origins(account) })
 	return origins
 }

@@ -45,16 +45,16 @@ func (e *oauthError) Error() string { return e.Code + ": " + e.Description }
 func badGrant(status int, why string) error { return &oauthError{status, "invalid_grant", why} }
 
 // RegisterOAuth adds the routes of OAuth alone, as gateways reach them. Register adds them, too.
-func (a *Handlers) RegisterOAuth() {
-	mux := a.Mux()
-	mux.HandleFunc("GET "+api.OAuthMetadataPath, a.oauth(oauthMetadata))
-	mux.HandleFunc("POST "+api.OAuthDevicePath, a.oauth(a.requestLogin))
-	mux.HandleFunc("POST "+api.OAuthTokenPath, a.oauth(a.grant))
-	mux.HandleFunc("POST "+api.OAuthRevokePath, a.oauth(a.revokeLogin))
+func (h *Handlers) RegisterOAuth() {
+	mux := h.Mux()
+	mux.HandleFunc("GET "+api.OAuthMetadataPath, h.oauth(oauthMetadata))
+	mux.HandleFunc("POST "+api.OAuthDevicePath, h.oauth(h.requestLogin))
+	mux.HandleFunc("POST "+api.OAuthTokenPath, h.oauth(h.grant))
+	mux.HandleFunc("POST "+api.OAuthRevokePath, h.oauth(h.revokeLogin))
 }
 
 // oauth serves a handler that returns a JSON document.
-func (a *Handlers) oauth(f func(context.Context, *oauthRequest) (any, error)) http.HandlerFunc {
+func (h *Handlers) oauth(f func(context.Context, *oauthRequest) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body any
 		params, err := readOAuthParams(w, r)
@@ -67,7 +67,7 @@ func (a *Handlers) oauth(f func(context.Context, *oauthRequest) (any, error)) ht
 			e, ok := errors.AsType[*oauthError](err)
 			if !ok {
 				p := api.ProblemOf(err)
-				a.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
+				h.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
 				e = &oauthError{http.StatusServiceUnavailable, "temporarily_unavailable", p.Detail}
 			}
 			if body, status = e, e.status; status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
@@ -144,23 +144,23 @@ type tokenResponse struct {
 	Email        string `json:"email,omitempty"`
 }
 
-func (a *Handlers) grant(ctx context.Context, r *oauthRequest) (any, error) {
+func (h *Handlers) grant(ctx context.Context, r *oauthRequest) (any, error) {
 	switch r.params.Get("grant_type") {
 	case grantDevice:
-		return a.beginLogin(ctx, r)
+		return h.beginLogin(ctx, r)
 	case grantRefresh:
-		return a.refreshLogin(ctx, r)
+		return h.refreshLogin(ctx, r)
 	case grantJWT:
-		return a.exchangeToken(ctx, r)
+		return h.exchangeToken(ctx, r)
 	}
 	return nil, &oauthError{http.StatusBadRequest, "unsupported_grant_type", "grant_type must be " + grantDevice + ", " + grantRefresh + " or " + grantJWT}
 }
 
 // exchangeToken answers the JWT bearer grant (RFC 7523) with the trusted token itself. Gateways accept that, so
 // nothing is stored and no key signs anything.
-func (a *Handlers) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
+func (h *Handlers) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
 	token := strings.TrimSpace(r.params.Get("assertion"))
-	id, err := a.IdentifyToken(ctx, token, r.within)
+	id, err := h.IdentifyToken(ctx, token, r.within)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func (a *Handlers) exchangeToken(ctx context.Context, r *oauthRequest) (any, err
 }
 
 // proposeFor commits a command for a program that has no identity but what the command shows.
-func (a *Handlers) proposeFor(ctx context.Context, r *oauthRequest, actor fsm.Actor, body fsm.Body) error {
+func (h *Handlers) proposeFor(ctx context.Context, r *oauthRequest, actor fsm.Actor, body fsm.Body) error {
 	actor.IP, actor.Agent = api.SenderOf(r.Request)
-	return a.Propose(api.AsActor(ctx, actor), body)
+	return h.Propose(api.AsActor(ctx, actor), body)
 }

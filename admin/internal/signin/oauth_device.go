@@ -60,17 +60,17 @@ func hostOf(ip string) string {
 }
 
 // controlURL returns where the caller reaches the control plane and its console.
-func (a *Handlers) controlURL(r *oauthRequest) string {
+func (h *Handlers) controlURL(r *oauthRequest) string {
 	switch {
-	case a.Outside().PublicURL != "":
-		return a.Outside().PublicURL
+	case h.Outside().PublicURL != "":
+		return h.Outside().PublicURL
 	case r.fromGateway():
-		return api.ReachedAt(a.Outside().AdminURL, r.Request)
+		return api.ReachedAt(h.Outside().AdminURL, r.Request)
 	}
 	return r.origin()
 }
 
-func (a *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
+func (h *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	code, digest := api.NewSecret(api.TokenPrefix)
 	ip, agent := api.SenderOf(r.Request)
 	basicUser, _, _ := r.BasicAuth()
@@ -80,13 +80,13 @@ func (a *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, erro
 		Control: slices.Contains(strings.Fields(r.params.Get("scope")), scopeControl),
 	}}
 	room := false
-	if a.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, api.Now()) }); !room {
+	if h.Machine().View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, api.Now()) }); !room {
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "too many logins are waiting for approval; retry in a few minutes"}
 	}
-	if err := a.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
+	if err := h.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
 		return nil, err
 	}
-	page, shown := a.controlURL(r)+loginPage, shownUserCode(request.UserCode)
+	page, shown := h.controlURL(r)+loginPage, shownUserCode(request.UserCode)
 	return map[string]any{
 		"device_code": code, "user_code": shown, "verification_uri": page, "verification_uri_complete": page + "?code=" + shown,
 		"expires_in": int(access.LoginRequestTTL / time.Second), "interval": int(pollInterval / time.Second),
@@ -94,15 +94,15 @@ func (a *Handlers) requestLogin(ctx context.Context, r *oauthRequest) (any, erro
 }
 
 // beginLogin answers a poll. Only the one that finds its request approved writes to the log.
-func (a *Handlers) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	if err := a.Barrier(ctx); err != nil {
+func (h *Handlers) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	if err := h.Barrier(ctx); err != nil {
 		return nil, err
 	}
 	digest := api.TokenDigest(r.params.Get("device_code"))
 	var request *access.LoginRequest
 	var actor fsm.Actor
 	var wrong *fsm.Error
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		if request = access.Of(v).LoginRequest(digest); request != nil && request.Approval != nil {
 			actor, wrong = memberActor(v, request.Approval.Account, request.Approval.Member), access.Of(v).CheckApproval(v, request)
 		}
@@ -119,17 +119,17 @@ func (a *Handlers) beginLogin(ctx context.Context, r *oauthRequest) (any, error)
 	case wrong != nil:
 		return nil, &oauthError{http.StatusBadRequest, "access_denied", wrong.Message}
 	}
-	return a.issueTokens(ctx, r, actor, http.StatusBadRequest, func(t access.LoginTokens) access.Command {
+	return h.issueTokens(ctx, r, actor, http.StatusBadRequest, func(t access.LoginTokens) access.Command {
 		return access.BeginLogin{Device: digest, ID: "login_" + ulid.Make().String(), Key: access.IDPrefix + ulid.Make().String(), Tokens: t}
 	})
 }
 
 // loginOf returns the login of a refresh token, or nil, and its member as an actor.
-func (a *Handlers) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
-	if err := a.Barrier(ctx); err != nil {
+func (h *Handlers) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
+	if err := h.Barrier(ctx); err != nil {
 		return nil, actor, err
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		if l = access.Of(v).LoginByRefresh(digest, api.Now()); l != nil && r.within != "" && r.within != l.Account {
 			l = nil
 		}
@@ -146,9 +146,9 @@ func memberActor(v *fsm.View, account, member string) fsm.Actor {
 }
 
 // refreshLogin refuses with 401, at which Claude Code asks for a new login.
-func (a *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
+func (h *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
 	digest := api.TokenDigest(r.params.Get("refresh_token"))
-	l, actor, err := a.loginOf(ctx, r, digest)
+	l, actor, err := h.loginOf(ctx, r, digest)
 	if err != nil {
 		return nil, err
 	}
@@ -156,34 +156,34 @@ func (a *Handlers) refreshLogin(ctx context.Context, r *oauthRequest) (any, erro
 		return nil, badGrant(http.StatusUnauthorized, "this login has ended")
 	}
 	var wrong *fsm.Error
-	switch a.Machine().View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, api.Now()) }); {
+	switch h.Machine().View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, api.Now()) }); {
 	case wrong != nil:
 		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
 	case l.TooQuick(api.Now()):
 		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "this login is refreshed too often; keep each token until it expires"}
 	}
-	return a.issueTokens(ctx, r, actor, http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
+	return h.issueTokens(ctx, r, actor, http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
 		return access.RefreshLogin{Refresh: digest, Tokens: t}
 	})
 }
 
 // issueTokens makes a login's tokens and commits the command that stores their digests. refused is the status
 // if the command is rejected.
-func (a *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
+func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
 	var t access.LoginTokens
 	out := tokenResponse{TokenType: "Bearer"}
 	out.AccessToken, t.Access = api.NewKeySecret()
 	out.ControlToken, t.Control = api.NewToken()
 	out.RefreshToken, t.Refresh = api.NewToken()
 	t.Hint = access.Hint(out.AccessToken)
-	err := a.proposeFor(ctx, r, actor, access.Body(command(t)))
+	err := h.proposeFor(ctx, r, actor, access.Body(command(t)))
 	if rejected, ok := errors.AsType[*fsm.Error](err); ok && (rejected.Code == fsm.CodeNotFound || rejected.Code == fsm.CodeForbid) {
 		return nil, badGrant(refused, rejected.Message)
 	}
 	if err != nil {
 		return nil, err
 	}
-	_, err = a.View(func(v *fsm.View) error {
+	_, err = h.View(func(v *fsm.View) error {
 		l := access.Of(v).LoginByRefresh(t.Refresh, api.Now())
 		if l == nil {
 			return api.Conflict("the login has just ended or been refreshed again")
@@ -193,22 +193,22 @@ func (a *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 		if k := access.Of(v).Key(l.Account, l.Key); k != nil {
 			out.Entity = k.Entity
 		}
-		if out.ControlURL = a.controlURL(r); !l.Client.Control {
+		if out.ControlURL = h.controlURL(r); !l.Client.Control {
 			out.ControlToken = ""
 		}
 		return nil
 	})
-	if out.GatewayURL = api.ReachedAt(a.Outside().GatewayURL, r.Request); r.fromGateway() {
+	if out.GatewayURL = api.ReachedAt(h.Outside().GatewayURL, r.Request); r.fromGateway() {
 		out.GatewayURL = r.origin()
 	}
 	return out, err
 }
 
 // revokeLogin ends the login of a refresh token. Any other token is no error (RFC 7009).
-func (a *Handlers) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
-	l, actor, err := a.loginOf(ctx, r, api.TokenDigest(r.params.Get("token")))
+func (h *Handlers) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	l, actor, err := h.loginOf(ctx, r, api.TokenDigest(r.params.Get("token")))
 	if l != nil {
-		err = a.proposeFor(ctx, r, actor, access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
+		err = h.proposeFor(ctx, r, actor, access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
 	}
 	if rejected, ok := errors.AsType[*fsm.Error](err); ok && rejected.Code == fsm.CodeNotFound {
 		err = nil

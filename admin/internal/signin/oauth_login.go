@@ -17,18 +17,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) loginRoutes() {
+func (h *Handlers) loginRoutes() {
 	const request, logins = "/v1/me/login-requests/{code}", "/v1/me/logins"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: request, ID: "get-my-login-request", Tag: "signing in",
-		Summary: "Get the login that waits for a code; five wrong codes lock you out temporarily", Reach: api.OfAny, Needs: api.AnyMember}, a.getLoginRequest)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: request + "/approve", ID: "approve-my-login", Tag: "signing in",
-		Summary: "Let the program that shows this code act as you", Reach: api.OfAny, Needs: api.AnyMember}, a.approveLogin)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: request + "/deny", ID: "deny-my-login", Tag: "signing in",
-		Summary: "Refuse the program that shows this code", Reach: api.OfAny, Needs: api.AnyMember}, a.denyLogin)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: logins, ID: "list-my-logins", Tag: "signing in",
-		Summary: "List the programs that are logged in as you, newest first", Reach: api.OfAny, Needs: api.AnyMember}, a.listLogins)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: logins + "/{id}", ID: "delete-my-login", Tag: "signing in",
-		Summary: "End a login and the keys that it has made, on every node when the call returns", Reach: api.OfAny, Needs: api.AnyMember}, a.deleteLogin)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: request, ID: "get-my-login-request", Tag: "signing in",
+		Summary: "Get the login that waits for a code; five wrong codes lock you out temporarily", Reach: api.OfAny, Needs: api.AnyMember}, h.getLoginRequest)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: request + "/approve", ID: "approve-my-login", Tag: "signing in",
+		Summary: "Let the program that shows this code act as you", Reach: api.OfAny, Needs: api.AnyMember}, h.approveLogin)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: request + "/deny", ID: "deny-my-login", Tag: "signing in",
+		Summary: "Refuse the program that shows this code", Reach: api.OfAny, Needs: api.AnyMember}, h.denyLogin)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: logins, ID: "list-my-logins", Tag: "signing in",
+		Summary: "List the programs that are logged in as you, newest first", Reach: api.OfAny, Needs: api.AnyMember}, h.listLogins)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: logins + "/{id}", ID: "delete-my-login", Tag: "signing in",
+		Summary: "End a login and the keys that it has made, on every node when the call returns", Reach: api.OfAny, Needs: api.AnyMember}, h.deleteLogin)
 }
 
 type loginRequestInput struct {
@@ -36,29 +36,29 @@ type loginRequestInput struct {
 }
 
 // undecided returns the login request with a user code. It counts a wrong code against the person.
-func (a *Handlers) undecided(ctx context.Context, code string) (r *access.LoginRequest, err error) {
+func (h *Handlers) undecided(ctx context.Context, code string) (r *access.LoginRequest, err error) {
 	_, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	key := guess.KeyOf("login code", p.ID)
-	if wait := a.locks.wait(key); wait > 0 {
+	if wait := h.locks.wait(key); wait > 0 {
 		return nil, errLocked(wait)
 	}
-	if err := a.takeGuess(ctx, key); err != nil {
+	if err := h.takeGuess(ctx, key); err != nil {
 		return nil, err
 	}
-	a.Machine().View(func(v *fsm.View) { r = access.Of(v).Undecided(normalUserCode(code), api.Now()) })
+	h.Machine().View(func(v *fsm.View) { r = access.Of(v).Undecided(normalUserCode(code), api.Now()) })
 	if r == nil {
-		a.report(ctx, key, guess.Wrong)
+		h.report(ctx, key, guess.Wrong)
 		return nil, api.NotFound("no login is waiting for this code; check it, or start the login again")
 	}
-	a.report(ctx, key, guess.Void) // a right code forgives nothing, because anybody can make one
+	h.report(ctx, key, guess.Void) // a right code forgives nothing, because anybody can make one
 	return r, nil
 }
 
-func (a *Handlers) getLoginRequest(ctx context.Context, in *loginRequestInput) (*api.Response[client.LoginRequest], error) {
-	r, err := a.undecided(ctx, in.Code)
+func (h *Handlers) getLoginRequest(ctx context.Context, in *loginRequestInput) (*api.Response[client.LoginRequest], error) {
+	r, err := h.undecided(ctx, in.Code)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (a *Handlers) getLoginRequest(ctx context.Context, in *loginRequestInput) (
 		Code: shownUserCode(r.UserCode), Client: r.Client.Name, IP: r.Client.IP, Agent: r.Client.Agent, Control: r.Client.Control,
 		Accounts: []client.LoginAccount{}, CreatedAt: api.Moment(r.CreatedAt), ExpiresAt: api.Moment(r.ExpiresAt()),
 	}}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for _, rights := range api.Caller(ctx).Rights() {
 			if r.Within != "" && r.Within != rights.Account {
 				continue
@@ -87,8 +87,8 @@ type approveLoginInput struct {
 	Body *client.LoginApproval
 }
 
-func (a *Handlers) approveLogin(ctx context.Context, in *approveLoginInput) (*api.Done, error) {
-	r, err := a.undecided(ctx, in.Code)
+func (h *Handlers) approveLogin(ctx context.Context, in *approveLoginInput) (*api.Done, error) {
+	r, err := h.undecided(ctx, in.Code)
 	if err != nil {
 		return nil, err
 	}
@@ -104,18 +104,18 @@ func (a *Handlers) approveLogin(ctx context.Context, in *approveLoginInput) (*ap
 	who.MarkJudged() // the command judges the member
 	ctx = api.ActingIn(ctx, account)
 	approval := &access.Approval{Account: account, Member: rights.ID, Epoch: who.Person().Epoch, Factors: who.Session().Factors, Since: who.Session().CreatedAt}
-	if approval.Key, err = a.signInKey(ctx, rights, choice.Entity); err != nil {
+	if approval.Key, err = h.signInKey(ctx, rights, choice.Entity); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, access.Body(access.DecideLogin{UserCode: r.UserCode, Approval: approval})); err != nil {
+	if err := h.Propose(ctx, access.Body(access.DecideLogin{UserCode: r.UserCode, Approval: approval})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // signInKey returns a member's sign-in key at an entity, or at their first place, and makes it if there is none.
 // It returns "" if they may spend nowhere.
-func (a *Handlers) signInKey(ctx context.Context, rights *people.Rights, entity string) (id string, err error) {
+func (h *Handlers) signInKey(ctx context.Context, rights *people.Rights, entity string) (id string, err error) {
 	read := func(v *fsm.View) {
 		if places := access.Of(v).SpendingPlaces(v, rights); entity == "" && len(places) > 0 {
 			entity = places[0]
@@ -126,26 +126,26 @@ func (a *Handlers) signInKey(ctx context.Context, rights *people.Rights, entity 
 			id = k.ID
 		}
 	}
-	if a.Machine().View(read); err != nil || id != "" || entity == "" {
+	if h.Machine().View(read); err != nil || id != "" || entity == "" {
 		return id, err
 	}
 	_, digest := api.NewKeySecret()
-	if err := a.Propose(ctx, access.Body(access.NewSignInKey(rights.Account, rights.ID, entity, access.IDPrefix+ulid.Make().String(), digest, api.NewKeySeed()))); err != nil {
+	if err := h.Propose(ctx, access.Body(access.NewSignInKey(rights.Account, rights.ID, entity, access.IDPrefix+ulid.Make().String(), digest, api.NewKeySeed()))); err != nil {
 		return "", err
 	}
-	a.Machine().View(read)
+	h.Machine().View(read)
 	return id, err
 }
 
-func (a *Handlers) denyLogin(ctx context.Context, in *loginRequestInput) (*api.Done, error) {
-	r, err := a.undecided(ctx, in.Code)
+func (h *Handlers) denyLogin(ctx context.Context, in *loginRequestInput) (*api.Done, error) {
+	r, err := h.undecided(ctx, in.Code)
 	if err == nil {
-		err = a.Propose(api.AsPerson(ctx, api.Caller(ctx).Person()), access.Body(access.DecideLogin{UserCode: r.UserCode}))
+		err = h.Propose(api.AsPerson(ctx, api.Caller(ctx).Person()), access.Body(access.DecideLogin{UserCode: r.UserCode}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // myLogins returns the caller's logins in the accounts that the caller reaches, newest first.
@@ -160,10 +160,10 @@ func myLogins(v *fsm.View, who *api.Identity) (all []*access.Login, err error) {
 	return all, nil
 }
 
-func (a *Handlers) listLogins(ctx context.Context, _ *api.Nothing) (out *api.Response[client.List[client.Login]], err error) {
+func (h *Handlers) listLogins(ctx context.Context, _ *api.Nothing) (out *api.Response[client.List[client.Login]], err error) {
 	who := api.Caller(ctx)
 	out = &api.Response[client.List[client.Login]]{Body: client.List[client.Login]{Items: []client.Login{}}}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		all, err := myLogins(v, &who)
 		for _, l := range all {
 			x := client.Login{
@@ -180,22 +180,22 @@ func (a *Handlers) listLogins(ctx context.Context, _ *api.Nothing) (out *api.Res
 	return out, err
 }
 
-func (a *Handlers) deleteLogin(ctx context.Context, in *mineInput) (*api.Done, error) {
-	found, err := a.endMyLogins(ctx, func(l *access.Login) bool { return l.ID == in.ID })
+func (h *Handlers) deleteLogin(ctx context.Context, in *mineInput) (*api.Done, error) {
+	found, err := h.endMyLogins(ctx, func(l *access.Login) bool { return l.ID == in.ID })
 	if err != nil {
 		return nil, err
 	}
 	if !found {
 		return nil, api.NotFound("you have no such login; it may have ended")
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // endMyLogins ends those of the caller's logins that are chosen, and reports whether there were any.
-func (a *Handlers) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) (found bool, err error) {
+func (h *Handlers) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) (found bool, err error) {
 	who := api.Caller(ctx)
 	var all []*access.Login
-	if a.Machine().View(func(v *fsm.View) { all, err = myLogins(v, &who) }); err != nil {
+	if h.Machine().View(func(v *fsm.View) { all, err = myLogins(v, &who) }); err != nil {
 		return false, err
 	}
 	who.MarkJudged()
@@ -204,7 +204,7 @@ func (a *Handlers) endMyLogins(ctx context.Context, chosen func(*access.Login) b
 			continue
 		}
 		found = true
-		err := a.Propose(api.ActingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
+		err := h.Propose(api.ActingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
 		if rejected, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || rejected.Code != fsm.CodeNotFound) { // it may have just ended
 			return true, err
 		}

@@ -39,48 +39,48 @@ const (
 	resetWindow      = 15 * time.Second
 )
 
-func (a *Handlers) forgotRoutes() {
+func (h *Handlers) forgotRoutes() {
 	requests := make(chan struct{}, maxResetRequests)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/password/forgot", ID: "forgot-password", Tag: "signing in",
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/password/forgot", ID: "forgot-password", Tag: "signing in",
 		Summary: "Mail a link to reset a password; the response is the same whether or not the address has one", Reach: api.OfNobody},
 		func(ctx context.Context, in *forgotInput) (*api.Done, error) {
-			return a.forgotPassword(ctx, in, requests)
+			return h.forgotPassword(ctx, in, requests)
 		})
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/password/reset", ID: "reset-password", Tag: "signing in",
-		Summary: "Set a password by the mailed link; all sessions, personal tokens and passkeys end, and 2FA stays on", Reach: api.OfNobody}, a.resetPassword)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/password/reset", ID: "reset-password", Tag: "signing in",
+		Summary: "Set a password by the mailed link; all sessions, personal tokens and passkeys end, and 2FA stays on", Reach: api.OfNobody}, h.resetPassword)
 }
 
 type forgotInput struct{ Body client.ForgotPassword }
 
-func (a *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*api.Done, error) {
-	if a.Outside().Mail == nil || a.Outside().PublicURL == "" {
+func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*api.Done, error) {
+	if h.Outside().Mail == nil || h.Outside().PublicURL == "" {
 		return nil, api.Conflict("reset mails need --smtp-url and --public-url on the nodes; ask an operator to run: bursar member reset EMAIL")
 	}
 	email := strings.ToLower(strings.TrimSpace(in.Body.Email))
-	if err := a.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
+	if err := h.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
 		return nil, err
 	}
 	ticket := resetTicket{EndsAt: time.Now().Add(ticketTTL).UnixMilli()}
-	if p := a.personByEmail(email); p != nil && p.Password != "" && a.enters(p) {
+	if p := h.personByEmail(email); p != nil && p.Password != "" && h.enters(p) {
 		ticket.Person, ticket.Epoch = p.ID, p.Epoch
 	}
 	// Sealed for an unknown address too, and mailed in the background: neither an error nor the time tells them apart.
-	secret, err := a.sealTicket(ctx, ticket)
+	secret, err := h.sealTicket(ctx, ticket)
 	if err != nil {
 		return nil, err
 	}
 	if ticket.Person != "" {
-		go a.members.MailLink(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
-			Text: "Open this link to choose a new password. It works once, for an hour:\n" + a.Outside().PublicURL + api.ConsolePath + "#/reset/" + secret +
+		go h.members.MailLink(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
+			Text: "Open this link to choose a new password. It works once, for an hour:\n" + h.Outside().PublicURL + api.ConsolePath + "#/reset/" + secret +
 				"\n\nIf you did not ask for this, ignore it. Your password has not changed.\n"}, "a reset mail could not be sent", "person", ticket.Person)
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // countReset counts a request against the node's limit, and at the leader as a wrong guess at each key.
-func (a *Handlers) countReset(ctx context.Context, requests chan struct{}, keys ...guess.Key) error {
+func (h *Handlers) countReset(ctx context.Context, requests chan struct{}, keys ...guess.Key) error {
 	for _, key := range keys {
-		if wait := a.locks.wait(key); wait > 0 {
+		if wait := h.locks.wait(key); wait > 0 {
 			return tooManyResets(wait)
 		}
 	}
@@ -91,13 +91,13 @@ func (a *Handlers) countReset(ctx context.Context, requests chan struct{}, keys 
 		return tooManyResets(resetWindow)
 	}
 	for _, key := range keys {
-		if err := a.takeGuess(ctx, key); err != nil {
+		if err := h.takeGuess(ctx, key); err != nil {
 			if p := api.ProblemOf(err); p.Status == http.StatusTooManyRequests {
 				return tooManyResets(p.RetryAfter())
 			}
 			return err
 		}
-		a.report(ctx, key, guess.Wrong)
+		h.report(ctx, key, guess.Wrong)
 	}
 	return nil
 }
@@ -107,26 +107,26 @@ func tooManyResets(wait time.Duration) error {
 	return p.WithRetryAfter(wait)
 }
 
-func (a *Handlers) sealTicket(ctx context.Context, t resetTicket) (string, error) {
+func (h *Handlers) sealTicket(ctx context.Context, t resetTicket) (string, error) {
 	text, err := json.Marshal(t)
 	if err != nil {
 		return "", err
 	}
-	sealed, err := a.Seal(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: a.NodeName()}), string(text), "", ticketField)
+	sealed, err := h.Seal(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}), string(text), "", ticketField)
 	return ticketPrefix + base64.RawURLEncoding.EncodeToString(sealed), err
 }
 
 // ticketHolder returns the person whose password a link may set, or nil.
-func (a *Handlers) ticketHolder(secret string) (p *people.Person) {
+func (h *Handlers) ticketHolder(secret string) (p *people.Person) {
 	sealed, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(secret, ticketPrefix))
-	if err != nil || len(sealed) == 0 || a.Vault() == nil {
+	if err != nil || len(sealed) == 0 || h.Vault() == nil {
 		return nil
 	}
 	var t resetTicket
-	if text, err := a.Vault().Open(sealed, "", ticketField); err != nil || json.Unmarshal([]byte(text), &t) != nil || t.EndsAt <= api.Now() {
+	if text, err := h.Vault().Open(sealed, "", ticketField); err != nil || json.Unmarshal([]byte(text), &t) != nil || t.EndsAt <= api.Now() {
 		return nil
 	}
-	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(t.Person) })
+	h.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(t.Person) })
 	if p == nil || p.Epoch != t.Epoch {
 		return nil
 	}
@@ -137,24 +137,24 @@ var errResetLink = api.NotFound("the reset link is invalid, was used, or has exp
 
 type resetPasswordInput struct{ Body client.PasswordReset }
 
-func (a *Handlers) resetPassword(ctx context.Context, in *resetPasswordInput) (*api.Done, error) {
-	p, chosen := a.ticketHolder(in.Body.Token), in.Body.Password
+func (h *Handlers) resetPassword(ctx context.Context, in *resetPasswordInput) (*api.Done, error) {
+	p, chosen := h.ticketHolder(in.Body.Token), in.Body.Password
 	if p == nil {
 		return nil, errResetLink
 	}
-	if wrong := a.passwordRule(p, "").Check(chosen); wrong != "" {
+	if wrong := h.passwordRule(p, "").Check(chosen); wrong != "" {
 		return nil, api.InvalidField("password", "%s", wrong)
 	}
 	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Short: password.Characters(chosen) < people.MinPassword}
-	set.DropPasskeys = len(p.Passkeys) > 0 || a.Machine().Version() >= fsm.Version3 // also one that is being added
-	if err := a.hash(ctx, a.unknown, func() { set.Password = string(password.New(chosen)) }); err != nil {
+	set.DropPasskeys = len(p.Passkeys) > 0 || h.Machine().Version() >= fsm.Version3 // also one that is being added
+	if err := h.hash(ctx, h.unknown, func() { set.Password = string(password.New(chosen)) }); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(api.AsPerson(ctx, p), people.Body(set)); err != nil {
+	if err := h.Propose(api.AsPerson(ctx, p), people.Body(set)); err != nil {
 		if api.ProblemOf(err).Status == http.StatusForbidden { // another use of the link was first
 			err = errResetLink
 		}
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }

@@ -15,23 +15,23 @@ import (
 // resetTTL is how long the link works by which somebody chooses another password.
 const resetTTL = 24 * time.Hour
 
-func (a *Handlers) resetRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/persons/reset", ID: "reset-person", Tag: "signing in",
-		Summary: "Reset a person's sign-in: their password, 2FA, passkeys and tokens end; their accounts and roles are kept", Reach: api.OfAll}, a.resetPerson)
+func (h *Handlers) resetRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/persons/reset", ID: "reset-person", Tag: "signing in",
+		Summary: "Reset a person's sign-in: their password, 2FA, passkeys and tokens end; their accounts and roles are kept", Reach: api.OfAll}, h.resetPerson)
 }
 
 type resetPersonInput struct{ Body client.Reset }
 
-func (a *Handlers) resetPerson(ctx context.Context, in *resetPersonInput) (*api.Response[client.Invitation], error) {
+func (h *Handlers) resetPerson(ctx context.Context, in *resetPersonInput) (*api.Response[client.Invitation], error) {
 	secret, digest := api.NewSecret(members.InvitationPrefix)
 	ends := time.Now().Add(resetTTL)
-	err := a.Propose(ctx, people.Body(people.Reset{Email: in.Body.Email, Invitation: people.Invitation{Digest: digest, By: api.Caller(ctx).Actor().ID, ExpiresAt: ends.UnixMilli()}}))
+	err := h.Propose(ctx, people.Body(people.Reset{Email: in.Body.Email, Invitation: people.Invitation{Digest: digest, By: api.Caller(ctx).Actor().ID, ExpiresAt: ends.UnixMilli()}}))
 	if err != nil {
 		return nil, err
 	}
-	link := a.members.InvitationLink(secret)
-	out := api.Response[client.Invitation]{Index: a.Applied(), Body: client.Invitation{ExpiresAt: api.Moment(ends.UnixMilli())}}
-	mailed := a.members.MailLink(ctx, mail.Message{To: in.Body.Email, Subject: "Choose a new password for Bursar",
+	link := h.members.InvitationLink(secret)
+	out := api.Response[client.Invitation]{Index: h.Applied(), Body: client.Invitation{ExpiresAt: api.Moment(ends.UnixMilli())}}
+	mailed := h.members.MailLink(ctx, mail.Message{To: in.Body.Email, Subject: "Choose a new password for Bursar",
 		Text: "An operator has reset your Bursar password. Choose a new one with this link. It works once, for a day:\n" + link + "\n"}, "the password reset link could not be mailed; it is returned to the caller")
 	if !mailed {
 		out.Body.Link = link

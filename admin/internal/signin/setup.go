@@ -64,25 +64,25 @@ func mailMembers(account string) fsm.Body {
 // privateObjects is the policy that confines a new account's stored objects to their projects.
 const privateObjects = "private-objects"
 
-func (a *Handlers) setupRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/setup", ID: "complete-setup", Tag: "signing in",
-		Summary: "Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner", Reach: api.OfNobody}, a.completeSetup)
+func (h *Handlers) setupRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/setup", ID: "complete-setup", Tag: "signing in",
+		Summary: "Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner", Reach: api.OfNobody}, h.completeSetup)
 }
 
 type setupInput struct{ Body client.Setup }
 
 // completeSetup takes several commands. Each but the last may be repeated, and the last spends the link. So
 // a request that was cut short can be sent again.
-func (a *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Response[client.SignedIn], error) {
+func (h *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Response[client.SignedIn], error) {
 	x, b := &in.Body, api.BrowserOf(ctx)
 	first := people.FirstOwner{
 		Account: x.Account, Member: "mem_" + ulid.Make().String(), Person: people.Person{ID: "per_" + ulid.Make().String(), Email: x.Email, Name: x.Name},
 	}
-	actor := fsm.Actor{Type: fsm.ActorNode, ID: a.NodeName(), Name: "setup link", IP: b.IP()}
+	actor := fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: "setup link", IP: b.IP()}
 	if x.Token != "" {
 		first.Link = api.TokenDigest(x.Token)
 	} else {
-		who, err := a.Identify(b.Request())
+		who, err := h.Identify(b.Request())
 		if err != nil {
 			return nil, err
 		}
@@ -91,44 +91,44 @@ func (a *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Resp
 		}
 		first.Token, actor = who.Token().ID, who.Actor()
 	}
-	steps, err := a.beforeFirstOwner(&first, x)
+	steps, err := h.beforeFirstOwner(&first, x)
 	if err != nil {
 		return nil, err
 	}
-	if wrong := a.passwordRule(&first.Person, x.AccountName).Check(x.Password); wrong != "" {
+	if wrong := h.passwordRule(&first.Person, x.AccountName).Check(x.Password); wrong != "" {
 		return nil, api.InvalidField("password", "%s", wrong)
 	}
-	if err := a.hash(ctx, a.unknown, func() { first.Person.Password = string(password.New(x.Password)) }); err != nil {
+	if err := h.hash(ctx, h.unknown, func() { first.Person.Password = string(password.New(x.Password)) }); err != nil {
 		return nil, err
 	}
 	var cookies func()
 	first.SignIn, cookies = newSignIn(b, people.Proof{})
 	for _, step := range append(steps, people.Body(first)) {
-		if err := a.Propose(api.AsActor(ctx, actor), step); err != nil {
+		if err := h.Propose(api.AsActor(ctx, actor), step); err != nil {
 			return nil, err
 		}
 	}
 	cookies()
 	var owner *people.Person
-	a.Machine().View(func(v *fsm.View) { _, owner = people.Of(v).SignedIn(first.SignIn.Session.Digest, api.Now()) })
+	h.Machine().View(func(v *fsm.View) { _, owner = people.Of(v).SignedIn(first.SignIn.Session.Digest, api.Now()) })
 	if owner == nil {
 		return nil, api.GoneAgain("session", first.SignIn.Session.ID)
 	}
-	return a.signedInAs(owner, first.SignIn.Session.ExpiresAt), nil
+	return h.signedInAs(owner, first.SignIn.Session.ExpiresAt), nil
 }
 
 // beforeFirstOwner checks a setup, and returns the commands that create what is missing for it. What
 // exists stays as it is.
-func (a *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
-	heir, err := a.otherHeir(x)
+func (h *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
+	heir, err := h.otherHeir(x)
 	if err != nil {
 		return nil, err
 	}
-	keys, _, err := access.List(a.Machine(), x.Account, "", "", 1, api.Now())
+	keys, _, err := access.List(h.Machine(), x.Account, "", "", 1, api.Now())
 	if err != nil {
 		return nil, err
 	}
-	_, err = a.View(func(v *fsm.View) error {
+	_, err = h.View(func(v *fsm.View) error {
 		if err := first.Check(people.Of(v), v); err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (a *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (
 			if v.Version() >= fsm.Version5 {
 				steps = append(steps, refuseUnpriced(x.Account)...)
 			}
-			if v.Version() >= fsm.Version5 && a.Outside().Mail.Delivers() {
+			if v.Version() >= fsm.Version5 && h.Outside().Mail.Delivers() {
 				steps = append(steps, mailMembers(x.Account))
 			}
 		}
@@ -188,10 +188,10 @@ func confineObjects(v *fsm.View, account string) (steps []fsm.Body) {
 
 // otherHeir names something that already leads to the role owner in the account of a setup, or returns "". On an
 // upgraded cluster the id may be a tenant's, who would gain the cluster by it.
-func (a *Handlers) otherHeir(x *client.Setup) (heir string, err error) {
+func (h *Handlers) otherHeir(x *client.Setup) (heir string, err error) {
 	for after, more := "", x.Account != ""; more; more = after != "" {
 		var tokens []fsm.Token
-		if tokens, after, err = a.Machine().ListTokens(x.Account, after, fsm.MaxPage); err != nil {
+		if tokens, after, err = h.Machine().ListTokens(x.Account, after, fsm.MaxPage); err != nil {
 			return "", err
 		}
 		if i := slices.IndexFunc(tokens, func(t fsm.Token) bool { return api.TokenPower(t.Role) > 0 }); i >= 0 {
@@ -200,10 +200,10 @@ func (a *Handlers) otherHeir(x *client.Setup) (heir string, err error) {
 	}
 	for after, more := "", true; more && heir == ""; more = after != "" {
 		var members []people.Member
-		if members, after, err = people.ListMembers(a.Machine(), x.Account, after, fsm.MaxPage); err != nil {
+		if members, after, err = people.ListMembers(h.Machine(), x.Account, after, fsm.MaxPage); err != nil {
 			return "", err
 		}
-		a.Machine().View(func(v *fsm.View) {
+		h.Machine().View(func(v *fsm.View) {
 			for _, m := range members {
 				s := people.Of(v)
 				if s.Rules(v, &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants}) && !strings.EqualFold(s.Email(m.Account, m.ID), x.Email) {

@@ -19,17 +19,17 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) signInRoutes() {
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/session", ID: "sign-in", Tag: "signing in",
-		Summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", Reach: api.OfNobody}, a.signIn)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/session", ID: "get-session", Tag: "signing in",
-		Summary: "Get the current session", Reach: api.OfAny, Needs: api.AnyMember}, a.getSession)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: "/v1/session", ID: "sign-out", Tag: "signing in",
-		Summary: "Sign out, on every node when the call returns", Reach: api.OfNobody}, a.signOut)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/invitations/accept", ID: "accept-invitation", Tag: "signing in",
-		Summary: "Accept an invitation and sign in; an invitation works once", Reach: api.OfNobody}, a.acceptInvitation)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: "/v1/invitations/inspect", ID: "inspect-invitation", Tag: "signing in", Reads: true,
-		Summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", Reach: api.OfNobody}, a.inspectInvitation)
+func (h *Handlers) signInRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/session", ID: "sign-in", Tag: "signing in",
+		Summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", Reach: api.OfNobody}, h.signIn)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/session", ID: "get-session", Tag: "signing in",
+		Summary: "Get the current session", Reach: api.OfAny, Needs: api.AnyMember}, h.getSession)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: "/v1/session", ID: "sign-out", Tag: "signing in",
+		Summary: "Sign out, on every node when the call returns", Reach: api.OfNobody}, h.signOut)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/invitations/accept", ID: "accept-invitation", Tag: "signing in",
+		Summary: "Accept an invitation and sign in; an invitation works once", Reach: api.OfNobody}, h.acceptInvitation)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/invitations/inspect", ID: "inspect-invitation", Tag: "signing in", Reads: true,
+		Summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", Reach: api.OfNobody}, h.inspectInvitation)
 }
 
 // The same for an unknown email, a wrong password, a wrong code and a person who is suspended.
@@ -39,11 +39,11 @@ var errSecondFactor = api.NewProblem(http.StatusUnauthorized, api.CodeSecondFact
 
 type signInInput struct{ Body client.SignIn }
 
-func (a *Handlers) signIn(ctx context.Context, in *signInInput) (*api.Response[client.SignedIn], error) {
+func (h *Handlers) signIn(ctx context.Context, in *signInInput) (*api.Response[client.SignedIn], error) {
 	var out *api.Response[client.SignedIn]
 	shown := attempt{email: in.Body.Email, password: in.Body.Password, code: in.Body.Code}
-	err := a.prove(ctx, shown, func(p *people.Person, proof people.Proof) (err error) {
-		out, err = a.begin(api.AsPerson(ctx, p), proof)
+	err := h.prove(ctx, shown, func(p *people.Person, proof people.Proof) (err error) {
+		out, err = h.begin(api.AsPerson(ctx, p), proof)
 		return err
 	})
 	return out, err
@@ -60,16 +60,16 @@ type attempt struct {
 //
 // A browser in which the person has signed in before has guesses of its own. So strangers who guess at the
 // email cannot lock the person out of it.
-func (a *Handlers) prove(ctx context.Context, shown attempt, then func(*people.Person, people.Proof) error) error {
+func (h *Handlers) prove(ctx context.Context, shown attempt, then func(*people.Person, people.Proof) error) error {
 	email := strings.ToLower(strings.TrimSpace(shown.email))
 	b := api.BrowserOf(ctx)
-	p := a.personByEmail(email)
-	queue, key := a.unknown, guess.KeyOf("email", email)
+	p := h.personByEmail(email)
+	queue, key := h.unknown, guess.KeyOf("email", email)
 	if device := b.Device(); p != nil && p.Knows(device) {
-		queue, key = a.known, guess.KeyOf("device", p.ID+hex.EncodeToString(device[:])) // people may share a browser
+		queue, key = h.known, guess.KeyOf("device", p.ID+hex.EncodeToString(device[:])) // people may share a browser
 	}
 	matches := false
-	err := a.guess(ctx, queue, key, func() {
+	err := h.guess(ctx, queue, key, func() {
 		hash := password.Nobody
 		if p != nil {
 			hash = password.Hash(p.Password)
@@ -77,17 +77,17 @@ func (a *Handlers) prove(ctx context.Context, shown attempt, then func(*people.P
 		matches = hash.Matches(shown.password)
 	})
 	if err != nil {
-		if p != nil && a.locks.news(key) {
-			go a.tellLocked(p) // the answer must take as long as for an email that nobody has
+		if p != nil && h.locks.news(key) {
+			go h.tellLocked(p) // the answer must take as long as for an email that nobody has
 		}
 		return err
 	}
 	step := guess.Wrong
-	defer func() { a.report(ctx, key, step) }()
+	defer func() { h.report(ctx, key, step) }()
 	err = errBadCredentials
-	if matches && (shown.invited || a.enters(p)) {
+	if matches && (shown.invited || h.enters(p)) {
 		proof := people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPassword}}
-		if err = a.proveCode(p, shown.code, &proof); err == nil {
+		if err = h.proveCode(p, shown.code, &proof); err == nil {
 			err = refusedProof(then(p, proof))
 		}
 	}
@@ -99,7 +99,7 @@ func (a *Handlers) prove(ctx context.Context, shown attempt, then func(*people.P
 		if p != nil {
 			id = p.ID
 		}
-		a.failed(id, b.IP())
+		h.failed(id, b.IP())
 	default: // it says nothing about the password: a code is missing, or the cluster did not answer
 		step = guess.Void
 	}
@@ -114,25 +114,25 @@ func refusedProof(err error) error {
 	return err
 }
 
-func (a *Handlers) personByEmail(email string) (p *people.Person) {
-	a.Machine().View(func(v *fsm.View) { p = people.Of(v).PersonByEmail(email) })
+func (h *Handlers) personByEmail(email string) (p *people.Person) {
+	h.Machine().View(func(v *fsm.View) { p = people.Of(v).PersonByEmail(email) })
 	return p
 }
 
 // enters reports whether any account is open to a person.
-func (a *Handlers) enters(p *people.Person) (ok bool) {
-	a.Machine().View(func(v *fsm.View) { ok = len(people.Of(v).Memberships(p.ID, api.Now())) > 0 })
+func (h *Handlers) enters(p *people.Person) (ok bool) {
+	h.Machine().View(func(v *fsm.View) { ok = len(people.Of(v).Memberships(p.ID, api.Now())) > 0 })
 	return ok
 }
 
 // begin signs a person in: it makes a session, and gives the browser its cookies.
-func (a *Handlers) begin(ctx context.Context, proof people.Proof) (*api.Response[client.SignedIn], error) {
+func (h *Handlers) begin(ctx context.Context, proof people.Proof) (*api.Response[client.SignedIn], error) {
 	c, cookies := newSignIn(api.BrowserOf(ctx), proof)
-	if err := a.Propose(ctx, people.Body(c)); err != nil {
+	if err := h.Propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
 	cookies()
-	return a.signedInAs(api.Caller(ctx).Person(), c.Session.ExpiresAt), nil
+	return h.signedInAs(api.Caller(ctx).Person(), c.Session.ExpiresAt), nil
 }
 
 // newSignIn returns the command that begins a session in a browser, and what gives the browser its cookies.
@@ -151,60 +151,60 @@ func newSignIn(b *api.Browser, proof people.Proof) (c people.SignIn, cookies fun
 	}
 }
 
-func (a *Handlers) signedInAs(p *people.Person, ends int64) *api.Response[client.SignedIn] {
-	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(p.ID) }) // his name may be new
-	return &api.Response[client.SignedIn]{Index: a.Applied(), Body: client.SignedIn{Person: client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, ExpiresAt: api.Moment(ends)}}
+func (h *Handlers) signedInAs(p *people.Person, ends int64) *api.Response[client.SignedIn] {
+	h.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(p.ID) }) // his name may be new
+	return &api.Response[client.SignedIn]{Index: h.Applied(), Body: client.SignedIn{Person: client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, ExpiresAt: api.Moment(ends)}}
 }
 
-func (a *Handlers) getSession(ctx context.Context, _ *api.Nothing) (*api.Response[client.SignedIn], error) {
+func (h *Handlers) getSession(ctx context.Context, _ *api.Nothing) (*api.Response[client.SignedIn], error) {
 	who := api.Caller(ctx)
 	if who.Session() == nil || who.Person() == nil {
 		return nil, api.NotFound("the request has a token and no session; GET /v1/me says whose it is")
 	}
-	return a.signedInAs(who.Person(), who.Session().ExpiresAt), nil
+	return h.signedInAs(who.Person(), who.Session().ExpiresAt), nil
 }
 
 // signOut ends the session of the request's cookie. Without one there is nothing to end.
-func (a *Handlers) signOut(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
+func (h *Handlers) signOut(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
 	b := api.BrowserOf(ctx)
-	x, p := a.SessionOf(b)
+	x, p := h.SessionOf(b)
 	if x != nil {
 		end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.IP()}
 		if p != nil {
 			end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, api.PersonName(p)
 		}
-		err := a.Propose(api.AsActor(ctx, actor), people.Body(end))
+		err := h.Propose(api.AsActor(ctx, actor), people.Body(end))
 		if e, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || e.Code != fsm.CodeNotFound) {
 			return nil, err
 		}
 	}
 	b.SetCookie(api.CookieSession, "", 0)
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 type acceptInvitationInput struct{ Body client.Acceptance }
 
 // acceptInvitation makes somebody a member. There are three ways: his session, the password that he has, or
 // a new name and password if he has never signed in.
-func (a *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (*api.Response[client.SignedIn], error) {
+func (h *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (*api.Response[client.SignedIn], error) {
 	x := &in.Body
 	accept := people.AcceptInvitation{Invitation: api.TokenDigest(x.Token), Name: x.Name}
-	p, account := a.invited(accept.Invitation)
+	p, account := h.invited(accept.Invitation)
 	if p == nil {
 		return nil, api.NotFound("the invitation is unknown, was already used, or has expired; ask for another")
 	}
 	b := api.BrowserOf(ctx)
-	if session, owner := a.SessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
+	if session, owner := h.SessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
 		accept.Name, accept.SignIn.Proof = "", people.Proof{Person: p.ID, Epoch: p.Epoch}
-		if err := a.Propose(api.AsPerson(ctx, p), people.Body(accept)); err != nil {
+		if err := h.Propose(api.AsPerson(ctx, p), people.Body(accept)); err != nil {
 			return nil, err
 		}
-		return a.signedInAs(p, session.ExpiresAt), nil
+		return h.signedInAs(p, session.ExpiresAt), nil
 	}
 	finish := func(p *people.Person, proof people.Proof) error {
 		var cookies func()
 		accept.SignIn, cookies = newSignIn(b, proof)
-		err := a.Propose(api.AsPerson(ctx, p), people.Body(accept))
+		err := h.Propose(api.AsPerson(ctx, p), people.Body(accept))
 		if err == nil {
 			cookies()
 		}
@@ -213,33 +213,33 @@ func (a *Handlers) acceptInvitation(ctx context.Context, in *acceptInvitationInp
 	var err error
 	if p.SignsIn() {
 		accept.Name = ""
-		err = a.proveInvited(ctx, p, x, finish)
+		err = h.proveInvited(ctx, p, x, finish)
 	} else {
-		if wrong := a.passwordRule(p, account).Check(x.Password); wrong != "" {
+		if wrong := h.passwordRule(p, account).Check(x.Password); wrong != "" {
 			return nil, api.InvalidField("password", "%s", wrong)
 		}
-		if err = a.hash(ctx, a.unknown, func() { accept.Password = string(password.New(x.Password)) }); err == nil {
+		if err = h.hash(ctx, h.unknown, func() { accept.Password = string(password.New(x.Password)) }); err == nil {
 			err = finish(p, people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPassword}})
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return a.signedInAs(p, accept.SignIn.Session.ExpiresAt), nil
+	return h.signedInAs(p, accept.SignIn.Session.ExpiresAt), nil
 }
 
 // proveInvited has somebody who has signed in before show his password.
-func (a *Handlers) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
+func (h *Handlers) proveInvited(ctx context.Context, p *people.Person, x *client.Acceptance, then func(*people.Person, people.Proof) error) error {
 	if x.Password == "" {
 		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "you have signed in before: sign in as %s and accept then, or send your password", p.Email)
 	}
-	return a.prove(ctx, attempt{p.Email, x.Password, x.Code, true}, then)
+	return h.prove(ctx, attempt{p.Email, x.Password, x.Code, true}, then)
 }
 
 // invited returns the person whom an invitation is for, and the name of the account. It may be the link by
 // which somebody chooses another password, for no account in particular.
-func (a *Handlers) invited(digest [32]byte) (p *people.Person, account string) {
-	a.Machine().View(func(v *fsm.View) {
+func (h *Handlers) invited(digest [32]byte) (p *people.Person, account string) {
+	h.Machine().View(func(v *fsm.View) {
 		if m := people.Of(v).Invited(digest); m != nil && m.Invitation.ExpiresAt > api.Now() && v.Account(m.Account) != nil {
 			p, account = people.Of(v).Person(m.Person), v.Account(m.Account).Name
 			return
@@ -250,7 +250,7 @@ func (a *Handlers) invited(digest [32]byte) (p *people.Person, account string) {
 }
 
 // hash waits for a place to hash a password that is not compared with any.
-func (a *Handlers) hash(ctx context.Context, q *password.Queue, f func()) error {
+func (h *Handlers) hash(ctx context.Context, q *password.Queue, f func()) error {
 	err := q.Do(ctx, func() bool { f(); return true })
 	if errors.Is(err, password.ErrBusy) {
 		return api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "%v; retry in a moment", err)
@@ -260,10 +260,10 @@ func (a *Handlers) hash(ctx context.Context, q *password.Queue, f func()) error 
 
 type inspectInvitationInput struct{ Body client.InvitationQuery }
 
-func (a *Handlers) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*api.Response[client.InvitationDetails], error) {
+func (h *Handlers) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*api.Response[client.InvitationDetails], error) {
 	var out api.Response[client.InvitationDetails]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		s, digest := people.Of(v), api.TokenDigest(in.Body.Token)
 		if p := s.Resetting(digest, api.Now()); p != nil {
 			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: api.Moment(p.Reset.ExpiresAt)}

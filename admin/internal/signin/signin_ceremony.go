@@ -37,7 +37,7 @@ var errCeremony = api.Forbidden("this sign-in was started in another browser, wa
 func ceremonyField(kind string) string { return "ceremony/" + kind }
 
 // beginCeremony gives the browser a ceremony to carry.
-func (a *Handlers) beginCeremony(ctx context.Context, kind string, data any) error {
+func (h *Handlers) beginCeremony(ctx context.Context, kind string, data any) error {
 	id, _ := api.NewSecret("")
 	c := ceremony{ID: id, EndsAt: time.Now().Add(ceremonyTTL).UnixMilli()}
 	var err error
@@ -48,7 +48,7 @@ func (a *Handlers) beginCeremony(ctx context.Context, kind string, data any) err
 	if err != nil {
 		return err
 	}
-	sealed, err := a.Seal(api.AsActor(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}), string(text), "", ceremonyField(kind))
+	sealed, err := h.Seal(api.AsActor(ctx, fsm.Actor{Type: "node", ID: h.NodeName()}), string(text), "", ceremonyField(kind))
 	if err != nil {
 		return err
 	}
@@ -58,18 +58,18 @@ func (a *Handlers) beginCeremony(ctx context.Context, kind string, data any) err
 
 // finishCeremony takes the ceremony from the browser and reads its data. Only the entry of the log that has
 // it spends it.
-func (a *Handlers) finishCeremony(b *api.Browser, kind string, data any) (*people.Ceremony, error) {
+func (h *Handlers) finishCeremony(b *api.Browser, kind string, data any) (*people.Ceremony, error) {
 	value := b.Cookie(api.CookieSession + kind)
 	b.SetCookie(api.CookieSession+kind, "", 0)
-	return a.readCeremony(value, kind, data)
+	return h.readCeremony(value, kind, data)
 }
 
-func (a *Handlers) readCeremony(value, kind string, data any) (*people.Ceremony, error) {
+func (h *Handlers) readCeremony(value, kind string, data any) (*people.Ceremony, error) {
 	sealed, err := base64.RawURLEncoding.DecodeString(value)
-	if err != nil || len(sealed) == 0 || len(sealed) > maxCeremonyBytes || a.Vault() == nil {
+	if err != nil || len(sealed) == 0 || len(sealed) > maxCeremonyBytes || h.Vault() == nil {
 		return nil, errCeremony
 	}
-	text, err := a.Vault().Open(sealed, "", ceremonyField(kind))
+	text, err := h.Vault().Open(sealed, "", ceremonyField(kind))
 	if err != nil {
 		return nil, errCeremony
 	}

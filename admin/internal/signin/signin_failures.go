@@ -28,8 +28,8 @@ const (
 )
 
 // failed counts a failed sign-in. person is empty for an email that nobody has.
-func (a *Handlers) failed(person, ip string) {
-	f := &a.failures
+func (h *Handlers) failed(person, ip string) {
+	f := &h.failures
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	at := people.Failure{Person: person, IP: ip}
@@ -43,12 +43,12 @@ func (a *Handlers) failed(person, ip string) {
 	}
 	if !f.planned {
 		f.planned = true
-		time.AfterFunc(failuresEvery, a.writeFailures)
+		time.AfterFunc(failuresEvery, h.writeFailures)
 	}
 }
 
-func (a *Handlers) writeFailures() {
-	f := &a.failures
+func (h *Handlers) writeFailures() {
+	f := &h.failures
 	f.mu.Lock()
 	c := people.CountFailures{Unknown: f.unknown}
 	for at, n := range f.counts {
@@ -60,7 +60,7 @@ func (a *Handlers) writeFailures() {
 	slices.SortFunc(c.Failures, func(a, b people.Failure) int { return cmp.Or(cmp.Compare(a.Person, b.Person), cmp.Compare(a.IP, b.IP)) })
 	ctx, cancel := context.WithTimeout(context.Background(), api.WriteWait)
 	defer cancel()
-	if _, err := a.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: a.NodeName()}, people.Body(c)); err != nil {
-		a.Log().Warn("failed sign-ins are not in the audit trail", "count", c.Unknown+int64(len(c.Failures)), "error", err)
+	if _, err := h.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: h.NodeName()}, people.Body(c)); err != nil {
+		h.Log().Warn("failed sign-ins are not in the audit trail", "count", c.Unknown+int64(len(c.Failures)), "error", err)
 	}
 }

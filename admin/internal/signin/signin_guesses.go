@@ -66,13 +66,13 @@ func errLocked(wait time.Duration) error {
 
 // guess has a password looked at: it waits for a place to hash at, takes a guess from the leader, and calls
 // look. The caller reports how the guess went, whatever guess returns without an error.
-func (a *Handlers) guess(ctx context.Context, q *password.Queue, key guess.Key, look func()) error {
-	if wait := a.locks.wait(key); wait > 0 {
+func (h *Handlers) guess(ctx context.Context, q *password.Queue, key guess.Key, look func()) error {
+	if wait := h.locks.wait(key); wait > 0 {
 		return errLocked(wait)
 	}
 	var failed error
 	err := q.Do(ctx, func() bool {
-		if failed = a.takeGuess(ctx, key); failed != nil {
+		if failed = h.takeGuess(ctx, key); failed != nil {
 			return false
 		}
 		look()
@@ -88,14 +88,14 @@ func (a *Handlers) guess(ctx context.Context, q *password.Queue, key guess.Key, 
 }
 
 // takeGuess asks the leader for a guess. It waits while as many as are free are under way.
-func (a *Handlers) takeGuess(ctx context.Context, key guess.Key) error {
+func (h *Handlers) takeGuess(ctx context.Context, key guess.Key) error {
 	for end := time.Now().Add(maxBusy); ; {
-		answer, err := a.Cluster().Guess(ctx, guess.Request{Key: key, Step: guess.Take})
+		answer, err := h.Cluster().Guess(ctx, guess.Request{Key: key, Step: guess.Take})
 		switch {
 		case err != nil:
 			return fmt.Errorf("asking the leader to allow a sign-in attempt: %w", err)
 		case answer.Locked:
-			a.locks.add(key, answer.Wait)
+			h.locks.add(key, answer.Wait)
 			return errLocked(answer.Wait)
 		case answer.Wait == 0:
 			return nil
@@ -111,25 +111,25 @@ func (a *Handlers) takeGuess(ctx context.Context, key guess.Key) error {
 }
 
 // report tells the leader how a guess went. If it cannot be told, the guess counts as wrong.
-func (a *Handlers) report(ctx context.Context, key guess.Key, step guess.Step) {
+func (h *Handlers) report(ctx context.Context, key guess.Key, step guess.Step) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), api.BarrierWait)
 	defer cancel()
-	if _, err := a.Cluster().Guess(ctx, guess.Request{Key: key, Step: step}); err != nil {
-		a.Log().Warn("a sign-in's outcome could not be reported to the leader", "error", err)
+	if _, err := h.Cluster().Guess(ctx, guess.Request{Key: key, Step: step}); err != nil {
+		h.Log().Warn("a sign-in's outcome could not be reported to the leader", "error", err)
 	}
 }
 
 // tellLocked adds an alert to each account of a person at whose password somebody guesses too often. A node
 // calls it when it hears of the lock, so there are at most as many log entries as nodes for each lock.
-func (a *Handlers) tellLocked(p *people.Person) {
+func (h *Handlers) tellLocked(p *people.Person) {
 	ctx, cancel := context.WithTimeout(context.Background(), api.WriteWait)
 	defer cancel()
 	var members []*people.Member
-	a.Machine().View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, api.Now()) })
+	h.Machine().View(func(v *fsm.View) { members = people.Of(v).Memberships(p.ID, api.Now()) })
 	for _, m := range members {
 		report := notice.Report{Alert: fsm.Alert{Event: fsm.EventMemberLocked, Account: m.Account, Target: m.ID}}
-		if _, err := a.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: a.NodeName(), Name: a.NodeName()}, notice.Body(notice.Command{Report: &report})); err != nil {
-			a.Log().Warn("a member is locked out, and the alert could not be raised", "account", m.Account, "member", m.ID, "error", err)
+		if _, err := h.Cluster().Propose(ctx, fsm.Actor{Type: "node", ID: h.NodeName(), Name: h.NodeName()}, notice.Body(notice.Command{Report: &report})); err != nil {
+			h.Log().Warn("a member is locked out, and the alert could not be raised", "account", m.Account, "member", m.ID, "error", err)
 		}
 	}
 }

@@ -16,22 +16,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) myRoutes() {
+func (h *Handlers) myRoutes() {
 	const sessions, tokens = "/v1/me/sessions", "/v1/me/tokens"
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: "/v1/me/password", ID: "put-my-password", Tag: "signing in",
-		Summary: "Change your password; all other sessions, all logins and all personal tokens end", Reach: api.OfAny, Needs: api.AnyMember}, a.putPassword)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: sessions, ID: "list-my-sessions", Tag: "signing in",
-		Summary: "List your sessions", Reach: api.OfAny, Needs: api.AnyMember}, a.listSessions)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: sessions, ID: "end-my-sessions", Tag: "signing in",
-		Summary: "Sign out of all sessions, including this one, and end your logins", Reach: api.OfAny, Needs: api.AnyMember}, a.endSessions)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: sessions + "/{id}", ID: "end-my-session", Tag: "signing in",
-		Summary: "Sign out of one session", Reach: api.OfAny, Needs: api.AnyMember}, a.endSession)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: tokens, ID: "create-my-token", Tag: "signing in",
-		Summary: "Create a personal token; its secret is returned only once", Reach: api.OfAny, Needs: api.AnyMember}, a.createMyToken)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: tokens, ID: "list-my-tokens", Tag: "signing in",
-		Summary: "List your personal tokens, without their secrets", Reach: api.OfAny, Needs: api.AnyMember}, a.listMyTokens)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: tokens + "/{id}", ID: "delete-my-token", Tag: "signing in",
-		Summary: "Revoke a personal token, on every node when the call returns", Reach: api.OfAny, Needs: api.AnyMember}, a.deleteMyToken)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: "/v1/me/password", ID: "put-my-password", Tag: "signing in",
+		Summary: "Change your password; all other sessions, all logins and all personal tokens end", Reach: api.OfAny, Needs: api.AnyMember}, h.putPassword)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: sessions, ID: "list-my-sessions", Tag: "signing in",
+		Summary: "List your sessions", Reach: api.OfAny, Needs: api.AnyMember}, h.listSessions)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: sessions, ID: "end-my-sessions", Tag: "signing in",
+		Summary: "Sign out of all sessions, including this one, and end your logins", Reach: api.OfAny, Needs: api.AnyMember}, h.endSessions)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: sessions + "/{id}", ID: "end-my-session", Tag: "signing in",
+		Summary: "Sign out of one session", Reach: api.OfAny, Needs: api.AnyMember}, h.endSession)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: tokens, ID: "create-my-token", Tag: "signing in",
+		Summary: "Create a personal token; its secret is returned only once", Reach: api.OfAny, Needs: api.AnyMember}, h.createMyToken)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: tokens, ID: "list-my-tokens", Tag: "signing in",
+		Summary: "List your personal tokens, without their secrets", Reach: api.OfAny, Needs: api.AnyMember}, h.listMyTokens)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: tokens + "/{id}", ID: "delete-my-token", Tag: "signing in",
+		Summary: "Revoke a personal token, on every node when the call returns", Reach: api.OfAny, Needs: api.AnyMember}, h.deleteMyToken)
 }
 
 // mySession returns the session that asks, and its person.
@@ -55,53 +55,53 @@ func me(ctx context.Context) (*people.Session, *people.Person, error) {
 
 type putPasswordInput struct{ Body client.NewPassword }
 
-func (a *Handlers) putPassword(ctx context.Context, in *putPasswordInput) (*api.Done, error) {
+func (h *Handlers) putPassword(ctx context.Context, in *putPasswordInput) (*api.Done, error) {
 	session, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if wrong := a.passwordRule(p, "").Check(in.Body.New); wrong != "" {
+	if wrong := h.passwordRule(p, "").Check(in.Body.New); wrong != "" {
 		return nil, api.InvalidField("new", "%s", wrong)
 	}
-	if err := a.checkOld(ctx, p, in.Body.Old); err != nil {
+	if err := h.checkOld(ctx, p, in.Body.Old); err != nil {
 		return nil, err
 	}
 	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Keep: session.Digest, Short: password.Characters(in.Body.New) < people.MinPassword}
-	if err := a.hash(ctx, a.known, func() { set.Password = string(password.New(in.Body.New)) }); err != nil {
+	if err := h.hash(ctx, h.known, func() { set.Password = string(password.New(in.Body.New)) }); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(api.AsPerson(ctx, p), people.Body(set)); err != nil {
+	if err := h.Propose(api.AsPerson(ctx, p), people.Body(set)); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // checkOld has a person show the password that he has. Guesses at it are counted for this session alone.
-func (a *Handlers) checkOld(ctx context.Context, p *people.Person, old string) error {
+func (h *Handlers) checkOld(ctx context.Context, p *people.Person, old string) error {
 	if p.Password == "" {
 		return nil
 	}
 	session := api.Caller(ctx).Session()
 	key, matches := guess.KeyOf("session", hex.EncodeToString(session.Digest[:])), false
-	if err := a.guess(ctx, a.known, key, func() { matches = password.Hash(p.Password).Matches(old) }); err != nil {
+	if err := h.guess(ctx, h.known, key, func() { matches = password.Hash(p.Password).Matches(old) }); err != nil {
 		return err
 	}
 	if !matches {
-		a.report(ctx, key, guess.Wrong)
-		a.failed(p.ID, api.BrowserOf(ctx).IP())
+		h.report(ctx, key, guess.Wrong)
+		h.failed(p.ID, api.BrowserOf(ctx).IP())
 		return api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "the current password is wrong")
 	}
-	a.report(ctx, key, guess.Right)
+	h.report(ctx, key, guess.Right)
 	return nil
 }
 
 // passwordRule returns which passwords are good for a person who is to belong to an account, too.
-func (a *Handlers) passwordRule(p *people.Person, account string) password.Rule {
+func (h *Handlers) passwordRule(p *people.Person, account string) password.Rule {
 	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, account}, Advice: "; with 2FA, 8 are enough"}
 	if p.HasSecondFactor() {
 		r.Min, r.Advice = people.MinSecondPassword, ""
 	}
-	a.Machine().View(func(v *fsm.View) {
+	h.Machine().View(func(v *fsm.View) {
 		for _, m := range people.Of(v).Memberships(p.ID, api.Now()) {
 			if x := v.Account(m.Account); x != nil { // it may be being purged
 				r.Taken = append(r.Taken, x.ID, x.Name)
@@ -111,13 +111,13 @@ func (a *Handlers) passwordRule(p *people.Person, account string) password.Rule 
 	return r
 }
 
-func (a *Handlers) listSessions(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.Session]], error) {
+func (h *Handlers) listSessions(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.Session]], error) {
 	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*people.Session
-	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, api.Now()); return nil })
+	index, _ := h.View(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, api.Now()); return nil })
 	out := client.List[client.Session]{Items: []client.Session{}}
 	for _, x := range all {
 		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
@@ -134,37 +134,37 @@ type mineInput struct {
 	ID string `path:"id"`
 }
 
-func (a *Handlers) endSession(ctx context.Context, in *mineInput) (*api.Done, error) {
-	return a.endMine(ctx, in.ID)
+func (h *Handlers) endSession(ctx context.Context, in *mineInput) (*api.Done, error) {
+	return h.endMine(ctx, in.ID)
 }
 
 // endSessions ends the logins first, so that the caller can still repeat the request if it fails between the two.
-func (a *Handlers) endSessions(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
+func (h *Handlers) endSessions(ctx context.Context, _ *api.Nothing) (*api.Done, error) {
 	if _, _, err := mySession(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := a.endMyLogins(ctx, func(*access.Login) bool { return true }); err != nil {
+	if _, err := h.endMyLogins(ctx, func(*access.Login) bool { return true }); err != nil {
 		return nil, err
 	}
-	return a.endMine(ctx, "")
+	return h.endMine(ctx, "")
 }
 
-func (a *Handlers) endMine(ctx context.Context, id string) (*api.Done, error) {
+func (h *Handlers) endMine(ctx context.Context, id string) (*api.Done, error) {
 	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.Propose(api.AsPerson(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
+		err = h.Propose(api.AsPerson(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 type createMyTokenInput struct{ Body client.PersonalToken }
 
 // createMyToken makes a token. Somebody whom an identity provider has signed in may have one, too: it opens
 // what his session opens.
-func (a *Handlers) createMyToken(ctx context.Context, in *createMyTokenInput) (*api.Response[client.PersonalToken], error) {
+func (h *Handlers) createMyToken(ctx context.Context, in *createMyTokenInput) (*api.Response[client.PersonalToken], error) {
 	who, x := api.Caller(ctx), &in.Body
 	if who.Person() == nil || who.Session() == nil {
 		return nil, api.Forbidden("this needs a session, not a token: sign in with POST /v1/session")
@@ -182,22 +182,22 @@ func (a *Handlers) createMyToken(ctx context.Context, in *createMyTokenInput) (*
 	if x.ExpiresAt != nil {
 		make.Token.ExpiresAt = api.ExpiryOf(*x.ExpiresAt)
 	}
-	if err := a.Propose(ctx, people.Body(make)); err != nil {
+	if err := h.Propose(ctx, people.Body(make)); err != nil {
 		return nil, err
 	}
 	make.Token.CreatedAt = api.Now()
-	out := api.Response[client.PersonalToken]{Index: a.Applied(), Body: wireMyToken(&make.Token)}
+	out := api.Response[client.PersonalToken]{Index: h.Applied(), Body: wireMyToken(&make.Token)}
 	out.Body.Token = secret
 	return &out, nil
 }
 
-func (a *Handlers) listMyTokens(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.PersonalToken]], error) {
+func (h *Handlers) listMyTokens(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.PersonalToken]], error) {
 	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*people.Token
-	index, _ := a.View(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, api.Now()); return nil })
+	index, _ := h.View(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, api.Now()); return nil })
 	out := client.List[client.PersonalToken]{Items: []client.PersonalToken{}}
 	for _, x := range all {
 		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
@@ -216,13 +216,13 @@ func wireMyToken(x *people.Token) client.PersonalToken {
 	return out
 }
 
-func (a *Handlers) deleteMyToken(ctx context.Context, in *mineInput) (*api.Done, error) {
+func (h *Handlers) deleteMyToken(ctx context.Context, in *mineInput) (*api.Done, error) {
 	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.Propose(api.AsPerson(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
+		err = h.Propose(api.AsPerson(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }

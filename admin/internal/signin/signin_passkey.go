@@ -19,28 +19,28 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) passkeyRoutes() {
+func (h *Handlers) passkeyRoutes() {
 	const mine, session = "/v1/me/passkeys", "/v1/session/passkey"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: mine + "/begin", ID: "begin-my-passkey", Tag: "signing in",
-		Summary: "Begin to add a passkey: the response is for navigator.credentials.create", Reach: api.OfAny, Needs: api.AnyMember}, a.beginNewPasskey)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: mine + "/finish", ID: "finish-my-passkey", Tag: "signing in",
-		Summary: "Add a passkey: the body is the browser's credential, with an optional name", Reach: api.OfAny, Needs: api.AnyMember}, a.finishNewPasskey)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: mine, ID: "list-my-passkeys", Tag: "signing in",
-		Summary: "List your passkeys", Reach: api.OfAny, Needs: api.AnyMember}, a.listPasskeys)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: mine + "/{id}", ID: "delete-my-passkey", Tag: "signing in",
-		Summary: "Remove one of your passkeys", Reach: api.OfAny, Needs: api.AnyMember}, a.deletePasskey)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: session + "/begin", ID: "begin-passkey", Tag: "signing in",
-		Summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", Reach: api.OfNobody}, a.beginPasskey)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: session + "/finish", ID: "finish-passkey", Tag: "signing in",
-		Summary: "Sign in with a passkey: the body is the browser's credential", Reach: api.OfNobody}, a.finishPasskey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: mine + "/begin", ID: "begin-my-passkey", Tag: "signing in",
+		Summary: "Begin to add a passkey: the response is for navigator.credentials.create", Reach: api.OfAny, Needs: api.AnyMember}, h.beginNewPasskey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: mine + "/finish", ID: "finish-my-passkey", Tag: "signing in",
+		Summary: "Add a passkey: the body is the browser's credential, with an optional name", Reach: api.OfAny, Needs: api.AnyMember}, h.finishNewPasskey)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: mine, ID: "list-my-passkeys", Tag: "signing in",
+		Summary: "List your passkeys", Reach: api.OfAny, Needs: api.AnyMember}, h.listPasskeys)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: mine + "/{id}", ID: "delete-my-passkey", Tag: "signing in",
+		Summary: "Remove one of your passkeys", Reach: api.OfAny, Needs: api.AnyMember}, h.deletePasskey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: session + "/begin", ID: "begin-passkey", Tag: "signing in",
+		Summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", Reach: api.OfNobody}, h.beginPasskey)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: session + "/finish", ID: "finish-passkey", Tag: "signing in",
+		Summary: "Sign in with a passkey: the body is the browser's credential", Reach: api.OfNobody}, h.finishPasskey)
 }
 
 // webAuthn is a document whose form the WebAuthn standard and the browser agree on.
 type webAuthn map[string]any
 
 // passkeys returns what checks passkeys, which belong to the host that people have in their browsers.
-func (a *Handlers) passkeys() (*webauthn.WebAuthn, error) {
-	u, err := url.Parse(a.Outside().PublicURL)
+func (h *Handlers) passkeys() (*webauthn.WebAuthn, error) {
+	u, err := url.Parse(h.Outside().PublicURL)
 	if err != nil || u.Host == "" {
 		return nil, api.StartedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
 	}
@@ -68,12 +68,12 @@ func (k keyHolder) WebAuthnCredentials() (all []webauthn.Credential) {
 	return all
 }
 
-func (a *Handlers) beginNewPasskey(ctx context.Context, _ *api.Nothing) (*api.Response[webAuthn], error) {
+func (h *Handlers) beginNewPasskey(ctx context.Context, _ *api.Nothing) (*api.Response[webAuthn], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
-	w, err := a.passkeys()
+	w, err := h.passkeys()
 	if err != nil {
 		return nil, err
 	}
@@ -81,13 +81,13 @@ func (a *Handlers) beginNewPasskey(ctx context.Context, _ *api.Nothing) (*api.Re
 	options, data, err := w.BeginRegistration(holder,
 		webauthn.WithAuthenticatorSelection(protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementRequired, UserVerification: protocol.VerificationRequired}),
 		webauthn.WithExclusions(webauthn.Credentials(holder.WebAuthnCredentials()).CredentialDescriptors()))
-	return a.offer(ctx, ceremonyNewKey, options, data, err)
+	return h.offer(ctx, ceremonyNewKey, options, data, err)
 }
 
 // offer gives the browser a ceremony, and answers with what its passkey has to sign.
-func (a *Handlers) offer(ctx context.Context, kind string, options any, data *webauthn.SessionData, err error) (*api.Response[webAuthn], error) {
+func (h *Handlers) offer(ctx context.Context, kind string, options any, data *webauthn.SessionData, err error) (*api.Response[webAuthn], error) {
 	if err == nil {
-		err = a.beginCeremony(ctx, kind, data)
+		err = h.beginCeremony(ctx, kind, data)
 	}
 	if err != nil {
 		return nil, err
@@ -96,14 +96,14 @@ func (a *Handlers) offer(ctx context.Context, kind string, options any, data *we
 	if err != nil {
 		return nil, err
 	}
-	out := api.Response[webAuthn]{Index: a.Applied()}
+	out := api.Response[webAuthn]{Index: h.Applied()}
 	return &out, json.Unmarshal(text, &out.Body)
 }
 
 // offered takes back from the browser what offer has given it, with what checks the passkey's answer.
-func (a *Handlers) offered(ctx context.Context, kind string) (w *webauthn.WebAuthn, data webauthn.SessionData, spent *people.Ceremony, err error) {
-	if w, err = a.passkeys(); err == nil {
-		spent, err = a.finishCeremony(api.BrowserOf(ctx), kind, &data)
+func (h *Handlers) offered(ctx context.Context, kind string) (w *webauthn.WebAuthn, data webauthn.SessionData, spent *people.Ceremony, err error) {
+	if w, err = h.passkeys(); err == nil {
+		spent, err = h.finishCeremony(api.BrowserOf(ctx), kind, &data)
 	}
 	return w, data, spent, err
 }
@@ -113,12 +113,12 @@ type webAuthnInput struct {
 	Body    webAuthn
 }
 
-func (a *Handlers) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*api.Response[client.Passkey], error) {
+func (h *Handlers) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*api.Response[client.Passkey], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
 	}
-	w, data, spent, err := a.offered(ctx, ceremonyNewKey)
+	w, data, spent, err := h.offered(ctx, ceremonyNewKey)
 	if err != nil {
 		return nil, err
 	}
@@ -138,11 +138,11 @@ func (a *Handlers) finishNewPasskey(ctx context.Context, in *webAuthnInput) (*ap
 	if add.Passkey.Credential, err = json.Marshal(credential); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(api.AsPerson(ctx, p), people.Body(add)); err != nil {
+	if err := h.Propose(api.AsPerson(ctx, p), people.Body(add)); err != nil {
 		return nil, err
 	}
 	add.Passkey.CreatedAt = api.Now()
-	return &api.Response[client.Passkey]{Index: a.Applied(), Body: wirePasskey(&add.Passkey)}, nil
+	return &api.Response[client.Passkey]{Index: h.Applied(), Body: wirePasskey(&add.Passkey)}, nil
 }
 
 // wrongPasskey says why a browser's answer does not fit. The library's details are for developers.
@@ -158,7 +158,7 @@ func wirePasskey(p *people.Passkey) client.Passkey {
 	return client.Passkey{ID: base64.RawURLEncoding.EncodeToString(p.ID), Name: p.Name, CreatedAt: api.Moment(p.CreatedAt)}
 }
 
-func (a *Handlers) listPasskeys(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.Passkey]], error) {
+func (h *Handlers) listPasskeys(ctx context.Context, _ *api.Nothing) (*api.Response[client.List[client.Passkey]], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -167,10 +167,10 @@ func (a *Handlers) listPasskeys(ctx context.Context, _ *api.Nothing) (*api.Respo
 	for i := range p.Passkeys {
 		out.Items = append(out.Items, wirePasskey(&p.Passkeys[i]))
 	}
-	return &api.Response[client.List[client.Passkey]]{Index: a.Applied(), Body: out}, nil
+	return &api.Response[client.List[client.Passkey]]{Index: h.Applied(), Body: out}, nil
 }
 
-func (a *Handlers) deletePasskey(ctx context.Context, in *mineInput) (*api.Done, error) {
+func (h *Handlers) deletePasskey(ctx context.Context, in *mineInput) (*api.Done, error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -179,24 +179,24 @@ func (a *Handlers) deletePasskey(ctx context.Context, in *mineInput) (*api.Done,
 	if err != nil {
 		return nil, api.NotFound("you have no passkey %q", in.ID)
 	}
-	if err := a.Propose(api.AsPerson(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
+	if err := h.Propose(api.AsPerson(ctx, p), people.Body(people.DropPasskey{Person: p.ID, Epoch: p.Epoch, ID: id})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // beginPasskey asks for any passkey of this host. Nobody says who he is, so nobody learns who exists.
-func (a *Handlers) beginPasskey(ctx context.Context, _ *api.Nothing) (*api.Response[webAuthn], error) {
-	w, err := a.passkeys()
+func (h *Handlers) beginPasskey(ctx context.Context, _ *api.Nothing) (*api.Response[webAuthn], error) {
+	w, err := h.passkeys()
 	if err != nil {
 		return nil, err
 	}
 	options, data, err := w.BeginDiscoverableLogin(webauthn.WithUserVerification(protocol.VerificationRequired))
-	return a.offer(ctx, ceremonyPasskey, options, data, err)
+	return h.offer(ctx, ceremonyPasskey, options, data, err)
 }
 
-func (a *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.Response[client.SignedIn], error) {
-	w, data, spent, err := a.offered(ctx, ceremonyPasskey)
+func (h *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.Response[client.SignedIn], error) {
+	w, data, spent, err := h.offered(ctx, ceremonyPasskey)
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (a *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.R
 	}
 	var p *people.Person
 	_, credential, err := w.ValidatePasskeyLogin(func(_, person []byte) (webauthn.User, error) {
-		a.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(string(person)) })
+		h.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(string(person)) })
 		if p == nil {
 			return nil, errBadCredentials
 		}
@@ -214,7 +214,7 @@ func (a *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.R
 	}, data, response)
 	if err != nil || credential.Authenticator.CloneWarning {
 		if p != nil {
-			a.failed(p.ID, api.BrowserOf(ctx).IP())
+			h.failed(p.ID, api.BrowserOf(ctx).IP())
 		}
 		return nil, api.NewProblem(http.StatusUnauthorized, api.CodeBadCredentials, "the passkey is not known here, or was removed")
 	}
@@ -222,6 +222,6 @@ func (a *Handlers) finishPasskey(ctx context.Context, in *webAuthnInput) (*api.R
 	if proof.Passkey.Credential, err = json.Marshal(credential); err != nil {
 		return nil, err
 	}
-	out, err := a.begin(api.AsPerson(ctx, p), proof)
+	out, err := h.begin(api.AsPerson(ctx, p), proof)
 	return out, refusedProof(err)
 }

@@ -21,14 +21,14 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) totpRoutes() {
+func (h *Handlers) totpRoutes() {
 	const path = "/v1/me/totp"
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path, ID: "offer-totp", Tag: "signing in",
-		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", Reach: api.OfAny, Needs: api.AnyMember}, a.offerTOTP)
-	api.Handle(a.API, api.Route{Method: http.MethodPost, Path: path + "/confirm", ID: "confirm-totp", Tag: "signing in",
-		Summary: "Enable 2FA with the first code; the recovery codes are returned only once", Reach: api.OfAny, Needs: api.AnyMember}, a.confirmTOTP)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-totp", Tag: "signing in",
-		Summary: "Disable 2FA, with a code or a recovery code", Reach: api.OfAny, Needs: api.AnyMember}, a.deleteTOTP)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "offer-totp", Tag: "signing in",
+		Summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", Reach: api.OfAny, Needs: api.AnyMember}, h.offerTOTP)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/confirm", ID: "confirm-totp", Tag: "signing in",
+		Summary: "Enable 2FA with the first code; the recovery codes are returned only once", Reach: api.OfAny, Needs: api.AnyMember}, h.confirmTOTP)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path, ID: "delete-totp", Tag: "signing in",
+		Summary: "Disable 2FA, with a code or a recovery code", Reach: api.OfAny, Needs: api.AnyMember}, h.deleteTOTP)
 }
 
 // Of one-time codes and their replacements.
@@ -42,7 +42,7 @@ const (
 // totpField is where a person's seed is sealed for.
 func totpField(person string) string { return "person/" + person + "/totp" }
 
-func (a *Handlers) offerTOTP(ctx context.Context, _ *api.Nothing) (*api.Response[client.TOTP], error) {
+func (h *Handlers) offerTOTP(ctx context.Context, _ *api.Nothing) (*api.Response[client.TOTP], error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -51,19 +51,19 @@ func (a *Handlers) offerTOTP(ctx context.Context, _ *api.Nothing) (*api.Response
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := a.Seal(api.AsPerson(ctx, p), key.Secret(), "", totpField(p.ID))
+	sealed, err := h.Seal(api.AsPerson(ctx, p), key.Secret(), "", totpField(p.ID))
 	if err == nil {
-		err = a.Propose(api.AsPerson(ctx, p), people.Body(people.OfferTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: sealed}))
+		err = h.Propose(api.AsPerson(ctx, p), people.Body(people.OfferTOTP{Person: p.ID, Epoch: p.Epoch, Sealed: sealed}))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &api.Response[client.TOTP]{Index: a.Applied(), Body: client.TOTP{Secret: key.Secret(), URI: key.URL()}}, nil
+	return &api.Response[client.TOTP]{Index: h.Applied(), Body: client.TOTP{Secret: key.Secret(), URI: key.URL()}}, nil
 }
 
 type codeInput struct{ Body client.OneTimeCode }
 
-func (a *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Response[client.RecoveryCodes], error) {
+func (h *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Response[client.RecoveryCodes], error) {
 	session, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (a *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Respons
 	if p.TOTP == nil || p.TOTP.Confirmed {
 		return nil, api.Conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
 	}
-	step, err := a.stepOf(p, in.Body.Code)
+	step, err := h.stepOf(p, in.Body.Code)
 	if err != nil {
 		return nil, err
 	}
@@ -84,13 +84,13 @@ func (a *Handlers) confirmTOTP(ctx context.Context, in *codeInput) (*api.Respons
 		code, digest := newRecoveryCode()
 		out.RecoveryCodes, confirm.Recovery = append(out.RecoveryCodes, code), append(confirm.Recovery, digest)
 	}
-	if err := a.Propose(api.AsPerson(ctx, p), people.Body(confirm)); err != nil {
+	if err := h.Propose(api.AsPerson(ctx, p), people.Body(confirm)); err != nil {
 		return nil, err
 	}
-	return &api.Response[client.RecoveryCodes]{Index: a.Applied(), Body: out}, nil
+	return &api.Response[client.RecoveryCodes]{Index: h.Applied(), Body: out}, nil
 }
 
-func (a *Handlers) deleteTOTP(ctx context.Context, in *codeInput) (*api.Done, error) {
+func (h *Handlers) deleteTOTP(ctx context.Context, in *codeInput) (*api.Done, error) {
 	_, p, err := me(ctx)
 	if err != nil {
 		return nil, err
@@ -100,44 +100,44 @@ func (a *Handlers) deleteTOTP(ctx context.Context, in *codeInput) (*api.Done, er
 	}
 	drop := people.DropTOTP{Proof: people.Proof{Person: p.ID, Epoch: p.Epoch}}
 	if p.HasSecondFactor() {
-		err = a.guessCode(ctx, p, in.Body.Code, &drop.Proof)
+		err = h.guessCode(ctx, p, in.Body.Code, &drop.Proof)
 	}
 	if err == nil {
-		err = a.Propose(api.AsPerson(ctx, p), people.Body(drop))
+		err = h.Propose(api.AsPerson(ctx, p), people.Body(drop))
 	}
 	if err != nil {
 		return nil, refusedProof(err)
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
 // guessCode is proveCode for somebody who is signed in. Guesses are counted for his session. They are
 // counted apart from those at the password, because a right guess forgives the wrong ones before it.
-func (a *Handlers) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
+func (h *Handlers) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
 	session := api.Caller(ctx).Session()
 	key := guess.KeyOf("code", hex.EncodeToString(session.Digest[:]))
-	if err := a.takeGuess(ctx, key); err != nil {
+	if err := h.takeGuess(ctx, key); err != nil {
 		return err
 	}
-	err := a.proveCode(p, code, proof)
+	err := h.proveCode(p, code, proof)
 	if err == nil {
-		a.report(ctx, key, guess.Right)
+		h.report(ctx, key, guess.Right)
 		return nil
 	}
-	a.report(ctx, key, guess.Wrong)
-	a.failed(p.ID, api.BrowserOf(ctx).IP())
+	h.report(ctx, key, guess.Wrong)
+	h.failed(p.ID, api.BrowserOf(ctx).IP())
 	return err
 }
 
 // proveCode adds to a proof what a code shows, if the person has turned codes on.
-func (a *Handlers) proveCode(p *people.Person, code string, proof *people.Proof) error {
+func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof) error {
 	if !p.HasSecondFactor() {
 		return nil
 	}
 	if code = strings.TrimSpace(code); code == "" {
 		return errSecondFactor
 	}
-	step, err := a.stepOf(p, code)
+	step, err := h.stepOf(p, code)
 	if err != nil {
 		return err
 	}
@@ -157,8 +157,8 @@ func (a *Handlers) proveCode(p *people.Person, code string, proof *people.Proof)
 
 // stepOf returns the time step whose code it is, or 0. The library would not say which step matched, and so
 // would take a code twice; the state machine takes each step once.
-func (a *Handlers) stepOf(p *people.Person, code string) (step int64, err error) {
-	secret, err := a.Vault().Open(p.TOTP.Sealed, "", totpField(p.ID))
+func (h *Handlers) stepOf(p *people.Person, code string) (step int64, err error) {
+	secret, err := h.Vault().Open(p.TOTP.Sealed, "", totpField(p.ID))
 	if err != nil {
 		return 0, err
 	}

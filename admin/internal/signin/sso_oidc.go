@@ -41,18 +41,18 @@ const (
 	maxGroups  = 5_000 // of a person
 )
 
-func (a *Handlers) oidcRoutes(mux *http.ServeMux) {
-	a.DescribePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
-	a.DescribePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: "/v1/session/oidc/{account}", ID: "list-sign-in-providers", Tag: "signing in",
-		Summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", Reach: api.OfNobody}, a.listSignInProviders)
-	mux.HandleFunc("GET "+oidcPath, a.page(a.beginOIDC))
-	mux.HandleFunc("GET "+oidcCallback, a.page(a.finishOIDC))
+func (h *Handlers) oidcRoutes(mux *http.ServeMux) {
+	h.DescribePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
+	h.DescribePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/session/oidc/{account}", ID: "list-sign-in-providers", Tag: "signing in",
+		Summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", Reach: api.OfNobody}, h.listSignInProviders)
+	mux.HandleFunc("GET "+oidcPath, h.page(h.beginOIDC))
+	mux.HandleFunc("GET "+oidcCallback, h.page(h.finishOIDC))
 }
 
-func (a *Handlers) listSignInProviders(_ context.Context, in *api.AccountInput) (out *api.Response[client.List[string]], err error) {
+func (h *Handlers) listSignInProviders(_ context.Context, in *api.AccountInput) (out *api.Response[client.List[string]], err error) {
 	out = &api.Response[client.List[string]]{Body: client.List[string]{Items: []string{}}}
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		for _, p := range people.Of(v).Providers(in.Account) {
 			out.Body.Items = append(out.Body.Items, p.ID)
 		}
@@ -77,10 +77,10 @@ func showMessage(w http.ResponseWriter, status int, title, text, link string) {
 var errOverage = errors.New("the identity provider has not listed the groups")
 
 // page serves a handler that returns where to send the browser.
-func (a *Handlers) page(f func(ctx context.Context, b *api.Browser) (to string, err error)) http.HandlerFunc {
+func (h *Handlers) page(f func(ctx context.Context, b *api.Browser) (to string, err error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx := a.InBrowser(w, r)
-		err := a.Barrier(ctx)
+		ctx := h.InBrowser(w, r)
+		err := h.Barrier(ctx)
 		to := ""
 		if err == nil {
 			to, err = f(ctx, api.BrowserOf(ctx))
@@ -95,8 +95,8 @@ func (a *Handlers) page(f func(ctx context.Context, b *api.Browser) (to string, 
 			return
 		}
 		p := api.ProblemOf(err)
-		a.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
-		showMessage(w, p.Status, "You are not signed in", p.Detail, a.Outside().PublicURL+api.ConsolePath)
+		h.LogProblem(r.Context(), p, w.Header().Get(api.HeaderRequestID))
+		showMessage(w, p.Status, "You are not signed in", p.Detail, h.Outside().PublicURL+api.ConsolePath)
 	}
 }
 
@@ -110,18 +110,18 @@ type oidcVisit struct {
 	Return   string `json:"return"`
 }
 
-func (a *Handlers) beginOIDC(ctx context.Context, b *api.Browser) (string, error) {
-	p, config, _, err := a.relyingParty(ctx, b.Request().PathValue("account"), b.Request().PathValue("id"))
+func (h *Handlers) beginOIDC(ctx context.Context, b *api.Browser) (string, error) {
+	p, config, _, err := h.relyingParty(ctx, b.Request().PathValue("account"), b.Request().PathValue("id"))
 	if err != nil {
 		return "", err
 	}
 	v := oidcVisit{Account: p.Account, Provider: p.ID, Verifier: oauth2.GenerateVerifier()}
 	v.State, _ = api.NewSecret("")
 	v.Nonce, _ = api.NewSecret("")
-	if v.Return, err = a.returnTo(b.Request().URL.Query().Get("return")); err != nil {
+	if v.Return, err = h.returnTo(b.Request().URL.Query().Get("return")); err != nil {
 		return "", err
 	}
-	if err := a.beginCeremony(ctx, ceremonyOIDC, v); err != nil {
+	if err := h.beginCeremony(ctx, ceremonyOIDC, v); err != nil {
 		return "", err
 	}
 	return config.AuthCodeURL(v.State, oauth2.S256ChallengeOption(v.Verifier), oidc.Nonce(v.Nonce)), nil
@@ -131,8 +131,8 @@ func (a *Handlers) beginOIDC(ctx context.Context, b *api.Browser) (string, error
 const maxReturnBytes = 1 << 10
 
 // returnTo returns where a browser goes once it is signed in. It leads nowhere but to ourselves.
-func (a *Handlers) returnTo(given string) (string, error) {
-	base, err := url.Parse(a.Outside().PublicURL + api.ConsolePath)
+func (h *Handlers) returnTo(given string) (string, error) {
+	base, err := url.Parse(h.Outside().PublicURL + api.ConsolePath)
 	if err != nil {
 		return "", err
 	}
@@ -143,8 +143,8 @@ func (a *Handlers) returnTo(given string) (string, error) {
 	return to.String(), nil
 }
 
-func (a *Handlers) redirectURI(account, id string) string {
-	return a.Outside().PublicURL + strings.NewReplacer("{account}", url.PathEscape(account), "{id}", url.PathEscape(id)).Replace(oidcCallback)
+func (h *Handlers) redirectURI(account, id string) string {
+	return h.Outside().PublicURL + strings.NewReplacer("{account}", url.PathEscape(account), "{id}", url.PathEscape(id)).Replace(oidcCallback)
 }
 
 // issuers remembers what identity providers say of themselves.
@@ -159,10 +159,10 @@ type issuer struct {
 }
 
 // issuer asks an identity provider for its addresses and keys. A tenant has chosen where it is.
-func (a *Handlers) issuer(ctx context.Context, address string) (*oidc.Provider, error) {
-	a.issuers.mu.Lock()
-	known := a.issuers.known[address]
-	a.issuers.mu.Unlock()
+func (h *Handlers) issuer(ctx context.Context, address string) (*oidc.Provider, error) {
+	h.issuers.mu.Lock()
+	known := h.issuers.known[address]
+	h.issuers.mu.Unlock()
 	if time.Now().Before(known.until) {
 		return known.Provider, nil
 	}
@@ -170,32 +170,32 @@ func (a *Handlers) issuer(ctx context.Context, address string) (*oidc.Provider, 
 	if err != nil {
 		return nil, fmt.Errorf("identity provider %s: %w", address, err)
 	}
-	a.issuers.mu.Lock()
-	defer a.issuers.mu.Unlock()
-	if len(a.issuers.known) >= maxIssuers || a.issuers.known == nil {
-		a.issuers.known = map[string]issuer{}
+	h.issuers.mu.Lock()
+	defer h.issuers.mu.Unlock()
+	if len(h.issuers.known) >= maxIssuers || h.issuers.known == nil {
+		h.issuers.known = map[string]issuer{}
 	}
-	a.issuers.known[address] = issuer{p, time.Now().Add(issuerTTL)}
+	h.issuers.known[address] = issuer{p, time.Now().Add(issuerTTL)}
 	return p, nil
 }
 
 // relyingParty returns an identity provider, and what speaks to it in our name.
-func (a *Handlers) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
-	if p = a.identityProvider(account, id); p == nil {
+func (h *Handlers) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
+	if p = h.identityProvider(account, id); p == nil {
 		return nil, nil, nil, api.NotFound("there is no such identity provider")
 	}
-	if a.Outside().PublicURL == "" {
+	if h.Outside().PublicURL == "" {
 		return nil, nil, nil, api.StartedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
 	}
-	if i, err = a.issuer(a.outsideContext(ctx), p.Issuer); err != nil {
+	if i, err = h.issuer(h.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)
 	}
-	secret, err := a.Vault().Open(p.Sealed, account, clientSecretField(id))
+	secret, err := h.Vault().Open(p.Sealed, account, clientSecretField(id))
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	return p, &oauth2.Config{
-		ClientID: p.ClientID, ClientSecret: secret, Endpoint: i.Endpoint(), RedirectURL: a.redirectURI(account, id), Scopes: scopes(i, p.GroupsClaim),
+		ClientID: p.ClientID, ClientSecret: secret, Endpoint: i.Endpoint(), RedirectURL: h.redirectURI(account, id), Scopes: scopes(i, p.GroupsClaim),
 	}, i, nil
 }
 
@@ -222,8 +222,8 @@ func scopes(i *oidc.Provider, groups string) []string {
 }
 
 // outsideContext has calls to identity providers go out by the safe client.
-func (a *Handlers) outsideContext(ctx context.Context) context.Context {
-	c := outbound.Client(a.Outside().Allow)
+func (h *Handlers) outsideContext(ctx context.Context) context.Context {
+	c := outbound.Client(h.Outside().Allow)
 	c.Transport = boundedAnswers{c.Transport}
 	return oidc.ClientContext(ctx, c)
 }
@@ -247,9 +247,9 @@ func (t boundedAnswers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &bounded, nil
 }
 
-func (a *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, error) {
+func (h *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, error) {
 	var v oidcVisit
-	spent, err := a.finishCeremony(b, ceremonyOIDC, &v)
+	spent, err := h.finishCeremony(b, ceremonyOIDC, &v)
 	if err != nil {
 		return "", err
 	}
@@ -260,11 +260,11 @@ func (a *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 	if q.Get("error") != "" || q.Get("code") == "" {
 		return "", api.Forbidden("the identity provider has not signed you in: %s %s", q.Get("error"), q.Get("error_description"))
 	}
-	p, config, issuer, err := a.relyingParty(ctx, v.Account, v.Provider)
+	p, config, issuer, err := h.relyingParty(ctx, v.Account, v.Provider)
 	if err != nil {
 		return "", err
 	}
-	who, err := vouched(a.outsideContext(ctx), config, issuer, q.Get("code"), &v)
+	who, err := vouched(h.outsideContext(ctx), config, issuer, q.Get("code"), &v)
 	if err != nil {
 		return "", noIssuer(err)
 	}
@@ -278,7 +278,7 @@ func (a *Handlers) finishOIDC(ctx context.Context, b *api.Browser) (string, erro
 		Groups: who.groups(p.GroupsClaim), Told: true, // a role that the provider does not confirm is taken away
 	}
 	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: api.ActorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.IP()}
-	err = a.Propose(api.AsActor(ctx, actor), people.Body(c))
+	err = h.Propose(api.AsActor(ctx, actor), people.Body(c))
 	overage := len(p.Roles) > 0 && who.overage(p.GroupsClaim)
 	switch {
 	case overage && err != nil && api.ProblemOf(err).Status == http.StatusForbidden:

@@ -19,16 +19,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-func (a *Handlers) identityProviderRoutes() {
+func (h *Handlers) identityProviderRoutes() {
 	const path, one = "/v1/accounts/{account}/identity-providers", "/v1/accounts/{account}/identity-providers/{id}"
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-identity-providers", Tag: "signing in",
-		Summary: "List an account's identity providers, without their secrets", Reach: api.OfAccount, Needs: "account:read"}, a.listIdentityProviders)
-	api.Handle(a.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-identity-provider", Tag: "signing in",
-		Summary: "Get an identity provider, without its secret", Reach: api.OfAccount, Needs: "account:read"}, a.getIdentityProvider)
-	api.Handle(a.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-identity-provider", Tag: "signing in",
-		Summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", Reach: api.OfAccount, Needs: "account:write"}, a.putIdentityProvider)
-	api.Handle(a.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-identity-provider", Tag: "signing in",
-		Summary: "Delete an identity provider, and the roles granted through its groups", Reach: api.OfAccount, Needs: "account:write"}, a.deleteIdentityProvider)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-identity-providers", Tag: "signing in",
+		Summary: "List an account's identity providers, without their secrets", Reach: api.OfAccount, Needs: "account:read"}, h.listIdentityProviders)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: one, ID: "get-identity-provider", Tag: "signing in",
+		Summary: "Get an identity provider, without its secret", Reach: api.OfAccount, Needs: "account:read"}, h.getIdentityProvider)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: one, ID: "put-identity-provider", Tag: "signing in",
+		Summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", Reach: api.OfAccount, Needs: "account:write"}, h.putIdentityProvider)
+	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "delete-identity-provider", Tag: "signing in",
+		Summary: "Delete an identity provider, and the roles granted through its groups", Reach: api.OfAccount, Needs: "account:write"}, h.deleteIdentityProvider)
 }
 
 // defaultGroupsClaim is where most providers list a person's groups.
@@ -46,19 +46,19 @@ const discoveryWait = 8 * time.Second
 // clientSecretField is where a provider's secret is sealed for.
 func clientSecretField(id string) string { return "identity-provider/" + id + "/client-secret" }
 
-func (a *Handlers) listIdentityProviders(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.IdentityProvider]], error) {
+func (h *Handlers) listIdentityProviders(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.IdentityProvider]], error) {
 	out := client.List[client.IdentityProvider]{Items: []client.IdentityProvider{}}
-	index, err := a.View(func(v *fsm.View) error {
+	index, err := h.View(func(v *fsm.View) error {
 		for _, p := range people.Of(v).Providers(in.Account) {
-			out.Items = append(out.Items, a.wireIdentityProvider(p))
+			out.Items = append(out.Items, h.wireIdentityProvider(p))
 		}
 		return api.MustHaveAccount(v, in.Account)
 	})
 	return &api.Response[client.List[client.IdentityProvider]]{Index: index, Body: out}, err
 }
 
-func (a *Handlers) getIdentityProvider(_ context.Context, in *api.ObjectInput) (*api.Response[client.IdentityProvider], error) {
-	return a.readIdentityProvider(in.Account, in.ID)
+func (h *Handlers) getIdentityProvider(_ context.Context, in *api.ObjectInput) (*api.Response[client.IdentityProvider], error) {
+	return h.readIdentityProvider(in.Account, in.ID)
 }
 
 type putIdentityProviderInput struct {
@@ -67,7 +67,7 @@ type putIdentityProviderInput struct {
 	Body    client.IdentityProvider
 }
 
-func (a *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProviderInput) (*api.Response[client.IdentityProvider], error) {
+func (h *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProviderInput) (*api.Response[client.IdentityProvider], error) {
 	x, who := &in.Body, api.Caller(ctx)
 	p := people.Provider{
 		Account: in.Account, ID: in.ID, Issuer: x.Issuer, ClientID: x.ClientID, GroupsClaim: cmp.Or(x.GroupsClaim, defaultGroupsClaim), Domains: []string{},
@@ -85,11 +85,11 @@ func (a *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 	for _, r := range x.Roles {
 		p.Roles = append(p.Roles, people.GroupRole(r))
 	}
-	old := a.identityProvider(in.Account, in.ID)
+	old := h.identityProvider(in.Account, in.ID)
 	switch {
 	case x.ClientSecret != "":
 		var err error
-		if p.Sealed, err = a.Seal(ctx, x.ClientSecret, in.Account, clientSecretField(in.ID)); err != nil {
+		if p.Sealed, err = h.Seal(ctx, x.ClientSecret, in.Account, clientSecretField(in.ID)); err != nil {
 			return nil, err
 		}
 	case old != nil && old.Issuer == p.Issuer && old.ClientID == p.ClientID: // else the secret would be told to another
@@ -98,14 +98,14 @@ func (a *Handlers) putIdentityProvider(ctx context.Context, in *putIdentityProvi
 		return nil, api.InvalidField("client_secret", "is required for a new issuer or client")
 	}
 	if old == nil || old.Issuer != p.Issuer || x.ClientSecret != "" { // roles can be changed while the provider is down
-		if err := a.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
+		if err := h.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.Propose(ctx, people.Body(people.PutProvider{By: who.By(in.Account), Provider: p})); err != nil {
+	if err := h.Propose(ctx, people.Body(people.PutProvider{By: who.By(in.Account), Provider: p})); err != nil {
 		return nil, err
 	}
-	return a.readIdentityProvider(in.Account, in.ID)
+	return h.readIdentityProvider(in.Account, in.ID)
 }
 
 // wrongIssuer says why an address is no issuer, or "". An attacker on the way to one over plain HTTP could
@@ -126,13 +126,13 @@ func wrongIssuer(issuer string) string {
 
 // checkIssuer reads an issuer's discovery document, so that a mistake shows now and not at every sign-in. Of
 // a response, the error repeats only the issuer that it names.
-func (a *Handlers) checkIssuer(ctx context.Context, account, issuer string) error {
-	if err := a.AllowOwner(ctx, account); err != nil {
+func (h *Handlers) checkIssuer(ctx context.Context, account, issuer string) error {
+	if err := h.AllowOwner(ctx, account); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, discoveryWait)
 	defer cancel()
-	found, err := oidc.NewProvider(a.outsideContext(ctx), issuer)
+	found, err := oidc.NewProvider(h.outsideContext(ctx), issuer)
 	if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok && e.Discovered != "" {
 		return api.InvalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
 	}
@@ -145,42 +145,42 @@ func (a *Handlers) checkIssuer(ctx context.Context, account, issuer string) erro
 	return nil
 }
 
-func (a *Handlers) deleteIdentityProvider(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
-	if err := a.AllowOwner(ctx, in.Account); err != nil {
+func (h *Handlers) deleteIdentityProvider(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
+	if err := h.AllowOwner(ctx, in.Account); err != nil {
 		return nil, err
 	}
-	if err := a.Propose(ctx, people.Body(people.DeleteProvider{Account: in.Account, ID: in.ID})); err != nil {
+	if err := h.Propose(ctx, people.Body(people.DeleteProvider{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}
-	return &api.Done{Index: a.Applied()}, nil
+	return &api.Done{Index: h.Applied()}, nil
 }
 
-func (a *Handlers) identityProvider(account, id string) (p *people.Provider) {
-	a.Machine().View(func(v *fsm.View) { p = people.Of(v).Provider(account, id) })
+func (h *Handlers) identityProvider(account, id string) (p *people.Provider) {
+	h.Machine().View(func(v *fsm.View) { p = people.Of(v).Provider(account, id) })
 	return p
 }
 
-func (a *Handlers) readIdentityProvider(account, id string) (*api.Response[client.IdentityProvider], error) {
+func (h *Handlers) readIdentityProvider(account, id string) (*api.Response[client.IdentityProvider], error) {
 	var out api.Response[client.IdentityProvider]
 	var err error
-	out.Index, err = a.View(func(v *fsm.View) error {
+	out.Index, err = h.View(func(v *fsm.View) error {
 		p := people.Of(v).Provider(account, id)
 		if p == nil {
 			return api.NotFound("account %q has no identity provider %q", account, id)
 		}
-		out.Body = a.wireIdentityProvider(p)
+		out.Body = h.wireIdentityProvider(p)
 		return nil
 	})
 	return &out, err
 }
 
-func (a *Handlers) wireIdentityProvider(p *people.Provider) client.IdentityProvider {
+func (h *Handlers) wireIdentityProvider(p *people.Provider) client.IdentityProvider {
 	x := client.IdentityProvider{
 		ID: p.ID, Issuer: p.Issuer, ClientID: p.ClientID, SecretSet: len(p.Sealed) > 0, Domains: slices.Clone(api.OrNone(p.Domains)), GroupsClaim: p.GroupsClaim,
 		Roles: []client.GroupRole{}, CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt),
 	}
-	if a.Outside().PublicURL != "" {
-		x.RedirectURI = a.redirectURI(p.Account, p.ID)
+	if h.Outside().PublicURL != "" {
+		x.RedirectURI = h.redirectURI(p.Account, p.ID)
 	}
 	for _, r := range p.Roles {
 		x.Roles = append(x.Roles, client.GroupRole(r))
