@@ -94,8 +94,10 @@ func (n *namer) entity(id string) client.Name {
 		return client.Name{}
 	}
 	key := access.Of(n.v).Key(n.account, id)
-	above := func(place string) bool { return n.v.Within(n.account, place, id) }
-	if n.reads != nil && !n.reads(id) && (key == nil || !n.who.Is(key.Member)) && !slices.ContainsFunc(n.places, above) {
+	readable := n.reads == nil || n.reads(id)
+	ownKey := key != nil && n.who.Is(key.Member)
+	aboveARole := slices.ContainsFunc(n.places, func(place string) bool { return n.v.Within(n.account, place, id) })
+	if !readable && !ownKey && !aboveARole {
 		return client.Name{}
 	}
 	if key != nil {
