@@ -7,7 +7,11 @@ import (
 
 // usualWords rewords the state machine's refusals for display. The state machine stores their text, so
 // replaying an old log must produce the same bytes, and the text cannot change at its source.
-var usualWords = strings.NewReplacer(
+//
+// The list is closed. Write a new refusal in the usual words where the state machine makes it.
+var usualWords = strings.NewReplacer(oldAndUsualPhrases...)
+
+var oldAndUsualPhrases = []string{
 	"an allocated assignment", "an allocated budget",
 	"an assignment is made", "a budget is created",
 	"an assignment ", "a budget ",
@@ -55,7 +59,7 @@ var usualWords = strings.NewReplacer(
 	"one-time codes are on; turn them off", "2FA is enabled; disable it",
 	"there are no one-time codes to confirm", "there is no 2FA setup to confirm",
 	"takes only people who sign in by an identity provider, and this is its last one", "requires SSO, and this is its last identity provider",
-)
+}
 
 // quoted matches a name in a refusal, as %q writes it.
 var quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)

@@ -20,3 +20,10 @@ func TestRefusalsOfTheStateMachineAreShownInTheUsualWords(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPhraseJoinsTheRewording(t *testing.T) {
+	const released = 47
+	if got := len(oldAndUsualPhrases) / 2; got > released {
+		t.Errorf("%d phrases are reworded, want at most %d: write a new refusal in the usual words at its source", got, released)
+	}
+}
