@@ -1,10 +1,11 @@
 package admin
 
+//lint:file-ignore SA1019 these tests are about the deprecated names
+
 import (
 	"encoding/json"
 	"testing"
 
-	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -20,7 +21,7 @@ func TestChainFromIsTheFirstLineEverWritten(t *testing.T) {
 		{"some dropped", fsm.LedgerVerification{First: 5, Last: 9, Dropped: 4}, 1},
 		{"all dropped", fsm.LedgerVerification{Dropped: 9}, 1},
 	} {
-		if got := ledger.Verification(&c.ledger).ChainFrom; got != c.want {
+		if got := Verification(&c.ledger).ChainFrom; got != c.want {
 			t.Errorf("%s: chain_from is %d, want %d", c.name, got, c.want)
 		}
 	}

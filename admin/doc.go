@@ -13,7 +13,7 @@
 //	ledger      ledger lines, usage, statements and reconciliation
 //	members     members, roles, access tokens and SCIM
 //	ops         nodes, backups, metrics, alerts and the audit trail
-//	portal      a member's home, requests for more, child keys and embedded views
+//	portal      a member's home, requests for more and their approval, child keys and embedded views
 //	providers   providers, MCP servers, guardrails, log exports and prices
 //	signin      passwords, passkeys, SSO, logins and the first setup
 //

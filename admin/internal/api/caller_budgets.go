@@ -62,7 +62,7 @@ func HeldByKey(v *fsm.View, k *access.Key) (all []HeldBudget) {
 func HeldOfKey(v *fsm.View, k *access.Key, of string) []HeldBudget {
 	all := heldOf(v, k.Account, fsm.Spender{Entity: k.ID}, k.ID, of, k.Name)
 	if owner := WireOwner(v, k.Account, k.Member); owner != nil {
-		all = append(all, heldOf(v, k.Account, MemberAt(k.ID, owner), k.ID, client.OfMember, OwnerName(owner))...)
+		all = append(all, heldOf(v, k.Account, MemberAt(k.ID, owner), k.ID, client.OfMember, ownerName(owner))...)
 	}
 	return all
 }
@@ -74,7 +74,7 @@ func HeldAbove(v *fsm.View, account, entity, leaf, member string) (all []HeldBud
 	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
 		of := client.OfShared
 		if owner != nil {
-			all = append(all, heldOf(v, account, MemberAt(e.ID, owner), leaf, client.OfMember, OwnerName(owner))...)
+			all = append(all, heldOf(v, account, MemberAt(e.ID, owner), leaf, client.OfMember, ownerName(owner))...)
 			if people.Of(v).StandsFor(e, member) {
 				of = client.OfMember
 			}

@@ -2,7 +2,7 @@
 // caller, checks permissions and input, and writes the response or the error. It serves no resource itself.
 //
 // A handler gets an API, whose methods read and write the replicated state, and the caller's Identity from its context.
-// Only Route and the types of inputs and outputs have exported fields, because handlers declare those.
+// Only what others fill in has exported fields: Config, Outside, Route, and the types of inputs and outputs.
 // Put a name here only if the guard needs it, or packages that may not import one another.
 //
 // Of the packages beside it, it may import none.

@@ -184,7 +184,7 @@ func (c *checker) object(s *huma.Schema, path string, depth int) error {
 		}
 	}
 	given := func(one *huma.Schema) bool { return seen[one.Required[0]] }
-	if len(s.AnyOf) > 0 && !slices.ContainsFunc(s.AnyOf, given) { // see api.describeAccount
+	if len(s.AnyOf) > 0 && !slices.ContainsFunc(s.AnyOf, given) { // as in the schema of an account
 		name := s.AnyOf[0].Required[0]
 		c.wrong(JoinPath(path, name), "%s", c.required(s.Properties[name]))
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays. So
-// every request with such a token passes a screen, in api.register: what it asks for, its answer and its error.
+// every request with such a token passes a screen, in API.register: what it asks for, its answer and its error.
 
 // Screen is what an embedded view may see. The nil screen hides nothing.
 type Screen struct {

@@ -20,20 +20,20 @@ func WireOwner(v *fsm.View, account, member string) *client.Owner {
 	return &client.Owner{ID: m.ID, Name: p.Name, Email: p.Email}
 }
 
-// OwnerName returns a member's name, or else the email.
-func OwnerName(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
+// ownerName returns a member's name, or else the email.
+func ownerName(o *client.Owner) string { return cmp.Or(o.Name, o.Email) }
 
 // MemberOrKeyName returns what people call a member or a key, or "".
 func MemberOrKeyName(v *fsm.View, account, id string) string {
 	if owner := WireOwner(v, account, id); owner != nil {
-		return OwnerName(owner)
+		return ownerName(owner)
 	}
 	k := access.Of(v).Key(account, id)
 	if k == nil {
 		return ""
 	}
 	if owner := WireOwner(v, account, k.Member); owner != nil {
-		return OwnerName(owner) + " (" + k.Name + ")"
+		return ownerName(owner) + " (" + k.Name + ")"
 	}
 	return k.Name
 }
@@ -46,7 +46,7 @@ func KeyOwnerName(ctx context.Context, v *fsm.View, account, id string) string {
 		return ""
 	}
 	if owner := WireOwner(v, account, k.Member); owner != nil {
-		return OwnerName(owner)
+		return ownerName(owner)
 	}
 	return ""
 }

@@ -33,7 +33,7 @@ func explainToken(t *fsm.Token, account, action string, path []string) client.Ex
 	return out
 }
 
-// tokenGives says what a token's role allows, as route.admit decides it: administrators everything,
+// tokenGives says what a token's role allows, as api.Route.admit decides it: administrators everything,
 // auditors to read, services nothing here.
 func tokenGives(role fsm.Role, action string) bool {
 	switch role {

@@ -27,7 +27,7 @@ func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
 	w.Spent("new@acme.test", "large", 500*dollar, 0)
 	proposed := 0
 	for range 2 {
-		err := Spikes{Machine: w.Machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
+		err := Spikes{Machine: w.Machine, Log: slog.New(slog.DiscardHandler)}.look(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
 			proposed++
 			w.Apply(b)
 			return nil

@@ -7,7 +7,7 @@
 //	home.go               a member's keys and budgets
 //	member_*.go           a member's activity and usable models; all members with their spend
 //	request.go            requests for more budget
-//	request_approval.go   who may approve or deny one; package fsm/request has the rule, and applies it again
+//	request_approval.go   who may approve or deny one; fsm/request/approvers.go has a lead's limit, and who is asked
 //	request_review.go     names, approvers and effects of a request, as the caller may see them
 //	request_spend.go      what an approver sees of the requester's spend
 //	holder.go             a key's balance and child keys, which come by way of a gateway
