@@ -61,6 +61,12 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 			}
 		}
 	}
+	for who, token := range callers { // a token that has stopped working is refused everything, which proves nothing
+		stranger := who == "nobody" || who == "a stranger"
+		if r := w.Call(token, "GET", "/v1/accounts", ""); (r.Status == http.StatusUnauthorized) != stranger {
+			t.Errorf("%s gets %d for the list of accounts: %s", who, r.Status, r.Body)
+		}
+	}
 	for _, op := range operations { // the same requests say something to somebody who may make them
 		if r := w.Call(w.Root, op.Method, op.Path+"?"+op.Queries[0], op.Body); r.Status != http.StatusBadRequest {
 			wellFormed++
