@@ -141,9 +141,12 @@ func (b *bug) runTest(ctx context.Context, root string, flags ...string) (failed
 	return judge(string(out), err)
 }
 
-// errHangs is the result of a test that has not ended. It shows nothing: the machine may have been busy, and
-// the test does not say which rule was broken.
-var errHangs = errors.New("its test hangs, and only a failed assertion counts")
+// A test that hangs or crashes names no broken rule, and one that hangs may only have met a busy machine.
+// A call of panic in our own code is an assertion.
+var (
+	errHangs   = errors.New("its test hangs, and only a failed assertion counts")
+	errCrashes = errors.New("its test crashes, and only a failed assertion counts")
+)
 
 // judge reads what go test has said.
 func judge(out string, err error) (found bool, _ error) {
@@ -154,6 +157,8 @@ func judge(out string, err error) (found bool, _ error) {
 		return false, errors.New("its test does not exist")
 	case strings.Contains(out, "panic: test timed out"), strings.Contains(out, "all goroutines in bubble are blocked"): // the second is in virtual time
 		return false, errHangs
+	case strings.Contains(out, "panic: runtime error"):
+		return false, errCrashes
 	case strings.Contains(out, "--- FAIL"), strings.Contains(out, "panic: "):
 		return true, nil
 	case err != nil:

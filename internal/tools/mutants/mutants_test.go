@@ -94,7 +94,8 @@ func TestWhatGoTestSaysIsUnderstood(t *testing.T) {
 		found, ok bool
 	}{
 		{"a test that fails", "--- FAIL: TestX (0.00s)\nFAIL\n", failed, true, true},
-		{"a test that panics", "panic: nil map\n", failed, true, true},
+		{"an assertion in the code", "panic: fsm: a lease is negative\n", failed, true, true},
+		{"a test that crashes", "--- FAIL: TestX (0.00s)\npanic: runtime error: index out of range\n", failed, false, false},
 		{"a test that times out", "panic: test timed out after 3m0s\n\trunning tests:\n", failed, false, false},
 		{"a test that hangs in virtual time", "--- FAIL: TestX (0.00s)\npanic: deadlock: all goroutines in bubble are blocked\n", failed, false, false},
 		{"a test that passes", "ok  \tpkg\t0.1s\n", nil, false, true},
