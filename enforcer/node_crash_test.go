@@ -100,7 +100,7 @@ func TestAReservationThatWaitsToLapseIsNotExtended(t *testing.T) {
 		s.elect(0)
 		nd.early("evt", 7, id.String())
 		nd.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
-			if r.event != "evt" {
+			if r == nil || r.event != "evt" {
 				t.Error("its caller's own event does not settle it")
 			}
 		})

@@ -69,10 +69,12 @@ func TestAPermitComesBackHoweverItsCallEnds(t *testing.T) {
 		}
 		a, b := take(1), take(2)
 		full("two calls run")
+		s.node(2).set(&s.node(2).slowRate, true) // so that the release is applied before the leader has the permit
 		if _, err := s.node(2).now().Release(t.Context(), mustResID(t, b), ""); err != nil {
 			t.Fatal(err)
 		}
 		take(1) // at once, where the leader is
+		s.node(2).set(&s.node(2).slowRate, false)
 		full("one was released, one taken")
 		if err := s.node(1).ingest("evt-1", 1, a); err != nil {
 			t.Fatal(err)

@@ -1,8 +1,10 @@
 package enforcer
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -226,13 +228,31 @@ func TestAnEventOnExpiryIsRecordedIfItsRowComesAfterItsEnd(t *testing.T) {
 	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 		nd := s.node(2)
 		id := nd.abandonedFor("lost", 5, 2*time.Second)
-		s.elect(0)
-		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 1000, Add: []fsm.Quantity{reqs(50)}, Step: 1}); err == nil {
-			t.Fatalf("%+v without a leader", reply)
+		var mu sync.Mutex
+		var delayed []fsm.Hold // the growth and its undoing reach the log just behind the reservation's end
+		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+			ends := slices.ContainsFunc(part.Releases, func(r fsm.Release) bool { return r.Expired != 0 })
+			switch {
+			case ends:
+				nd.sendThrough(nil)
+				both := *part
+				mu.Lock()
+				both.Holds = slices.Clone(delayed)
+				mu.Unlock()
+				_, err := nd.deliver(ctx, &both)
+				return nil, cmp.Or(err, ErrUnknownOutcome)
+			case len(part.Holds) > 0:
+				mu.Lock()
+				defer mu.Unlock()
+				delayed = append(delayed, part.Holds...)
+				return nil, ErrUnknownOutcome
+			}
+			return nd.deliver(ctx, part)
+		})
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 1, Add: []fsm.Quantity{reqs(50)}, Step: 1}); err == nil {
+			t.Fatalf("%+v without an answer of the log", reply)
 		}
-		time.Sleep(4 * time.Second)
-		s.elect(1)
-		time.Sleep(5 * time.Second)
+		time.Sleep(9 * time.Second)
 		if b := s.budget(num); b.Used != 5 || b.Held != 0 {
 			t.Errorf("used %d, held %d; want 5 and 0\n%s", b.Used, b.Held, s.state(num))
 		}

@@ -311,6 +311,11 @@ func TestAHolderOfBeforeTheUpgradeCountsAsTight(t *testing.T) {
 }
 
 func TestRowOutlivesABudgetThatIsDeleted(t *testing.T) {
+	defer func() {
+		if p := recover(); p != nil {
+			t.Errorf("the replica crashes: %v", p)
+		}
+	}()
 	r, month := oneBudget(t)
 	a := r.assign(1000, per(EveryDay))
 	gone := r.period(a)

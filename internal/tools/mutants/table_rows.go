@@ -224,7 +224,7 @@ var rowBugs = []bug{
 		file:   "fsm/reservation.go",
 		old:    "x.b.tightenIfOver(t.roster)",
 		new:    "",
-		test:   "TestBudgetThatBecomesHardKnowsWhatRowsHold",
+		test:   "TestMachineFollowsTheLeaseRules",
 	},
 	{
 		name:   "row: an end before the upgrade",
@@ -344,6 +344,6 @@ var rowBugs = []bug{
 		file:   "fsm/reservation.go",
 		old:    "if b.Leased { // also",
 		new:    "if b.Leased && b.end > t.s.now { // also",
-		test:   "TestAForfeitedRowIsChargedInAPeriodThatHasEnded",
+		test:   "TestForfeitEndsTheRowsOfTheLostNode",
 	},
 }

@@ -57,7 +57,7 @@ var ruleBugs = []bug{
 		file:   "enforcer/check_decide.go",
 		old:    "if first && via == viaLog &&",
 		new:    "if first && false &&",
-		test:   "TestAGrowthThatIsRepeatedIsNotRefusedForItsOwnRoom",
+		test:   "TestShortFromAnEarlierCopyDoesNotCount",
 	},
 	{
 		name:   "N3: short counts from any copy",
@@ -161,7 +161,7 @@ var ruleBugs = []bug{
 		file:   "enforcer/node_resume.go",
 		old:    "h.leased = s.Restore(h.Amount)",
 		new:    "",
-		test:   "TestAStopKeepsWhatAnEarlierBootHasReserved",
+		test:   "TestWhatAHoldHasGrownByOutlivesTheProcess",
 	},
 	{
 		name:   "N6: a restart does not look up markers",
@@ -241,7 +241,7 @@ var ruleBugs = []bug{
 		file:   "enforcer/node_resume.go",
 		old:    "\tr.follow(sh, row, 0)\n",
 		new:    "",
-		test:   "TestARowKeepsTheExtensionThatACrashTook",
+		test:   "TestACompleteRowKeepsTheGrowthThatACrashTook",
 	},
 	{
 		name:   "N7: a row grows from what the journal says",
@@ -249,7 +249,7 @@ var ruleBugs = []bug{
 		file:   "enforcer/node_resume.go",
 		old:    "h.Amount < k.Amount {",
 		new:    "h.Amount < 0 {",
-		test:   "TestARowKeepsTheGrowthThatACrashTook",
+		test:   "TestAnIncompleteRowWhoseGrowthACrashTookNeverGrowsAgain",
 	},
 	{
 		name:   "N8: a lease goes back before the watermark",
