@@ -1,10 +1,7 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -12,6 +9,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -32,20 +30,46 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	caught, tried := 0, 0
-	for _, b := range bugs {
-		switch {
-		case !pattern.MatchString(b.name):
-			continue
-		case *list:
+	chosen := matching(pattern)
+	if *list {
+		for _, b := range chosen {
 			fmt.Printf("%s\n    %s\n    %s: %s\n", b.name, b.breaks, b.pkg(), b.test)
-			continue
 		}
-		tried++
+		return
+	}
+	caught, err := plantAll(ctx, root, chosen)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	fmt.Printf("%d of %d planted bugs were caught\n", caught, len(chosen))
+	if caught < len(chosen) || caught == 0 {
+		os.Exit(1)
+	}
+}
+
+// matching returns the bugs whose name matches.
+func matching(pattern *regexp.Regexp) []bug {
+	return slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return !pattern.MatchString(b.name) })
+}
+
+// plantAll prints a line for each bug, and returns how many were caught.
+func plantAll(ctx context.Context, root string, chosen []bug) (caught int, err error) {
+	dir, err := os.MkdirTemp("", "bursar-mutants-")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	p, err := newPlanter(root, dir, chosen)
+	if err != nil {
+		return 0, err
+	}
+	for _, b := range chosen {
 		began := time.Now()
-		found, err := b.plant(ctx, root)
+		found, err := p.plant(ctx, &b)
 		verdict := "caught"
 		switch {
+		case ctx.Err() != nil:
+			return caught, ctx.Err()
 		case err != nil:
 			verdict = "NOT SHOWN: " + err.Error()
 		case !found:
@@ -55,13 +79,7 @@ func main() {
 		}
 		fmt.Printf("%-44s %-58s %5.1fs  %s\n", b.name, b.test, time.Since(began).Seconds(), verdict)
 	}
-	if *list {
-		return
-	}
-	fmt.Printf("%d of %d planted bugs were caught\n", caught, tried)
-	if caught < tried || tried == 0 {
-		os.Exit(1)
-	}
+	return caught, nil
 }
 
 // moduleRoot returns the directory that the paths of the bugs start from.
@@ -98,71 +116,4 @@ func (b *bug) mutate(root string) ([]byte, error) {
 		return nil, fmt.Errorf("%s has the text %d times, want once: %s", b.file, n, b.old)
 	}
 	return []byte(strings.Replace(string(data), b.old, b.new, 1)), nil
-}
-
-// testTimeout bounds one test.
-const testTimeout = 3 * time.Minute
-
-// plant runs the bug's test with the bug in place and reports whether it failed.
-func (b *bug) plant(ctx context.Context, root string) (found bool, err error) {
-	mutated, err := b.mutate(root)
-	if err != nil {
-		return false, err
-	}
-	// A test that fails anyway would seem to catch everything. Go remembers one that has passed.
-	if failed, err := b.runTest(ctx, root); failed || err != nil {
-		return false, cmp.Or(err, errors.New("its test fails without it"))
-	}
-	dir, err := os.MkdirTemp("", "bursar-mutant-")
-	if err != nil {
-		return false, err
-	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, filepath.Base(b.file))
-	overlay, err := json.Marshal(map[string]map[string]string{
-		"Replace": {filepath.Join(root, filepath.FromSlash(b.file)): file},
-	})
-	if err != nil {
-		return false, err
-	}
-	list := filepath.Join(dir, "overlay.json")
-	if err := errors.Join(os.WriteFile(file, mutated, 0o600), os.WriteFile(list, overlay, 0o600)); err != nil {
-		return false, err
-	}
-	return b.runTest(ctx, root, "-count=1", "-overlay", list)
-}
-
-// runTest runs the bug's test with more flags for go test.
-func (b *bug) runTest(ctx context.Context, root string, flags ...string) (failed bool, err error) {
-	cmd := exec.CommandContext(ctx, "go", "test", b.pkg(), "-timeout", testTimeout.String(), "-run", "^"+b.test+"$")
-	cmd.Args = append(cmd.Args, flags...)
-	cmd.Dir = root
-	out, err := cmd.CombinedOutput()
-	return judge(string(out), err)
-}
-
-// A test that hangs or crashes names no broken rule, and one that hangs may only have met a busy machine.
-// A call of panic in our own code is an assertion.
-var (
-	errHangs   = errors.New("its test hangs, and only a failed assertion counts")
-	errCrashes = errors.New("its test crashes, and only a failed assertion counts")
-)
-
-// judge reads what go test has said.
-func judge(out string, err error) (found bool, _ error) {
-	switch {
-	case strings.Contains(out, "[build failed]"), strings.Contains(out, "[setup failed]"):
-		return false, fmt.Errorf("it does not compile:\n%s", out)
-	case strings.Contains(out, "no tests to run"):
-		return false, errors.New("its test does not exist")
-	case strings.Contains(out, "panic: test timed out"), strings.Contains(out, "all goroutines in bubble are blocked"): // the second is in virtual time
-		return false, errHangs
-	case strings.Contains(out, "panic: runtime error"):
-		return false, errCrashes
-	case strings.Contains(out, "--- FAIL"), strings.Contains(out, "panic: "):
-		return true, nil
-	case err != nil:
-		return false, fmt.Errorf("%w\n%s", err, out)
-	}
-	return false, nil
 }

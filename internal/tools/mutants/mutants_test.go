@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"go/parser"
 	"go/token"
 	"os"
@@ -71,17 +72,53 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, b := range bugs {
-		if pattern.MatchString(b.name) {
-			t.Run(b.name, func(t *testing.T) {
-				found, err := b.plant(t.Context(), dir)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if !found {
-					t.Errorf("%s does not find it", b.test)
-				}
-			})
+	chosen := matching(pattern)
+	if caught, err := plantAll(t.Context(), dir, chosen); err != nil || caught < len(chosen) {
+		t.Errorf("%d of %d were caught: %v", caught, len(chosen), err)
+	}
+}
+
+// A bug that was on without being named would fail its neighbours' tests, and so make them seem to catch theirs.
+func TestOnlyTheBugThatIsNamedIsOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a module")
+	}
+	module := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod": "module sum\n",
+		"sum/sum.go": `package sum
+const start = 0
+type adder struct{ total int }
+func (a *adder) add(all ...int) { for _, n := range all { a.total += n } }
+func Sum(all []int) int { a := adder{start}; a.add(all...); return a.total }
+func Unused() bool { return true }`,
+		"sum/sum_test.go": `package sum
+import "testing"
+func TestSum(t *testing.T) { if Sum([]int{1, 2}) != 3 { t.Error("wrong") } }
+func TestFails(t *testing.T) { t.Error("always") }`,
+	} {
+		name = filepath.Join(module, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const file = "sum/sum.go"
+	chosen := []bug{
+		{name: "in a method", file: file, old: "+= n", new: "= n", test: "TestSum"},
+		{name: "in a function", file: file, old: "return a.total", new: "return 0", test: "TestSum"},
+		{name: "in a constant", file: file, old: "start = 0", new: "start = 1", test: "TestSum"},
+		{name: "untested", file: file, old: "return true", new: "return false", test: "TestSum"},
+		{name: "with a failing test", file: file, old: "+= n", new: "-= n", test: "TestFails"},
+		{name: "not Go", file: file, old: "start = 0", new: "start = none", test: "TestSum"},
+	}
+	want := []string{"true <nil>", "true <nil>", "true <nil>", "false <nil>", "false its test fails without it", "false it does not compile"}
+	p, err := newPlanter(module, t.TempDir(), chosen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, b := range chosen {
+		if got := fmt.Sprintln(p.plant(t.Context(), &b)); !strings.HasPrefix(got, want[i]) {
+			t.Errorf("%s: %s, want %s", b.name, got, want[i])
 		}
 	}
 }
@@ -99,8 +136,7 @@ func TestWhatGoTestSaysIsUnderstood(t *testing.T) {
 		{"a test that times out", "panic: test timed out after 3m0s\n\trunning tests:\n", failed, false, false},
 		{"a test that hangs in virtual time", "--- FAIL: TestX (0.00s)\npanic: deadlock: all goroutines in bubble are blocked\n", failed, false, false},
 		{"a test that passes", "ok  \tpkg\t0.1s\n", nil, false, true},
-		{"no such test", "ok  \tpkg\t0.1s [no tests to run]\n", nil, false, false},
-		{"it does not compile", "x.go:1: no\nFAIL\tpkg [build failed]\n", failed, false, false},
+		{"no such test", "testing: warning: no tests to run\nPASS\n", nil, false, false},
 		{"anything else", "signal: killed\n", failed, false, false},
 	} {
 		if found, err := judge(c.out, c.err); found != c.found || (err == nil) != c.ok {
