@@ -762,8 +762,8 @@ var coreBugs = []bug{
 		name:   "outbox: answered before it is on disk",
 		breaks: "an acknowledged event is lost with the machine",
 		file:   "enforcer/outbox.go",
-		old:    "func (o *outbox) add(entries []*outboxEntry) error {",
-		new:    "func (o *outbox) add(entries []*outboxEntry) error {\n\tpebble := struct{ Sync *pebble.WriteOptions }{pebble.NoSync}",
+		old:    "value, nil); err != nil {\n\t\t\treturn err\n\t\t}\n\t}\n\treturn b.Commit(pebble.Sync)",
+		new:    "value, nil); err != nil {\n\t\t\treturn err\n\t\t}\n\t}\n\treturn b.Commit(pebble.NoSync)",
 		test:   "TestAnAcceptedEventSurvivesAPowerCut",
 	},
 	{

@@ -206,8 +206,8 @@ var productBugs = []bug{
 		file:   "client/transport_reserve_spare.go",
 		old:    "for (lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err)) &&",
 		new:    "for false &&",
-		test:   "TestScripts",
-		in:     "internal/test/producttest",
+		test:   "TestAStreamKeepsItsReservationThroughAnElection",
+		in:     "client/gateway",
 	},
 	{
 		name:   "product: calls that fail over refuse each other",
