@@ -4,7 +4,9 @@
 // It is not for: deciding calls (package enforcer), or what commands mean (package fsm).
 //
 // This package only puts the API together (routes.go), and names what a node needs of it (exports.go). Its tests are
-// those of all routes at once. The routes are in the packages below internal:
+// those of all routes at once, and of what the kernel does to any request.
+//
+// The routes are in the packages below internal:
 //
 //	api         the kernel: routing, callers, permissions, input and errors
 //	accounts    accounts, entities, entity types and capabilities; erasure

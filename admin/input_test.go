@@ -1,4 +1,4 @@
-package api_test
+package admin
 
 import (
 	"bufio"
@@ -13,9 +13,10 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
-	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 )
+
+const maxBodyBytes = 4 << 20
 
 func TestBadInputIsRefusedByName(t *testing.T) {
 	p := admintest.NewPlane(t)
@@ -353,7 +354,7 @@ func TestMethodNotAllowedSaysWhatIs(t *testing.T) {
 
 func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
 	p := admintest.NewPlane(t)
-	fits := `{"name":"` + strings.Repeat(" ", api.MaxBodyBytes-11) + `"}`
+	fits := `{"name":"` + strings.Repeat(" ", maxBodyBytes-11) + `"}`
 	if r := p.Call(p.Root, "PUT", "/v1/accounts/acme", fits); r.Status != 400 || r.Field() != "name" {
 		t.Errorf("%d bytes: %d, want 400 naming name", len(fits), r.Status)
 	}
@@ -368,7 +369,7 @@ func TestBodyOverTheLimitIsTooLarge(t *testing.T) {
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(20 * time.Second))
-	const size = 4 * api.MaxBodyBytes
+	const size = 4 * maxBodyBytes
 	head := fmt.Sprintf("PUT /v1/accounts/acme HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n", p.Root, size)
 	if _, err := io.WriteString(c, head+strings.Repeat(" ", size)); err != nil {
 		t.Fatalf("the connection broke while the body was being sent: %v", err)

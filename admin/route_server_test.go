@@ -1,4 +1,4 @@
-package api_test
+package admin
 
 import (
 	"context"
@@ -17,6 +17,11 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
+)
+
+const (
+	maxRequests   = 256     // in progress on a node
+	maxShownBytes = 1 << 10 // of a text in an error
 )
 
 func TestWithoutALeaderOnlyStaleReadsAreAnswered(t *testing.T) {
@@ -77,7 +82,7 @@ func TestProblemsAreShortWhateverWasSent(t *testing.T) {
 	p := admintest.NewPlane(t)
 	p.Company()
 	long := "x" + strings.Repeat("ü", 100_000) // ends in the middle of a character at any even length
-	const most = 8 * api.MaxShownBytes
+	const most = 8 * maxShownBytes
 	for name, body := range map[string]string{
 		"unknown field": `{"entities":[{"id":"x","type":"user","` + long + `":1}]}`,
 		"unknown type":  `{"entities":[{"id":"x","type":"` + long + `"}]}`,
@@ -108,17 +113,17 @@ func TestUnexpectedErrorsSayNothingAndAreLogged(t *testing.T) {
 func TestOverloadIsRefusedAtOnce(t *testing.T) {
 	p := admintest.NewPlane(t)
 	release := make(chan struct{})
-	arrived := make(chan struct{}, api.MaxRequests)
+	arrived := make(chan struct{}, maxRequests)
 	p.Cluster.SetBarrier(func() { arrived <- struct{}{}; <-release })
 	var wg sync.WaitGroup
-	for range api.MaxRequests {
+	for range maxRequests {
 		wg.Go(func() {
 			if r := p.Call(p.Root, "GET", "/v1/accounts", ""); r.Status != 200 {
 				t.Errorf("a request within the limit: %d %s", r.Status, r.Body)
 			}
 		})
 	}
-	for range api.MaxRequests {
+	for range maxRequests {
 		<-arrived
 	}
 	r := p.Call(p.Root, "GET", "/v1/accounts", "")

@@ -1,4 +1,4 @@
-package api_test
+package admin
 
 import (
 	"fmt"
@@ -10,6 +10,12 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The audit trail takes so many refused writes at once, and then one after each pause.
+const (
+	maxRefusedAtOnce = 20
+	refusedPause     = time.Second
 )
 
 func TestAuthorizationHeaderIsReadStrictly(t *testing.T) {
@@ -136,13 +142,13 @@ func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
 	if agent := r.Items("agent")[1]; len(agent) != fsm.MaxAgentBytes || !strings.HasPrefix(agent, "terraform/") {
 		t.Errorf("agent %q", agent)
 	}
-	for range 2 * api.MaxRefusedAtOnce { // the trail cannot be filled
+	for range 2 * maxRefusedAtOnce { // the trail cannot be filled
 		if r := p.Call(auditor, "POST", "/v1/accounts/acme/freeze", ""); r.Status != http.StatusForbidden {
 			t.Fatal(r.Status)
 		}
 	}
-	if n := len(p.Must("GET", "/v1/audit?outcome=refused&limit=1000", "").Items("seq")); n > api.MaxRefusedAtOnce+1+int(time.Since(began)/api.RefusedPause) {
-		t.Errorf("%d entries for %d refused writes", n, 2*api.MaxRefusedAtOnce)
+	if n := len(p.Must("GET", "/v1/audit?outcome=refused&limit=1000", "").Items("seq")); n > maxRefusedAtOnce+1+int(time.Since(began)/refusedPause) {
+		t.Errorf("%d entries for %d refused writes", n, 2*maxRefusedAtOnce)
 	}
 }
 
