@@ -1,5 +1,7 @@
 package admin
 
+//lint:file-ignore SA1019 these tests are about the deprecated names
+
 import (
 	"encoding/json"
 	"testing"
