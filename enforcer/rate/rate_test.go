@@ -355,3 +355,17 @@ func TestIdleTokensComeBackWhenTheyAreNeeded(t *testing.T) {
 		t.Errorf("after a cut from 6000 to 10: %d calls", n)
 	}
 }
+
+func TestAnIdleNodeKeepsOnlyItsShareOfALimitThatWasCut(t *testing.T) {
+	const day = 86_400_000
+	w := newWorld(t, 1, 3, Limit{Amount: 6_000, Every: day, Burst: 6_000, Version: 1})
+	w.run(300, nil)
+	w.take(1, 0, 1)
+	w.run(2*forgetAfter, nil)
+	w.limits[0] = Limit{Amount: 300, Every: day, Burst: 300, Version: 2}
+	w.take(2, 0, 1)
+	w.run(3*copyEvery, nil)
+	if kept, share := w.hosts[1].pools[0].free.Load(), int64(300/(3*idleShare)); kept != share {
+		t.Errorf("after a cut from 6000 to 300, the idle node keeps %d, want %d", kept, share)
+	}
+}

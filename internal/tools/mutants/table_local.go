@@ -48,6 +48,6 @@ var localBugs = []bug{
 		file:   "enforcer/rate/copy.go",
 		old:    "p.Limit().Version < c.Limit.Version",
 		new:    "false",
-		test:   "TestIdleTokensComeBackWhenTheyAreNeeded",
+		test:   "TestAnIdleNodeKeepsOnlyItsShareOfALimitThatWasCut",
 	},
 }
