@@ -91,17 +91,17 @@ func (w *World) judgeErin(d *dice) {
 		all   []admitted
 		calls sync.WaitGroup
 	)
-	end := time.Now().Add(2500 * time.Millisecond)
-	for _, p := range w.up() {
-		calls.Go(func() {
-			for ; time.Now().Before(end); time.Sleep(25 * time.Millisecond) {
+	// No call waits for the one before it. Otherwise far nodes would be offered fewer calls than the limit allows.
+	for end := time.Now().Add(2500 * time.Millisecond); time.Now().Before(end); time.Sleep(25 * time.Millisecond) {
+		for _, p := range w.up() {
+			calls.Go(func() {
 				if got, call, _ := w.callErin(p, 0); got.Allowed {
 					mu.Lock()
 					all = append(all, call)
 					mu.Unlock()
 				}
-			}
-		})
+			})
+		}
 	}
 	calls.Wait()
 	if most := mostWithin(all, time.Second); most > 2*erinRate {
