@@ -86,7 +86,7 @@ func (a *API) Call(ctx context.Context, method, target string, body []byte) ([]b
 	who := Caller(ctx)
 	r := who.sent.Clone(ctx)
 	r.Method, r.URL, r.RequestURI, r.Body, r.ContentLength = method, u, target, io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	w := &recorder{header: http.Header{HeaderRequestID: {who.request}}}
+	w := &recorded{header: http.Header{HeaderRequestID: {who.request}}}
 	a.mux.ServeHTTP(w, r)
 	if w.status < http.StatusBadRequest {
 		return w.body.Bytes(), nil
@@ -97,14 +97,3 @@ func (a *API) Call(ctx context.Context, method, target string, body []byte) ([]b
 	}
 	return nil, p
 }
-
-// recorder keeps a response.
-type recorder struct {
-	header http.Header
-	status int
-	body   bytes.Buffer
-}
-
-func (r *recorder) Header() http.Header         { return r.header }
-func (r *recorder) Write(b []byte) (int, error) { return r.body.Write(b) }
-func (r *recorder) WriteHeader(status int)      { r.status = status }
