@@ -33,7 +33,7 @@ type Account struct {
 func (a *Admin) PutAccount(ctx context.Context, account Account) (Account, error) {
 	return write[Account](ctx, a, http.MethodPut, accountPath(account.ID), repeatable, Account{
 		Name: account.Name, Timezone: account.Timezone, DetectSubjects: account.DetectSubjects, Pseudonymize: account.Pseudonymize,
-		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader,
+		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins,
 	})
 }
 

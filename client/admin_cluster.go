@@ -24,6 +24,10 @@ type Cluster struct {
 	Version int           `json:"cluster_version" doc:"the formats and features in use; it rises once every node has a higher one"`
 
 	Segments *SegmentCopies `json:"segments,omitempty" doc:"how well the files of sealed ledger lines are kept; absent while that is unknown"`
+
+	Drill            bool     `json:"drill,omitempty" doc:"the cluster was restored with --drill: it writes to no archive, and sends no backup, alert, mail or log"`
+	DiscardedSecrets []string `json:"discarded_secrets,omitempty" doc:"what restore --discard-secrets has discarded and nobody has entered again; the first 1,000"`
+	PausedRetentions []string `json:"paused_retentions,omitempty" doc:"accounts whose retention a restore has paused; the first 1,000"`
 }
 
 // SegmentCopies says how well a Cluster keeps its segments, the files of sealed ledger lines.

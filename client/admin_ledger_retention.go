@@ -52,6 +52,7 @@ type Retention struct {
 	Days          *int `json:"days" nullable:"true" doc:"since a line was settled, 30 to 36500; null: forever"`
 	RequireExport bool `json:"require_export" required:"false" doc:"drop only lines that were acknowledged as exported"`
 
+	Paused          bool       `json:"paused,omitempty" readOnly:"true" doc:"by a restore: nothing is dropped until the retention is set again"`
 	LastSeq         uint64     `json:"last_seq" required:"false" readOnly:"true"`
 	ExportedThrough uint64     `json:"exported_through" required:"false" readOnly:"true" doc:"lines up to this one were acknowledged as exported"`
 	DroppedThrough  uint64     `json:"dropped_through" required:"false" readOnly:"true" doc:"lines up to this one are gone"`

@@ -30,6 +30,8 @@ type GatewaySetup struct {
 
 	MCPServers []SealedMCPServer `json:"mcp_servers,omitempty"` // the account's own, then the cluster's
 	Guardrails []SealedGuardrail `json:"guardrails,omitempty"`
+
+	Drill bool `json:"drill,omitempty"` // no sink gets copies of calls, not even a gateway's own
 }
 
 // SealedProvider is a provider with its credential and headers encrypted. It is for the gateway alone.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
@@ -81,6 +80,7 @@ func (n *Node) hashArchiveCopy(ctx context.Context, f *segment.File) error {
 type archiver struct {
 	*leadership
 	archive      Archive
+	drill        bool // the archive is only read
 	probed       time.Time
 	scrubbed     time.Time
 	compareAfter time.Time // after a comparison has failed
@@ -103,7 +103,11 @@ type fileError struct{ error }
 func (e fileError) Unwrap() error { return e.error }
 
 func newArchiver(l *leadership) archiver {
-	return archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, scrubbed: time.Now(), accounts: map[string]*archiveProgress{}}
+	a := archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, drill: l.n.machine.IsDrill(), scrubbed: time.Now(), accounts: map[string]*archiveProgress{}}
+	if a.drill && a.archive != nil {
+		a.archive = readOnlyArchive{a.archive}
+	}
+	return a
 }
 
 // maintain works for a while on the segments that the archive is not known to have. After a move or a restore those are
@@ -200,13 +204,16 @@ func (a *archiver) secure(f *segment.File) error {
 	defer cancel()
 	files := a.n.machine.SegmentFiles()
 	faulty, err := a.put(ctx, f, func(w io.Writer) error { return files.Export(ctx, f, w) })
+	if faulty && a.drill { // the nodes keep what the archive lacks
+		err = nil
+	}
 	if faulty && s.Archive != "" { // without the mark, every node keeps a copy
 		return cmp.Or(a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f}), err)
 	}
-	if err != nil {
+	if faulty || err != nil {
 		return err
 	}
-	if f.Index() != nil {
+	if f.Index() != nil && !a.drill {
 		_, err = a.put(ctx, f.Index(), func(w io.Writer) error {
 			index, err := files.Index(ctx, f)
 			if err == nil {
@@ -248,23 +255,13 @@ func (a *archiver) deleteDropped(x fsm.LedgerExtent, p *archiveProgress) error {
 	if p.dropped == p.deleted {
 		p.dropped, p.droppedAt = x.Dropped, time.Now()
 	}
-	if p.dropped == p.deleted || time.Since(p.droppedAt) < archiveGrace {
+	if a.drill || p.dropped == p.deleted || time.Since(p.droppedAt) < archiveGrace {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
-	defer cancel()
-	var names []string
-	folder := segment.Folder(x.Account) + "/"
-	err := a.archive.Files(ctx, folder, func(name string, _ int64) {
-		if base, ours := strings.CutPrefix(name, folder); ours {
-			if _, through, ok := segment.Range(base); ok && through <= p.dropped {
-				names = append(names, name)
-			}
-		}
+	err := a.deleteIn(x.Account, func(_, base string) bool {
+		_, through, ok := segment.Range(base)
+		return ok && through <= p.dropped
 	})
-	for _, name := range names {
-		err = cmp.Or(err, a.archive.Delete(ctx, name))
-	}
 	if err == nil {
 		p.deleted = p.dropped
 	} else if a.ctx.Err() == nil { // no reason to stop sealing: the bucket may forbid deletions
@@ -272,4 +269,27 @@ func (a *archiver) deleteDropped(x fsm.LedgerExtent, p *archiveProgress) error {
 		p.droppedAt = time.Now()
 	}
 	return nil
+}
+
+// deleteIn deletes those files of an account's ledger for which goes is true.
+func (a *archiver) deleteIn(account string, goes func(name, base string) bool) error {
+	if err := a.claim(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
+	defer cancel()
+	var names []string
+	own := segment.Folder(account)
+	err := a.archive.Files(ctx, own+"/", func(name string, _ int64) {
+		if folder, base, ok := ledgerFile(name); ok && folder == own && goes(name, base) {
+			names = append(names, name)
+		}
+	})
+	if errors.Is(err, fs.ErrNotExist) { // claim has shown that the archive itself is there
+		return nil
+	}
+	for _, name := range names {
+		err = cmp.Or(err, a.archive.Delete(ctx, name))
+	}
+	return err
 }

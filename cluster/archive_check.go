@@ -11,7 +11,8 @@ import (
 )
 
 // Nothing reads most of an archive for years. So the leader compares its listing with the list of segments every day,
-// which finds files that are gone or cut, and slowly reads all files, which finds those that are damaged.
+// which finds files that are gone or cut, and slowly reads all files, which finds those that are damaged. The comparison
+// also finds files of purged accounts that have returned.
 
 const (
 	archiveScrubEvery = 10 * time.Minute
@@ -21,7 +22,7 @@ const (
 
 // check does the comparison and the reading that are due.
 func (a *archiver) check(listed []fsm.Segment) {
-	if len(listed) == 0 {
+	if len(listed) == 0 && len(a.n.deletions(isPurged)) == 0 {
 		return
 	}
 	now, holdings := a.n.cfg.Wall(time.Now()), a.n.segments.holdings
@@ -48,7 +49,12 @@ func (a *archiver) compare(listed []fsm.Segment) error {
 			}
 		}
 	}
-	err := a.eachFile(func(name string, bytes int64) {
+	returned, err := a.newReturnedFiles()
+	if err != nil {
+		return err
+	}
+	err = a.eachFile(func(name string, bytes int64) {
+		returned.note(name)
 		if wanted[name] == bytes {
 			delete(wanted, name)
 		}
@@ -56,6 +62,7 @@ func (a *archiver) compare(listed []fsm.Segment) error {
 	if err != nil {
 		return err
 	}
+	a.clearReturned(returned)
 	lacks := func(f *segment.File) bool { return f != nil && wanted[f.Name()] != 0 }
 	for i := range listed {
 		f := &listed[i].File
@@ -84,7 +91,7 @@ func (a *archiver) eachFile(found func(name string, bytes int64)) error {
 // so that a new leader goes on with the next.
 func (a *archiver) scrub(listed []fsm.Segment) {
 	every := min(archiveScrubEvery, a.n.cfg.Sealing.After)
-	if time.Since(a.scrubbed) < every {
+	if len(listed) == 0 || time.Since(a.scrubbed) < every {
 		return
 	}
 	a.scrubbed = time.Now()

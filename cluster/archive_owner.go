@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,15 +21,56 @@ import (
 // So an archive has a marker with its cluster's ID, and nothing is uploaded without it. A cluster writes the marker only
 // where no ledger file is another's, and where what it has archived is still there.
 //
+// A location may also lie inside another, so only files with a segment's name, directly in an account's folder, are ever
+// renamed or deleted.
+//
+// A drill reads any archive, checks each file's hash, and writes nothing.
+//
 // The marker is written once and then only read. Cloudflare R2 and Google Cloud Storage take one write a second to one
 // name, and none to an existing name under a retention lock.
 
 const (
 	archiveMarker     = "bursar-archive.txt"
-	archiveMarkerText = "This is the ledger archive of a Bursar cluster. It may have the only copy of its files: do not change or delete them.\ncluster: "
+	archiveMarkerText = "This is the ledger archive of a Bursar cluster. It may have the only copy of its files: do not change or delete them."
+	// The lines of the marker. Earlier releases take all that follows markerCluster for the ID, so it comes last.
+	markerLineage = "\nrestored from: "
+	markerCluster = "\ncluster: "
 	// archiveProbeEvery is how often the marker is read again, so that an outage is known before a segment is due.
 	archiveProbeEvery = 5 * time.Minute
 )
+
+// archiveOwner is what a marker says.
+type archiveOwner struct {
+	cluster string
+	lineage fsm.Lineage
+}
+
+// ledgerFileForm matches a segment, an index or a file of rows, also one that is set aside or partly written.
+var ledgerFileForm = regexp.MustCompile(`^([^/]+)/(\.?\d{20}-\d{20}-[0-9a-f]{16}\.[^/]+)$`)
+
+// ledgerFile splits a name in an archive. ok is false of a file that is not the ledger's.
+func ledgerFile(name string) (folder, base string, ok bool) {
+	m := ledgerFileForm.FindStringSubmatch(name)
+	if m == nil {
+		return "", "", false
+	}
+	return m[1], m[2], true
+}
+
+// hasKeptLines reports whether a file is a segment with lines after those that are dropped, by folder.
+func hasKeptLines(name string, dropped map[string]uint64) bool {
+	folder, base, _ := ledgerFile(name)
+	_, through, ok := segment.Range(base)
+	return ok && strings.HasSuffix(base, segment.Suffix) && through > dropped[folder]
+}
+
+var errDrill = errors.New("this cluster is a drill, which only reads the archive")
+
+// readOnlyArchive is the archive of a drill.
+type readOnlyArchive struct{ Archive }
+
+func (readOnlyArchive) Put(context.Context, string, func(io.Writer) error) error { return errDrill }
+func (readOnlyArchive) Delete(context.Context, string) error                     { return errDrill }
 
 func (n *Node) clusterID() string {
 	settings := n.nodes.Load().settings
@@ -61,11 +102,11 @@ func (s *Sealing) probeEvery() time.Duration { return min(archiveProbeEvery, s.A
 // confirmArchive reads the marker, and reports whether the archive is this cluster's. Marks count for nothing while it is
 // known not to be. An outage changes no such knowledge.
 func (n *Node) confirmArchive(ctx context.Context) bool {
-	owner, marked, err := n.archiveOwner(ctx)
+	owner, marked, err := readArchiveMarker(ctx, n.cfg.Sealing.Archive)
 	if err != nil {
 		return false
 	}
-	ours := marked && owner == n.clusterID()
+	ours := marked && (owner.cluster == n.clusterID() || n.machine.IsDrill())
 	n.segments.foreignArchive.Store(!ours)
 	return ours
 }
@@ -73,13 +114,16 @@ func (n *Node) confirmArchive(ctx context.Context) bool {
 // claim makes sure that the archive is this cluster's.
 func (a *archiver) claim() error {
 	a.probed = time.Time{}
-	owner, marked, err := a.n.archiveOwner(a.ctx)
+	owner, marked, err := readArchiveMarker(a.ctx, a.archive)
 	switch {
 	case err != nil:
 		return err
-	case marked && owner != a.n.clusterID():
+	case a.drill && !marked:
+		return fmt.Errorf("%s has no %s: give a drill the archive of the cluster that it copies, or none", a.archive.Location(""), archiveMarker)
+	case a.drill:
+	case marked && owner.cluster != a.n.clusterID():
 		return fmt.Errorf("%s is the archive of the cluster %.64q, and this is %q: give --archive a location of its own, or delete %s if that cluster no longer exists",
-			a.archive.Location(""), owner, a.n.clusterID(), archiveMarker)
+			a.archive.Location(""), owner.cluster, a.n.clusterID(), archiveMarker)
 	case !marked:
 		if err := a.adopt(); err != nil {
 			return err
@@ -95,36 +139,47 @@ func (a *archiver) adopt() error {
 	if err := a.mayAdopt(); err != nil {
 		return err
 	}
-	return writeArchiveMarker(a.ctx, a.archive, a.n.clusterID())
+	return writeArchiveMarker(a.ctx, a.archive, archiveOwner{a.n.clusterID(), readNodes(a.n.machine).settings.Lineage})
 }
 
-func writeArchiveMarker(ctx context.Context, a Archive, cluster string) error {
+func writeArchiveMarker(ctx context.Context, a Archive, owner archiveOwner) error {
+	text := archiveMarkerText
+	if owner.lineage != "" {
+		text += markerLineage + string(owner.lineage)
+	}
+	return writeText(ctx, a, archiveMarker, text+markerCluster+owner.cluster+"\n")
+}
+
+func readArchiveMarker(ctx context.Context, a Archive) (owner archiveOwner, marked bool, err error) {
+	text, err := readText(ctx, a, archiveMarker)
+	if errors.Is(err, fs.ErrNotExist) {
+		return owner, false, nil
+	}
+	head, cluster, _ := strings.Cut(text, markerCluster)
+	_, lineage, _ := strings.Cut(head, markerLineage)
+	return archiveOwner{strings.TrimSpace(cluster), fsm.Lineage(lineage)}, err == nil, err
+}
+
+func writeText(ctx context.Context, a Archive, name, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, archiveListWait)
 	defer cancel()
-	return a.Put(ctx, archiveMarker, func(w io.Writer) error {
-		_, err := io.WriteString(w, archiveMarkerText+cluster+"\n")
+	return a.Put(ctx, name, func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
 		return err
 	})
 }
 
-// archiveOwner returns the cluster that the marker names.
-func (n *Node) archiveOwner(ctx context.Context) (cluster string, marked bool, err error) {
-	return readArchiveMarker(ctx, n.cfg.Sealing.Archive)
-}
-
-func readArchiveMarker(ctx context.Context, a Archive) (cluster string, marked bool, err error) {
+// readText reads a small file.
+func readText(ctx context.Context, a Archive, name string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, archiveListWait)
 	defer cancel()
-	r, err := a.Get(ctx, archiveMarker)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", false, nil
-	} else if err != nil {
-		return "", false, err
+	r, err := a.Get(ctx, name)
+	if err != nil {
+		return "", err
 	}
 	defer r.Close()
 	text, err := io.ReadAll(io.LimitReader(r, 4<<10))
-	_, cluster, _ = strings.Cut(string(text), "\ncluster: ")
-	return strings.TrimSpace(cluster), true, err
+	return string(text), err
 }
 
 // mayAdopt returns why an archive without a marker cannot be this cluster's, or nil.
@@ -138,14 +193,13 @@ func (a *archiver) mayAdopt() error {
 		listed[segments[i].File.Name()] = true
 	}
 	for _, x := range a.n.ledgers() {
-		dropped[segment.Folder(x.Account)+"/"] = x.Dropped
+		dropped[segment.Folder(x.Account)] = x.Dropped
 	}
 	known, foreign, example := 0, 0, ""
 	err = a.eachFile(func(name string, _ int64) {
-		folder, base := path.Split(name)
-		if _, through, ok := segment.Range(base); listed[name] {
+		if listed[name] {
 			known++
-		} else if ok && strings.HasSuffix(base, segment.Suffix) && through > dropped[folder] {
+		} else if hasKeptLines(name, dropped) {
 			foreign, example = foreign+1, name
 		}
 	})

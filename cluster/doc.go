@@ -26,6 +26,7 @@
 //	snapshot_tail.go  old entries below a received snapshot
 //	log_hold.go   entries kept for a follower that gets a snapshot
 //	scrub.go      deleted data off this node's disk       bolt_rewrite.go  raft's file without its free pages
+//	scrub_turn.go  one node after the other
 //	log_format.go  logs of a newer program, and of the first release
 //
 //	leader.go     a term as leader                       boots.go      when each node was heard
@@ -43,6 +44,7 @@
 //	history_guard.go  votes and removals that wait for copies
 //	purge.go      deleted accounts out of the state and the archive, by the leader
 //	archive_owner.go  which cluster an archive belongs to
+//	archive_roll_call.go  whether that cluster still runs
 //	archive_check.go  the archive compared with the list, and reread
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist

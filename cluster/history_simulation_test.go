@@ -17,7 +17,8 @@ import (
 )
 
 // The simulation of sealed history runs three real nodes in virtual time. From a seed it damages and deletes files, on
-// nodes and in the archive, loses and replaces disks, moves the archive, and restores backups, in any order.
+// nodes and in the archive, loses and replaces disks, moves the archive, and restores backups, in any order. At some point a
+// second cluster is restored beside the first, at the same archive, and purges and backs up (archive_owner_test.go).
 //
 // The oracle reads the disks and the archive itself. A segment is excused only if a fault has left no sound copy of it.
 // Every other segment must have a sound copy before each fault, and at the end be readable through every node, be on a
@@ -80,7 +81,10 @@ func simulateHistory(base *rig, seed uint64) {
 		w.seal, w.takeBackup, w.restore, w.moveArchive, w.outage, w.crash, w.read, w.loseDisk,
 		w.replaceDisk, w.replaceDisk, w.harmNodes, w.harmNodes, w.harmNodes, w.harmArchive, w.harmArchive,
 	}
-	for range historySteps {
+	for step := range uint64(historySteps) {
+		if step == seed%historySteps {
+			w.secondCluster(seed%2 == 0)
+		}
 		steps[w.dice.IntN(len(steps))]()
 		time.Sleep([]time.Duration{0, 0, 100 * time.Millisecond, 3 * time.Second}[w.dice.IntN(4)])
 	}
@@ -299,6 +303,17 @@ func (w *historyWorld) takeBackup() {
 		w.awaitLeader().mustPut("acme", "Acme") // returns once no write waits for a node that has left
 		w.backup, w.backupEvents = w.awaitLeader().backup(), w.events
 	}
+}
+
+func (w *historyWorld) secondCluster(drill bool) {
+	if w.takeBackup(); w.archive == nil || len(w.excused) > 0 {
+		return
+	}
+	w.note("a second cluster, as a drill: %t", drill)
+	w.eventually(time.Minute, "the archive has a marker", func() bool { return w.archive.file(archiveMarker) != nil })
+	w.fault(func() {})
+	w.runBeside(w.backup, w.archive, drill)
+	w.fault(func() {})
 }
 
 // restore destroys every disk. With an archive, the segments of the backup go to a new one, and to no node.

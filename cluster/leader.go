@@ -119,6 +119,7 @@ func (l *leadership) run() {
 	l.n.wg.Go(l.watchChecksums)
 	l.n.wg.Go(l.watchVersion)
 	l.n.wg.Go(l.watchSealing)
+	l.n.wg.Go(l.watchRollCalls)
 	l.n.wg.Go(l.watchRecalls)
 	l.n.wg.Go(l.watchPurges)
 	for _, duty := range l.n.cfg.Duties {

@@ -2,10 +2,7 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"io/fs"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -72,45 +69,80 @@ func (a *archiver) clearPurged() {
 		return
 	}
 	for _, d := range a.n.deletions(func(d *fsm.Deletion) bool { return d.Stage == fsm.DeletionPurged && !d.ArchiveCleared }) {
-		if err := a.clear(d.Account); err != nil && a.ctx.Err() == nil {
+		err := a.clear(d.Account)
+		if err == nil {
+			err = a.proposeDuty(a.ctx, fsm.MarkArchiveCleared{ID: d.Account})
+		}
+		if err != nil && a.ctx.Err() == nil {
 			a.n.log.Warn("files of a purged account stay in the archive", "account", d.Account, "error", err)
 			a.clearAfter = time.Now().Add(archiveClearRetry)
 		}
 	}
 }
 
-// clear deletes an account's folder, and the files of rows that have left the list, which had its sums.
+// clear deletes an account's files, and the files of rows that have left the list, which had its sums.
 func (a *archiver) clear(account string) error {
-	if err := a.claim(); err != nil {
+	if a.drill { // they are another cluster's
+		return nil
+	}
+	if err := a.deleteIn(account, func(_, _ string) bool { return true }); err != nil {
 		return err
 	}
 	isUnlisted, err := a.n.unlistedRows()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
-	defer cancel()
-	var names []string
-	for folder, goes := range map[string]func(name, base string) bool{
-		segment.Folder(account) + "/":      func(_, _ string) bool { return true },
-		segment.Folder(segment.Rows) + "/": isUnlisted,
-	} {
-		err := a.archive.Files(ctx, folder, func(name string, _ int64) {
-			if base, inside := strings.CutPrefix(name, folder); inside && goes(name, base) {
-				names = append(names, name)
-			}
-		})
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // claim has shown that the archive itself is there
-			return err
-		}
+	return a.deleteIn(segment.Rows, isUnlisted)
+}
+
+// returnedFiles finds purged accounts whose files are in the archive again, as after a move of the archive, or after
+// `restore --segments-only` with an earlier backup.
+type returnedFiles struct {
+	purged     map[string]string // accounts, by folder
+	isUnlisted func(name, base string) bool
+	accounts   map[string]bool // to clear again
+	rows       bool            // a file of rows is back
+}
+
+func (a *archiver) newReturnedFiles() (r *returnedFiles, err error) {
+	r = &returnedFiles{purged: map[string]string{}, accounts: map[string]bool{}}
+	for _, d := range a.n.deletions(isPurged) {
+		r.purged[segment.Folder(d.Account)] = d.Account
 	}
-	for _, name := range names {
-		err = cmp.Or(err, a.archive.Delete(ctx, name))
+	r.isUnlisted, err = a.n.unlistedRows()
+	return r, err
+}
+
+func isPurged(d *fsm.Deletion) bool { return d.Stage == fsm.DeletionPurged }
+
+// note looks at a file of the archive.
+func (r *returnedFiles) note(name string) {
+	if len(r.purged) == 0 {
+		return
 	}
-	if err != nil {
-		return err
+	folder, base, _ := ledgerFile(name)
+	if account, purged := r.purged[folder]; purged {
+		r.accounts[account] = true
 	}
-	return a.proposeDuty(a.ctx, fsm.MarkArchiveCleared{ID: account})
+	r.rows = r.rows || folder == segment.Folder(segment.Rows) && r.isUnlisted(name, base)
+}
+
+// clearReturned deletes what r has found. What the archive refuses is tried again at the next comparison.
+func (a *archiver) clearReturned(r *returnedFiles) {
+	if a.drill {
+		return
+	}
+	var err error
+	for account := range r.accounts {
+		a.n.log.Warn("files of a purged account are in the archive again, and are deleted", "account", account)
+		err = cmp.Or(err, a.clear(account))
+	}
+	if r.rows {
+		err = cmp.Or(err, a.deleteIn(segment.Rows, r.isUnlisted))
+	}
+	if err != nil && a.ctx.Err() == nil {
+		a.n.log.Warn("files of a purged account stay in the archive", "error", err)
+	}
 }
 
 // unlistedRows returns a function that tells whether a file of rows is not in the list and can never be.

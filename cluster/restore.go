@@ -20,47 +20,64 @@ type Restored struct {
 	From, Cluster string    // ids of the cluster that was backed up, and of the new one
 	Index         uint64    // of the backup
 	DoubtUntil    time.Time // when the leases of the former nodes are freed; zero: they are free already
+
+	Version          fsm.Version // of the backup
+	Lineage          fsm.Lineage
+	Deletions        []*fsm.Deletion // of accounts that are not purged yet
+	PausedRetentions []string        // accounts
+	DiscardedSecrets []fsm.SecretName
+}
+
+// RestoreOptions say what a restore makes of a backup. The zero value continues the cluster that was backed up.
+type RestoreOptions struct {
+	InDoubt        fsm.InDoubt
+	Drill          bool // the new cluster changes nothing outside itself
+	DiscardSecrets bool // all that the master key encrypts is given up
 }
 
 // Restore turns an empty data directory into that of the first node of a new cluster. r streams the
 // backup, whose state goes into m, an empty state machine that the caller closes. Of Config,
 // Restore needs Name, DataDir, FS and Logger.
 //
-// The directory then has what the only voter of a cluster has when it stops: the state, one entry
-// after the backup's, and raft's metadata of a snapshot at that entry. raft's log is empty and
+// The directory then has what the only voter of a cluster has when it stops: the state, a few entries
+// after the backup's, and raft's metadata of a snapshot at the last. raft's log is empty and
 // begins behind it. A node that joins is streamed the state, like a node that has been away for too
 // long.
 //
 // node.json says which node and cluster the directory belongs to. It is written last. If a restore
 // is cut short, the next start refuses the directory, because its state has no log.
-func Restore(c Config, m *fsm.Machine, r io.Reader, inDoubt fsm.InDoubt) (*Restored, error) {
+func Restore(c Config, m *fsm.Machine, r io.Reader, o RestoreOptions) (*Restored, error) {
 	if index, _ := m.Applied(); index != 0 {
 		return nil, fmt.Errorf("%s holds a state already: restore into an empty directory", c.DataDir)
 	}
 	if err := m.InstallBackup(r); err != nil {
 		return nil, err
 	}
-	return RestoreState(c, m, inDoubt)
+	return RestoreState(c, m, o)
 }
 
 // RestoreState is Restore for a state machine into which the caller has installed a backup's state. It needs no segment.
-func RestoreState(c Config, m *fsm.Machine, inDoubt fsm.InDoubt) (*Restored, error) {
+func RestoreState(c Config, m *fsm.Machine, o RestoreOptions) (*Restored, error) {
 	c = c.withDefaults()
 	cluster, err := newClusterID()
 	if err != nil {
 		return nil, err
 	}
-	out := &Restored{Cluster: cluster, From: readNodes(m).settings.ClusterID}
+	out := &Restored{Cluster: cluster, From: readNodes(m).settings.ClusterID, Version: m.Version()}
 	out.Index, _ = m.Applied()
-	if err := applyNext(m, c.Name, fsm.Restore{ClusterID: cluster, Node: c.Name, InDoubt: inDoubt}); err != nil {
-		return nil, err
+	for _, body := range []fsm.Body{
+		fsm.Restore{ClusterID: cluster, Node: c.Name, InDoubt: o.InDoubt},
+		fsm.Upgrade{To: fsm.LatestVersion}, // as the only node would at its start
+		fsm.GuardRestore{From: out.From, Index: out.Index, Drill: o.Drill, DiscardSecrets: o.DiscardSecrets},
+	} {
+		if err := applyNext(m, c.Name, body); err != nil {
+			return nil, err
+		}
 	}
 	if err := m.Flush(); err != nil {
 		return nil, err
 	}
-	if until := readNodes(m).settings.DoubtUntil; until != 0 {
-		out.DoubtUntil = time.UnixMilli(until)
-	}
+	m.View(out.read)
 	if err := beginLog(&c, m); err != nil {
 		return nil, err
 	}
@@ -69,6 +86,15 @@ func RestoreState(c Config, m *fsm.Machine, inDoubt fsm.InDoubt) (*Restored, err
 		return nil, err
 	}
 	return out, id.update(func(v *identityFields) { v.Cluster = cluster })
+}
+
+func (r *Restored) read(v *fsm.View) {
+	s, _ := v.Settings()
+	if s.DoubtUntil != 0 {
+		r.DoubtUntil = time.UnixMilli(s.DoubtUntil)
+	}
+	r.Lineage, r.PausedRetentions, r.DiscardedSecrets = s.Lineage, v.PausedRetentions(), v.DiscardedSecrets()
+	r.Deletions = v.Deletions(func(d *fsm.Deletion) bool { return d.Stage != fsm.DeletionPurged })
 }
 
 // beginLog makes raft's directory, for a log that begins behind what m has applied. raft continues

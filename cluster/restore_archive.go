@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"path"
-	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
@@ -32,50 +30,87 @@ func (e *LaterSegmentsError) Error() string {
 	return fmt.Sprintf("%s has %d segments that the backup does not list, such as %s", e.Location, len(e.Names), e.Names[0])
 }
 
+// Adoption says how far a restore may go to get an archive.
+type Adoption struct {
+	SetAside bool   // rename later segments; otherwise they are a *LaterSegmentsError
+	TakeOver string // id of a cluster that loses the archive without being asked
+	Asking   func() // called before the wait for the owner's answer; may be nil
+}
+
 // AdoptArchive makes an archive that of a restored cluster, whose state m has. It must be new, or that of the cluster
-// which was backed up. listed are the backup's segments. Unless setAside is true, later segments are a *LaterSegmentsError.
-// It returns their former names.
-func AdoptArchive(ctx context.Context, a Archive, m *fsm.Machine, made *Restored, listed []segment.File, setAside bool) (later []string, err error) {
+// which was backed up, and that cluster must not answer. listed are the backup's segments. It returns the former names
+// of the segments that it has set aside.
+func AdoptArchive(ctx context.Context, a Archive, m *fsm.Machine, made *Restored, listed []segment.File, how Adoption) (later []string, err error) {
 	owner, marked, err := readArchiveMarker(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	if marked && owner != made.From {
-		return nil, fmt.Errorf("%s is the archive of the cluster %.64q, and the backup is of %q: give --archive a location of its own, or delete %s if that cluster no longer exists",
-			a.Location(""), owner, made.From, archiveMarker)
+	switch takenOver := how.TakeOver != "" && how.TakeOver == owner.cluster; {
+	case !marked || takenOver:
+	case how.TakeOver != "":
+		return nil, fmt.Errorf("--take-over names the cluster %.64q, and %s is the archive of %.64q", how.TakeOver, a.Location(""), owner.cluster)
+	case owner.cluster != made.From:
+		return nil, fmt.Errorf("%s is the archive of the cluster %.64q, and the backup is of %q: give --archive a location of its own. "+
+			"Only if you have permanently stopped that cluster, and this one replaces it, add --take-over %.64[2]s", a.Location(""), owner.cluster, made.From)
+	default:
+		if _, err := laterSegments(ctx, a, m, listed, how.SetAside); err != nil { // a refusal needs no wait
+			return nil, err
+		}
+		if how.Asking != nil {
+			how.Asking()
+		}
+		if err := mustBeSilent(ctx, a, owner.cluster); err != nil {
+			return nil, err
+		}
 	}
-	if later, err = laterSegments(ctx, a, m, listed); err != nil {
+	if later, err = laterSegments(ctx, a, m, listed, how.SetAside); err != nil {
 		return nil, err
-	}
-	if len(later) > 0 && !setAside {
-		return nil, &LaterSegmentsError{a.Location(""), later}
 	}
 	for _, name := range later {
 		if err := renameArchived(ctx, a, name, name+SetAsideSuffix); err != nil {
 			return nil, err
 		}
 	}
-	return later, writeArchiveMarker(ctx, a, made.Cluster)
+	return later, writeArchiveMarker(ctx, a, archiveOwner{made.Cluster, made.Lineage})
 }
 
-func laterSegments(ctx context.Context, a Archive, m *fsm.Machine, listed []segment.File) (later []string, err error) {
+// MayFillArchive returns why the segments of a backup do not belong into an archive, or nil. They belong into that of the
+// backup's cluster, and into that of a cluster which was restored from this backup or a later one.
+func MayFillArchive(ctx context.Context, a Archive, b *fsm.BackupInfo) error {
+	owner, marked, err := readArchiveMarker(ctx, a)
+	if err != nil || !marked || owner.cluster == b.Origin.Cluster {
+		return err
+	}
+	fork, descends := owner.lineage.Fork(b.Origin.Cluster)
+	switch {
+	case !descends:
+		return fmt.Errorf("%s is the archive of the cluster %.64q, and the backup is of %q: choose a backup of that cluster", a.Location(""), owner.cluster, b.Origin.Cluster)
+	case b.Index > fork:
+		return fmt.Errorf("%s is the archive of the cluster %.64q, which was restored from an earlier backup, as of index %d: choose that one, or one of its own", a.Location(""), owner.cluster, fork)
+	}
+	return nil
+}
+
+func laterSegments(ctx context.Context, a Archive, m *fsm.Machine, listed []segment.File, allowed bool) (later []string, err error) {
 	known, dropped := map[string]bool{}, map[string]uint64{}
 	for i := range listed {
 		known[listed[i].Name()] = true
 	}
 	m.View(func(v *fsm.View) {
 		for _, x := range v.Ledgers() {
-			dropped[segment.Folder(x.Account)+"/"] = x.Dropped
+			dropped[segment.Folder(x.Account)] = x.Dropped
 		}
 	})
 	err = a.Files(ctx, "", func(name string, _ int64) {
-		folder, base := path.Split(name)
-		if _, through, ok := segment.Range(base); ok && !known[name] && strings.HasSuffix(base, segment.Suffix) && through > dropped[folder] {
+		if !known[name] && hasKeptLines(name, dropped) {
 			later = append(later, name)
 		}
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("create or mount the archive first: %w", err)
+	}
+	if err == nil && len(later) > 0 && !allowed {
+		err = &LaterSegmentsError{a.Location(""), later}
 	}
 	return later, err
 }

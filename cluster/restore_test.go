@@ -29,6 +29,12 @@ func (p *machine) backup() []byte {
 // restore makes p's disk, which is to be empty, that of the first node of a new cluster.
 func (p *machine) restore(backup []byte) (*Restored, error) {
 	p.r.t.Helper()
+	return p.restoreWith(backup, RestoreOptions{}, nil, Adoption{})
+}
+
+// restoreWith is restore with options. If there is an archive, the new cluster adopts it.
+func (p *machine) restoreWith(backup []byte, o RestoreOptions, a Archive, how Adoption) (*Restored, error) {
+	p.r.t.Helper()
 	m, err := fsm.Open("/data/state", fsm.Options{FS: p.fs, Logger: testLogger()})
 	if err != nil {
 		p.r.t.Fatal(err)
@@ -36,7 +42,20 @@ func (p *machine) restore(backup []byte) (*Restored, error) {
 	defer m.Close()
 	c := p.config
 	c.FS = p.fs
-	return Restore(c, m, bytes.NewReader(backup), fsm.DoubtWaits)
+	made, err := Restore(c, m, bytes.NewReader(backup), o)
+	if err == nil && a != nil {
+		_, err = AdoptArchive(p.r.t.Context(), a, m, made, p.r.infoOf(backup).Segments, how)
+	}
+	return made, err
+}
+
+func (r *rig) infoOf(backup []byte) *fsm.BackupInfo {
+	r.t.Helper()
+	info, err := fsm.CheckBackup(bytes.NewReader(backup))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return &info
 }
 
 // emptyDisk gives p a new disk.

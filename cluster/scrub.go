@@ -17,6 +17,9 @@ import (
 // A scrub removes the bytes of deleted data from this node's disk (see fsm/store_scrub.go). It is a list of steps, each of
 // which rewrites or deletes some files, and is safe to cut off and to repeat. The node reports to the log only after the
 // last. So after a crash it begins again, and nothing but the replicated state says what is left to do.
+//
+// A step may be stuck for days, as behind an event that waits for a lost segment. A newer request then begins the scrub
+// again, so the steps before that one serve it too.
 
 const (
 	// scrubPoll is how often a node looks for a request, and how long it gathers more of them.
@@ -25,6 +28,9 @@ const (
 	scrubRest = 9
 	// maxScrubRetry is the longest pause before a step is tried again. A step that is stuck for so long is logged.
 	maxScrubRetry = time.Minute
+	// scrubPatience is how long a step may fail before a newer request begins the scrub again. With none, frequent
+	// erasures would keep every scrub from its end.
+	scrubPatience = 10 * time.Second
 	// scrubReportWait bounds one attempt to report.
 	scrubReportWait = 10 * time.Second
 )
@@ -43,6 +49,7 @@ type scrub struct {
 	through uint64        // the request that it answers
 	work    time.Duration // that its steps have taken
 
+	storeDone bool     // rewriteInTurn has only the log left
 	snapshots []string // files that awaitSnapshots waits for
 }
 
@@ -52,26 +59,52 @@ func (n *Node) watchScrubs() {
 	if err != nil {
 		return
 	}
+	n.scrubs.watching.Store(true)
 	for gathered := false; pause.ForTick(n.ctx, scrubPoll); {
-		var scrubs fsm.Scrubs
-		n.machine.View(func(v *fsm.View) { scrubs = v.Scrubs() })
+		scrubs := n.readScrubs()
 		if !gathered { // the pause also lets followers get the request before it leaves the leader's log
 			gathered = scrubs.Pending(num)
+			n.notePendingScrub(scrubs, num)
 			continue
 		}
 		s := &scrub{Node: n, num: num, through: scrubs.Requested}
-		if !s.run() || !pause.For(n.ctx, scrubRest*s.work) {
+		if s.run() {
+			n.scrubs.pendingSince.Store(0)
+		}
+		if !pause.For(n.ctx, scrubRest*s.work) {
 			return
 		}
 		gathered = false
 	}
 }
 
-// run reports false if the node stops first.
+func (n *Node) readScrubs() (scrubs fsm.Scrubs) {
+	n.machine.View(func(v *fsm.View) { scrubs = v.Scrubs() })
+	return scrubs
+}
+
+// notePendingScrub keeps the time of the oldest request that this node has not answered. The state has only the latest.
+func (n *Node) notePendingScrub(scrubs fsm.Scrubs, num fsm.NodeNum) {
+	if !scrubs.Pending(num) {
+		n.scrubs.pendingSince.Store(0)
+		return
+	}
+	n.scrubs.pendingSince.CompareAndSwap(0, max(scrubs.RequestedAt, n.nodes.Load().node(num).AdmittedAt))
+}
+
+// scrubPending returns the age of that request, or 0.
+func (n *Node) scrubPending() time.Duration {
+	since := n.scrubs.pendingSince.Load()
+	if since == 0 {
+		return 0
+	}
+	return time.Duration(max(1, n.cfg.Wall(time.Now())-since)) * time.Millisecond
+}
+
+// run reports false if the node stops first, or if the scrub must begin again.
 func (s *scrub) run() (finished bool) {
 	steps := []ScrubStep{
-		{"the state", s.rewriteStore},
-		{"raft's log", s.rewriteLog},
+		{"the state and raft's log", s.rewriteInTurn},
 		{"the replaced state", s.awaitOldStore},
 		{"snapshots in transit", s.awaitSnapshots},
 		{"ledger segments", s.deleteSegments},
@@ -86,18 +119,22 @@ func (s *scrub) run() (finished bool) {
 	return true
 }
 
-// complete repeats a step until it succeeds.
+// complete repeats a step until it succeeds, or until it is stuck and there is a newer request.
 func (s *scrub) complete(step ScrubStep) (finished bool) {
+	began := time.Now()
 	for wait := scrubPoll / 4; ; wait = min(2*wait, maxScrubRetry) {
 		err := step.Run(s.ctx)
 		if err == nil || s.ctx.Err() != nil {
 			return err == nil
 		}
-		if wait == maxScrubRetry {
+		overtaken := func() bool { return time.Since(began) >= scrubPatience && s.readScrubs().Requested > s.through }
+		if time.Since(began) >= maxScrubRetry || overtaken() {
 			s.log.Warn("deleted data is still on this node's disk", "in", step.Files, "error", err)
 		}
-		if !pause.For(s.ctx, wait) {
-			return false
+		for left := wait; left > 0; left -= scrubPoll {
+			if overtaken() || !pause.For(s.ctx, min(left, scrubPoll)) {
+				return false
+			}
 		}
 	}
 }
@@ -114,7 +151,18 @@ func (s *scrub) pacer(ctx context.Context) func() error {
 	}
 }
 
-func (s *scrub) rewriteStore(ctx context.Context) error { return s.machine.RewriteStore(s.pacer(ctx)) }
+// rewriteInTurn does the two steps that copy much. A node that fails at them gives up its turn until it tries again.
+func (s *scrub) rewriteInTurn(ctx context.Context) (err error) {
+	if err := s.takeTurn(ctx); err != nil {
+		return err
+	}
+	defer s.endTurn()
+	if !s.storeDone {
+		err = s.machine.RewriteStore(s.pacer(ctx))
+		s.storeDone = err == nil
+	}
+	return errors.Join(err, s.rewriteLog(ctx))
+}
 
 func (s *scrub) awaitOldStore(context.Context) error {
 	old, err := s.machine.HasOldStore()

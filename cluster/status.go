@@ -22,6 +22,8 @@ type Status struct {
 	Version   fsm.Version
 	Nodes     []NodeStatus
 	Segments  SegmentStatus
+
+	ScrubPending time.Duration // age of the oldest request for a scrub that this node has not answered; 0: none
 }
 
 // NodeStatus is one node of Status.
@@ -57,7 +59,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		ClusterID: t.settings.ClusterID, Name: n.cfg.Name, Num: t.num(n.cfg.Name), Leader: n.leader(),
 		State: strings.ToLower(n.raft.State().String()), Term: n.raft.CurrentTerm(), Commit: n.raft.CommitIndex(),
-		Version: t.settings.ClusterVersion(), Segments: n.segmentStatus(),
+		Version: t.settings.ClusterVersion(), Segments: n.segmentStatus(), ScrubPending: n.scrubPending(),
 	}
 	s.Applied, _ = n.machine.Applied()
 	voters := make(map[string]bool)

@@ -85,7 +85,7 @@ func (n *Node) countOwn(listed []fsm.Segment) SegmentStatus {
 		if hashed, _ := n.segments.holdings.local(&listed[i].File); hashed.IsZero() {
 			status.Missing++
 		}
-		if mark != "" {
+		if mark != "" && !n.nodes.Load().settings.Drill { // a drill uploads nothing
 			status.Unarchived++
 		}
 	}

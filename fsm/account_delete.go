@@ -49,6 +49,8 @@ type Deletion struct {
 	ArchiveCleared bool `msgpack:"c,omitempty"`
 	// SealedRows keeps state.sealedRows from falling when the newest file of rows was the account's.
 	SealedRows uint64 `msgpack:"n,omitempty"`
+
+	GraceMS int64 `msgpack:"g,omitempty"` // the length of the grace period, once a restore has begun it again
 }
 
 // DeleteAccount schedules the purge of a frozen account. A second one changes nothing.

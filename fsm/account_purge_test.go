@@ -264,11 +264,12 @@ func TestTheStoredFormsOfDeletionsAndScrubs(t *testing.T) {
 		got  []byte
 		want string // without a command's header
 	}{
-		"a deletion": {encoded(t, DeleteAccount{"acme", 5}), "\x82\xa2id\xa4acme\xa1p\x05"},
-		"a step":     {encoded(t, PurgeAccount{"acme"}), "\x81\xa2id\xa4acme"},
-		"a report":   {encoded(t, NodeScrub{Node: 2, Through: 7}), "\x82\xa1n\x02\xa1i\x07"},
-		"the scrubs": {stored(&Scrubs{7, 8, []NodeScrub{{2, 7, 9}}}), "\x01\x83\xa1i\x07\xa1t\x08\xa1n\x91\x83\xa1n\x02\xa1i\x07\xa1t\x09"},
-		"a tombstone": {stored(&Deletion{"acme", DeletionPurged, 1, 2, 3, "j", []byte("k"), 4, true, true, 5}),
+		"a deletion":        {encoded(t, DeleteAccount{"acme", 5}), "\x82\xa2id\xa4acme\xa1p\x05"},
+		"a step":            {encoded(t, PurgeAccount{"acme"}), "\x81\xa2id\xa4acme"},
+		"a restore's guard": {encoded(t, GuardRestore{"c", 7, true, true}), "\x84\xa1f\xa1c\xa1i\x07\xa1d\xc3\xa1s\xc3"},
+		"a report":          {encoded(t, NodeScrub{Node: 2, Through: 7}), "\x82\xa1n\x02\xa1i\x07"},
+		"the scrubs":        {stored(&Scrubs{7, 8, []NodeScrub{{2, 7, 9}}}), "\x01\x83\xa1i\x07\xa1t\x08\xa1n\x91\x83\xa1n\x02\xa1i\x07\xa1t\x09"},
+		"a tombstone": {stored(&Deletion{"acme", DeletionPurged, 1, 2, 3, "j", []byte("k"), 4, true, true, 5, 0}),
 			"\x01\x8b\xa1a\xa4acme\xa1s\xa6purged\xa1d\x01\xa1p\x02\xa1e\x03\xa1r\xa1j\xa1k\xc4\x01k\xa1x\x04\xa1h\xc3\xa1c\xc3\xa1n\x05"},
 	} {
 		if !strings.HasSuffix(string(c.got), c.want) {

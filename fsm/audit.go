@@ -84,6 +84,8 @@ const (
 	actionClusterRestore   = "cluster.restore"
 	actionClusterResetTime = "cluster.reset_time"
 	actionClusterUpgrade   = "cluster.upgrade"
+	actionClusterDrill     = "cluster.drill"
+	actionClusterDiscard   = "cluster.discard_secrets"
 	actionClusterEndDoubt  = "cluster.end_doubt"
 )
 

@@ -74,6 +74,7 @@ var commands = [...]entryKind{
 	kindResetTime:           on((*txn).applyResetTime),
 	kindNoteRefusal:         on((*txn).applyNoteRefusal),
 	kindSetGuarantee:        on((*txn).applySetGuarantee),
+	kindGuardRestore:        on((*txn).applyGuardRestore),
 	kindNodeScrub:           on((*txn).applyNodeScrub),
 	kindErase:               on((*txn).applyErase),
 	kindTick:                on((*txn).applyTick),

@@ -33,6 +33,8 @@
 //	reservation*.go   reservations that are rows of the state, and the markers of those that have ended
 //	event*.go         an event, its parts and price, and how it is settled exactly once
 //	node*.go          nodes that come, stop and are lost, also by a restore from a backup
+//	  node_restore_guard.go     what a restore does not resume; drills; where a cluster comes from
+//	  node_restore_secrets.go   secrets whose master key is lost
 //
 // What is recorded:
 //

@@ -31,6 +31,8 @@ const (
 type Retention struct {
 	Days          int  `msgpack:"d,omitempty"` // since a line was settled; 0: for ever
 	RequireExport bool `msgpack:"x,omitempty"` // drop only lines that MarkExported has acknowledged
+
+	Paused bool `msgpack:"p,omitempty"` // by a restore: nothing is dropped until the next SetRetention. From Version7 on
 }
 
 // SetRetention sets how long an account's ledger lines are kept.
@@ -68,15 +70,19 @@ func (t *txn) applySetRetention(c SetRetention) *Error {
 	if d := c.Retention.Days; d != 0 && (d < MinRetentionDays || d > MaxRetentionDays) {
 		return invalid("days", "is %d; use %d to %d, or null to keep lines for ever", d, MinRetentionDays, MaxRetentionDays)
 	}
-	if tn.mark.Retention == c.Retention {
-		return nil
+	t.setRetention(tn, Retention{Days: c.Retention.Days, RequireExport: c.Retention.RequireExport})
+	return nil
+}
+
+func (t *txn) setRetention(tn *tenant, r Retention) {
+	if tn.mark.Retention == r {
+		return
 	}
 	from := tn.mark.Retention.document()
-	tn.mark.Retention = c.Retention
+	tn.mark.Retention = r
 	t.s.retain(tn)
 	t.putMark(tn)
-	t.audit(actionLedgerPrefix+"retention", tn.ID, tn.ID, from, c.Retention.document())
-	return nil
+	t.audit(actionLedgerPrefix+"retention", tn.ID, tn.ID, from, r.document())
 }
 
 func (t *txn) applyMarkExported(c MarkExported) *Error {
@@ -115,6 +121,7 @@ func (t *txn) putMark(tn *tenant) {
 type retentionDocument struct {
 	Days          int  `json:"days"`
 	RequireExport bool `json:"require_export"`
+	Paused        bool `json:"paused,omitempty"`
 }
 
 func (r Retention) document() any { return retentionDocument(r) }
@@ -261,7 +268,7 @@ type retiring struct {
 
 // open determines the limits.
 func (d *retiring) open(r reader) error {
-	if d.mark.Retention.Days == 0 {
+	if d.mark.Retention.Days == 0 || d.mark.Retention.Paused {
 		return nil
 	}
 	d.cutoff = d.now - int64(d.mark.Retention.Days)*dayMS

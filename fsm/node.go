@@ -15,6 +15,11 @@ type Settings struct {
 	FirstNode  NodeNum `msgpack:"f,omitempty"`
 	DoubtUntil int64   `msgpack:"d,omitempty"`
 
+	// From Version7 on; see GuardRestore.
+	Lineage          Lineage `msgpack:"l,omitempty"`
+	Drill            bool    `msgpack:"dr,omitempty"` // the cluster is a copy that changes nothing outside itself
+	SecretsDiscarded bool    `msgpack:"sd,omitempty"` // by this restore or an earlier one
+
 	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
 	// TimeResets has the number of each ResetTime's audit entry, in decimal and followed by a space: settings are
 	// compared with ==. Only at those entries do times fall along the trail.

@@ -3,7 +3,9 @@ package fsm
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -100,10 +102,48 @@ func (l *segmentList) note(key, value []byte) error {
 // ErrLostBeforeBackup is the error of a segment that a backup lacks by no fault of its own.
 var ErrLostBeforeBackup = errors.New("the cluster had lost it when the backup was taken")
 
+// BackupOrigin says whose a backup is.
+type BackupOrigin struct {
+	Cluster string
+	Lineage Lineage
+	// Stored has the locations of the scheduled backups that this cluster, and no ancestor, has reported, as far as its
+	// audit trail is not sealed.
+	Stored []string
+}
+
+// ActionBackupStore is the audit action of a scheduled backup that was stored. Its document has the "location".
+const ActionBackupStore = "backup.store"
+
+// note looks at a pair of a snapshot. Audit entries come in their order.
+func (o *BackupOrigin) note(key, value []byte) error {
+	if bytes.Equal(key, keySettings) {
+		var s Settings
+		if err := decodeValue(value, &s); err != nil {
+			return badSnapshot("its settings cannot be read: %v", err)
+		}
+		o.Cluster, o.Lineage = s.ClusterID, s.Lineage
+	}
+	var e AuditEntry
+	if len(key) == 0 || key[0] != tableAudit || decodeValue(value, &e) != nil || e.Reason != "" {
+		return nil
+	}
+	switch e.Action {
+	case actionClusterRestore:
+		o.Stored = nil
+	case ActionBackupStore:
+		var stored struct{ Location string }
+		if json.Unmarshal(e.To, &stored) == nil {
+			o.Stored = append(o.Stored, stored.Location)
+		}
+	}
+	return nil
+}
+
 // BackupInfo describes a backup.
 type BackupInfo struct {
-	Index    uint64 // up to which its state was applied
-	Pairs    uint64 // keys with their values; CheckState counts them
+	Origin   BackupOrigin // CheckState finds it
+	Index    uint64       // up to which its state was applied
+	Pairs    uint64       // keys with their values; CheckState counts them
 	Segments []segment.File
 	Lost     []segment.File // those of them that the cluster had lost when the backup was taken
 	Bytes    int64          // as it is stored
@@ -142,7 +182,7 @@ func (b *BackupReader) Close() {
 func (b *BackupReader) CheckState() error {
 	h, err := readSnapshot(b.r, func(key, value []byte) error {
 		b.Pairs++
-		return (*segmentList)(&b.Segments).note(key, value)
+		return cmp.Or((*segmentList)(&b.Segments).note(key, value), b.Origin.note(key, value))
 	})
 	b.Index = h.Index
 	return err

@@ -15,11 +15,14 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 )
 
 // callTimeout is how long a receiver may take.
 const callTimeout = 15 * time.Second
+
+var errDrill = errors.New("this cluster is a drill, which calls no receiver")
 
 // call makes one attempt of a delivery to a webhook or to Slack. ok is false if the leader's term ended
 // before there was an answer. Then the next leader makes the attempt.
@@ -50,6 +53,9 @@ func (r *run) call(c *notice.Channel, d *notice.Delivery) (o notice.Outcome, ok 
 }
 
 func (r *run) post(c *notice.Channel, d *notice.Delivery) (status int, answer string, retryAfter time.Duration, err error) {
+	if r.Machine.IsDrill() {
+		return 0, "", 0, errDrill
+	}
 	ctx, cancel := context.WithTimeout(r.ctx, callTimeout)
 	defer cancel()
 	req, err := r.request(ctx, c, d)
@@ -106,6 +112,9 @@ func (r *run) sign(h http.Header, c *notice.Channel, d *notice.Delivery, body []
 	var signatures []string
 	for _, s := range c.Secrets {
 		if s.Until != 0 && s.Until <= now.UnixMilli() {
+			continue
+		}
+		if fsm.IsDiscarded(s.Sealed) && len(signatures) > 0 { // a rotation has replaced it
 			continue
 		}
 		secret, err := r.Open(s.Sealed, c.Account, notice.SecretField(c.ID))

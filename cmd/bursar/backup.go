@@ -110,13 +110,14 @@ func downloadSegment(ctx context.Context, s *ctl.Conn, account string, through u
 	return r, err
 }
 
-// copyState is copyBackup without the segments that it returns.
-func copyState(ctx context.Context, s *ctl.Conn, w io.Writer) ([]segment.File, error) {
+// copyState is copyBackup without the segments that it lists.
+func copyState(ctx context.Context, s *ctl.Conn, w io.Writer) (fsm.BackupInfo, error) {
 	info, err := copyChecked(ctx, s.BackupState, fsm.CheckBackupState, w, io.Discard)
 	if errors.Is(err, client.ErrNotFound) { // the node is of an earlier release
-		_, err = copyBackup(ctx, s, w, io.Discard)
+		info, err = copyBackup(ctx, s, w, io.Discard)
+		info.Segments = nil
 	}
-	return info.Segments, err
+	return info, err
 }
 
 func copyChecked(ctx context.Context, download func(context.Context, io.Writer) (uint64, error), verify func(io.Reader) (fsm.BackupInfo, error), w, status io.Writer) (fsm.BackupInfo, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/archive"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
-	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // backupsCmd is `bursar backups`.
@@ -47,9 +47,10 @@ type backupsRunCmd struct {
 	To        string        `required:"" env:"BURSAR_BACKUP_TO" help:"An existing directory, or s3://bucket/prefix. Use a separate one for each cluster." placeholder:"LOCATION"`
 	EncryptTo []string      `required:"" env:"BURSAR_BACKUP_ENCRYPT_TO" help:"Public key from 'bursar backups keygen'; repeatable. Any one of the private keys decrypts the backup." placeholder:"KEY"`
 	Every     time.Duration `env:"BURSAR_BACKUP_EVERY" help:"Keep running, with a backup at this interval, such as 6h. Default: one backup." placeholder:"DURATION"`
-	Keep      int           `env:"BURSAR_BACKUP_KEEP" help:"Number of newest backups to keep; 0 keeps all." default:"14"`
+	Keep      int           `env:"BURSAR_BACKUP_KEEP" help:"Number of this cluster's newest backups to keep; 0 keeps all." default:"14"`
 	Timeout   time.Duration `env:"BURSAR_BACKUP_TIMEOUT" help:"Time limit for one backup." default:"1h"`
 	Reread    int           `name:"reread-percent" env:"BURSAR_BACKUP_REREAD_PERCENT" help:"Share of the stored segments that each backup reads again to find damage, and at least 4 GiB. Sizes are compared for all." default:"1"`
+	TakeOver  []string      `env:"BURSAR_BACKUP_TAKE_OVER" help:"Let --keep also delete the backups of this cluster, which is gone; repeatable. 'unmarked' means those of release 0.5.0 and earlier." placeholder:"CLUSTER_ID"`
 	archive.S3Options
 	ctl.AdminFlags
 }
@@ -83,7 +84,7 @@ func (c *backupsRunCmd) Validate() (err error) {
 
 // Run takes one backup, or backups until ctx ends.
 func (c *backupsRunCmd) Run(ctx context.Context, k *kong.Context, root *cli) (err error) {
-	job := archive.Job{Keep: c.Keep, Timeout: c.Timeout, RereadPercent: c.Reread, Log: node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelInfo))}
+	job := archive.Job{Keep: c.Keep, TakeOver: c.TakeOver, Timeout: c.Timeout, RereadPercent: c.Reread, Log: node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelInfo))}
 	if job.Recipients, err = archive.Recipients(c.EncryptTo); err != nil {
 		return ctl.UsageError{Err: fmt.Errorf("--encrypt-to: %w", err)}
 	}
@@ -92,7 +93,7 @@ func (c *backupsRunCmd) Run(ctx context.Context, k *kong.Context, root *cli) (er
 	}
 	return c.With(k, func(s *ctl.Conn) error {
 		job.Report = s.ReportBackup
-		job.Take = func(ctx context.Context, w io.Writer) ([]segment.File, error) { return copyState(ctx, s, w) }
+		job.Take = func(ctx context.Context, w io.Writer) (fsm.BackupInfo, error) { return copyState(ctx, s, w) }
 		job.Segment = func(ctx context.Context, account string, through uint64) (io.ReadCloser, error) {
 			return downloadSegment(ctx, s, account, through)
 		}
@@ -132,9 +133,9 @@ func (c *backupsListCmd) Run(ctx context.Context, k *kong.Context) error {
 		return ctl.WriteJSON(k.Stdout, all)
 	}
 	w := tabwriter.NewWriter(k.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TAKEN\tSIZE\tLOCATION")
+	fmt.Fprintln(w, "TAKEN\tSIZE\tLOCATION\tCLUSTER")
 	for _, b := range all {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", b.TakenAt.Format(time.RFC3339), ctl.SizeText(b.Bytes), b.Location)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", b.TakenAt.Format(time.RFC3339), ctl.SizeText(b.Bytes), b.Location, b.Cluster)
 	}
 	return w.Flush()
 }

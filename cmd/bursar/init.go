@@ -197,7 +197,9 @@ serve:
 // printNext says what was written and what to do next.
 func (c *initCmd) printNext(w io.Writer) {
 	fmt.Fprintf(w, "Wrote the settings, master key and certificates for %s to %s\n", nodesOf(c.count()), c.Dir)
-	fmt.Fprintf(w, "Keep a copy of %s: providers' API keys cannot be read without it.\n\n", initMasterKey)
+	fmt.Fprintf(w, "Keep a copy of %s: providers' API keys cannot be read without it.\n", initMasterKey)
+	fmt.Fprint(w, "It encrypts all stored credentials, webhook and SSO secrets and 2FA, but neither the ledger nor budgets.\n")
+	fmt.Fprint(w, "The certificates and the gossip key protect only traffic between nodes, and can be replaced.\n\n")
 	if len(c.Host) > 0 {
 		fmt.Fprintf(w, "Copy these files to the same directory on each machine. Keep %s/ca-key.pem off the nodes.\n\n", initCerts)
 		for i, host := range c.Host {

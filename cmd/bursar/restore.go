@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/fsm/vault"
 )
 
 // restoreCmd is `bursar restore`.
@@ -34,8 +34,12 @@ type restoreCmd struct {
 
 	BackupKeyFile string `help:"Private key of an encrypted backup, from 'bursar backups keygen'." placeholder:"FILE" type:"path"`
 
+	Drill          bool `env:"-" help:"Make a copy that may run beside the original. It only reads --archive, and sends no backup, alert, mail or log."`
+	DiscardSecrets bool `env:"-" help:"The master key is lost: discard the secrets that it encrypts, and list what must be entered again."`
+
 	Archive      string   `env:"-" help:"Put the ledger's segments into this archive, s3://BUCKET/PREFIX or file:///DIR, and not into --data-dir. Sound files that it has are kept. The node can start as soon as the state is restored." placeholder:"URL"`
 	SetAside     bool     `env:"-" help:"With the old cluster's --archive: rename the segments that were sealed after the backup to NAME.after-backup."`
+	TakeOver     string   `env:"-" help:"Take --archive from this cluster without asking whether it runs. If it does, it can seal no more lines, and may lose those that it has." placeholder:"CLUSTER_ID"`
 	AllowMissing bool     `env:"-" help:"Succeed even if segments are damaged or missing in the backup. They are named, and count as lost."`
 	SegmentsOnly bool     `env:"-" help:"Only copy segments into --archive, to finish an interrupted restore or to recover lost files. The cluster may be running."`
 	Segment      []string `env:"-" help:"With --segments-only: only the segment with this name; repeatable." placeholder:"NAME"`
@@ -52,7 +56,9 @@ func (*restoreCmd) Help() string {
  4. Start the other nodes with empty data directories: they join it.
 
 The backup's tokens stay valid. Events are deduplicated by ID, so you can safely resend
-everything that was sent since the backup.`
+everything that was sent since the backup. Grace periods of deleted accounts begin again, and retention is paused.
+
+To practise, or to read old data, add --drill and leave out step 1.`
 }
 
 // Validate implements kong's hook.
@@ -60,8 +66,12 @@ func (c *restoreCmd) Validate() error {
 	switch {
 	case c.Check && (c.Archive != "" || c.SegmentsOnly):
 		return errors.New("--check reads the backup alone: leave out --archive and --segments-only")
-	case (c.SegmentsOnly || c.SetAside) && c.Archive == "":
-		return errors.New("--archive is missing: --segments-only and --set-aside work on an archive")
+	case (c.SegmentsOnly || c.SetAside || c.TakeOver != "") && c.Archive == "":
+		return errors.New("--archive is missing: --segments-only, --set-aside and --take-over work on an archive")
+	case c.Drill && (c.SegmentsOnly || c.SetAside || c.TakeOver != ""):
+		return errors.New("a --drill changes no archive: leave out --segments-only, --set-aside and --take-over")
+	case (c.Check || c.SegmentsOnly) && (c.Drill || c.DiscardSecrets || c.TakeOver != ""):
+		return errors.New("--check and --segments-only make no cluster: leave out --drill, --discard-secrets and --take-over")
 	case len(c.Segment) > 0 && !c.SegmentsOnly:
 		return errors.New("--segment needs --segments-only")
 	case c.Check || c.SegmentsOnly:
@@ -88,6 +98,8 @@ type restoring struct {
 	shared  segment.Source  // nil: the segments follow the state
 	archive cluster.Archive // nil: the segments go into the data directory
 
+	hasSecrets, hasSigner bool // the backup has a keyset, and a key that signs audit checkpoints
+
 	out, warnings io.Writer
 	shown         *ctl.Progress
 	log           *slog.Logger
@@ -108,6 +120,8 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) (err e
 		return r.read(ctx, "checking", r.reportCheck)
 	case c.SegmentsOnly:
 		return r.read(ctx, "reading", r.copySegmentsOnly)
+	case c.Drill:
+		return r.read(ctx, "restoring", r.restoreToDisk)
 	case r.archive != nil: // reading all history first would keep the cluster down for hours
 		return r.read(ctx, "restoring", r.restoreWithArchive)
 	case c.File != ctl.ToStdio && !c.AllowMissing:
@@ -179,10 +193,14 @@ func (r *restoring) reportCheck(ctx context.Context, b *fsm.BackupReader) error 
 }
 
 func (r *restoring) restoreToDisk(ctx context.Context, b *fsm.BackupReader) error {
+	has, err := r.listArchive(ctx)
+	if err != nil {
+		return err
+	}
 	var done *segmentOutcome
 	made, err := r.fill(func(m *fsm.Machine) (_ *cluster.Restored, err error) {
 		if err = b.InstallState(m); err == nil {
-			done, err = r.eachSegment(ctx, b, nil, func(_ context.Context, f *segment.File, content []byte) error {
+			done, err = r.eachSegment(ctx, b, has, func(_ context.Context, f *segment.File, content []byte) error {
 				return m.SegmentFiles().Receive(f, bytes.NewReader(content))
 			})
 		}
@@ -199,6 +217,17 @@ func (r *restoring) restoreToDisk(ctx context.Context, b *fsm.BackupReader) erro
 	return err
 }
 
+// listArchive returns what tells the segments that a drill can read from the archive, or nil without one. The archive's
+// cluster may have purged or dropped others since the backup.
+func (r *restoring) listArchive(ctx context.Context) (has func(context.Context, *segment.File) (bool, error), err error) {
+	if r.archive == nil {
+		return nil, nil
+	}
+	sizes := map[string]int64{}
+	err = r.archive.Files(ctx, "", func(name string, bytes int64) { sizes[name] = bytes })
+	return func(_ context.Context, f *segment.File) (bool, error) { return sizes[f.Name()] == f.Bytes, nil }, err
+}
+
 // restoreWithArchive lets go of the data directory before it copies the first segment.
 func (r *restoring) restoreWithArchive(ctx context.Context, b *fsm.BackupReader) error {
 	var later []string
@@ -207,12 +236,17 @@ func (r *restoring) restoreWithArchive(ctx context.Context, b *fsm.BackupReader)
 			made, err = r.newCluster(m)
 		}
 		if err == nil {
-			later, err = cluster.AdoptArchive(ctx, r.archive, m, made, b.Segments, r.SetAside)
+			later, err = cluster.AdoptArchive(ctx, r.archive, m, made, b.Segments, cluster.Adoption{
+				SetAside: r.SetAside, TakeOver: r.TakeOver, Asking: func() { r.sayAsking(made) },
+			})
 		}
 		return made, err
 	})
 	if errors.As(err, new(*cluster.LaterSegmentsError)) {
-		return fmt.Errorf("%w. If the old cluster is gone, add --set-aside; otherwise give --archive a new location", err)
+		return fmt.Errorf("%w. If the old cluster is gone, add --set-aside. For a copy beside it, add --drill, or give --archive a new location", err)
+	}
+	if errors.As(err, new(*cluster.RunningError)) {
+		return fmt.Errorf("%w. For a copy beside it, add --drill. To replace it, stop all its nodes, and run this command again", err)
 	}
 	if err == nil {
 		err = r.report(made)
@@ -233,6 +267,9 @@ func (r *restoring) restoreWithArchive(ctx context.Context, b *fsm.BackupReader)
 func (r *restoring) copySegmentsOnly(ctx context.Context, b *fsm.BackupReader) error {
 	if err := b.CheckState(); err != nil {
 		return fmt.Errorf("%s is not a complete backup: %w", r.name, err)
+	}
+	if err := cluster.MayFillArchive(ctx, r.archive, &b.BackupInfo); err != nil {
+		return fmt.Errorf("%w. To get at single files, give --archive an empty directory", err)
 	}
 	listed := segment.Names(b.Segments)
 	for _, name := range r.Segment {
@@ -267,7 +304,9 @@ func (r *restoring) warn(done *segmentOutcome) {
 }
 
 func (r *restoring) newCluster(m *fsm.Machine) (*cluster.Restored, error) {
-	return cluster.RestoreState(cluster.Config{Name: r.NodeID, DataDir: r.DataDir, Logger: r.log}, m, fates[r.InDoubt])
+	m.View(func(v *fsm.View) { r.hasSecrets, r.hasSigner = vault.Of(v) != nil, vault.SignerOf(v) != nil })
+	return cluster.RestoreState(cluster.Config{Name: r.NodeID, DataDir: r.DataDir, Logger: r.log}, m,
+		cluster.RestoreOptions{InDoubt: fates[r.InDoubt], Drill: r.Drill, DiscardSecrets: r.DiscardSecrets})
 }
 
 // fill fills the data directory, or leaves it as empty as it was.
@@ -324,17 +363,4 @@ func (c *restoreCmd) names() ([]string, error) {
 		names = append(names, e.Name())
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return name == node.LockFile }), nil
-}
-
-func (r *restoring) report(made *cluster.Restored) error {
-	if r.shown.Done(); r.name != r.File {
-		fmt.Fprintf(r.out, "Restored %s.\n", r.name)
-	}
-	_, err := fmt.Fprintf(r.out, "%s is %s of the new cluster %s, with what %s had at index %d.\nStart it, then start the other nodes with empty data directories.\n",
-		r.DataDir, r.NodeID, made.Cluster, made.From, made.Index)
-	if err == nil && !made.DoubtUntil.IsZero() {
-		_, err = fmt.Fprintf(r.out, "The old nodes' leases are in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
-			made.DoubtUntil.UTC().Format(time.RFC3339))
-	}
-	return err
 }

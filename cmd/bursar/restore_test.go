@@ -67,9 +67,9 @@ func newBackedUp(t *testing.T) *backedUp {
 	job := archive.Job{Timeout: time.Hour, Log: quiet, Report: func(context.Context, client.BackupReport) error { return nil }}
 	job.Store, _ = archive.Open(b.store, archive.S3Options{})
 	job.Recipients, _ = archive.Recipients([]string{public})
-	job.Take = func(ctx context.Context, w io.Writer) ([]segment.File, error) {
+	job.Take = func(ctx context.Context, w io.Writer) (fsm.BackupInfo, error) {
 		_, err := m.WriteBackupState(ctx, w)
-		return b.files, err
+		return fsm.BackupInfo{Origin: fsm.BackupOrigin{Cluster: "old"}, Segments: b.files}, err
 	}
 	job.Segment = func(_ context.Context, _ string, through uint64) (io.ReadCloser, error) {
 		return os.Open(filepath.Join(b.archive, b.files[through-1].Name()))
@@ -160,7 +160,7 @@ func TestARestoreAdoptsTheOldArchiveAndKeepsItsLaterSegments(t *testing.T) {
 	if _, err := b.restore(c, nil); err == nil || !strings.Contains(err.Error(), "--set-aside") {
 		t.Fatalf("an archive with later segments: %v", err)
 	}
-	c.SetAside = true
+	c.SetAside, c.TakeOver = true, "old" // package cluster tests the wait for a silent cluster, in virtual time
 	out, err := b.restore(c, nil)
 	b.ok(err)
 	later := filepath.Join(b.archive, b.files[3].Name())
@@ -187,5 +187,26 @@ func TestADamagedSharedFileIsNamedAndCostsOnlyItsSegment(t *testing.T) {
 	out, err := b.restore(restoreCmd{File: b.store, DataDir: data, AllowMissing: true}, nil)
 	if n := b.soundIn(data + "/state/segments"); err != nil || n != 2 || !strings.Contains(out, b.files[0].Name()) {
 		t.Errorf("%d segments are restored: %v\n%s", n, err, out)
+	}
+}
+
+func TestSegmentsAreNotCopiedIntoAnotherClustersArchive(t *testing.T) {
+	b, to := newBackedUp(t), t.TempDir()
+	b.ok(os.WriteFile(to+"/bursar-archive.txt", []byte("\ncluster: other\n"), 0o600))
+	if _, err := b.restore(restoreCmd{File: b.file, Archive: "file://" + to, SegmentsOnly: true}, nil); err == nil || b.soundIn(to) != 0 {
+		t.Errorf("%d segments are copied: %v", b.soundIn(to), err)
+	}
+}
+
+func TestADrillTakesFromTheBackupWhatTheArchiveHasLost(t *testing.T) {
+	b := newBackedUp(t)
+	b.ok(os.Remove(filepath.Join(b.archive, b.files[1].Name())))
+	for _, backup := range []string{b.file, b.store} {
+		data := t.TempDir()
+		out, err := b.restore(restoreCmd{File: backup, DataDir: data, Archive: "file://" + b.archive, Drill: true}, nil)
+		local, _ := filepath.Glob(data + "/state/segments/*/*.parquet")
+		if err != nil || len(local) != 1 || !strings.HasSuffix(local[0], b.files[1].Name()) || b.soundIn(b.archive) != 2 {
+			t.Errorf("%s: the node has %v, and the archive %d segments: %v\n%s", backup, local, b.soundIn(b.archive), err, out)
+		}
 	}
 }

@@ -241,6 +241,14 @@ groups:
           summary: "The copies of the ledger's segments were not all checked in the last 36 hours, or that is unknown."
           runbook_url: docs/runbook.md#bursarsegmentsunchecked
 
+      - alert: BursarScrubStuck
+        expr: bursar_scrub_pending_seconds > 2 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has had erased or purged data on its disk for over two hours."
+          runbook_url: docs/runbook.md#bursarscrubstuck
+
       - alert: BursarBackupMissing
         expr: time() - max by (namespace, job) (bursar_backup_last_success_timestamp_seconds) > 25 * 3600
         for: 1h

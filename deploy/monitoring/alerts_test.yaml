@@ -322,3 +322,14 @@ tests:
       - eval_time: 12m
         expr: *firing
         exp_samples: [{labels: '{alertname="BursarBackupFailing"}', value: 1}]
+
+  - name: one node's scrub is slow, and another's is stuck
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x20}
+      - {series: 'bursar_scrub_pending_seconds{job="bursar", instance="a"}', values: 0+60x20}
+      - {series: 'bursar_scrub_pending_seconds{job="bursar", instance="b"}', values: 7200+60x20}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarScrubStuck"}', value: 1}]

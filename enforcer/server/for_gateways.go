@@ -169,6 +169,9 @@ func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 			ID: k.ID, Type: k.Type, URL: k.URL, Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
 		}})
 	}
+	if out.Drill = v.IsDrill(); out.Drill {
+		out.Sinks = nil
+	}
 	addServices(&out, s, account)
 	if k := vault.Of(v); k != nil {
 		settings, _ := v.Settings()

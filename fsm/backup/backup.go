@@ -86,7 +86,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 		x := &s.status
 		if x.Error = r.Error; r.Error == "" {
 			x.SucceededAt, x.Location, x.Bytes, x.AlertedAt = v.Now(), r.Location, r.Bytes, 0
-			t.Audit("backup.store", "", "backup", nil, document(r))
+			t.Audit(fsm.ActionBackupStore, "", "backup", nil, document(r))
 		} else {
 			x.FailedAt = v.Now()
 			x.Failures++

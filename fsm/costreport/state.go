@@ -186,3 +186,11 @@ func Runs(m *fsm.Machine, n Name) ([]Run, error) {
 	slices.Reverse(runs)
 	return runs, err
 }
+
+// Secrets implements fsm.SecretHolder.
+func (s *State) Secrets(visit func(fsm.StoredSecret)) {
+	for n, r := range s.reports {
+		name := fsm.SecretName{Account: n.Account, Kind: "cost report", ID: n.ID, Part: "admin key"}
+		visit(fsm.StoredSecret{SecretName: name, Sealed: &r.Settings.Sealed, Key: n.row(), Row: r})
+	}
+}

@@ -163,3 +163,26 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 		fsm.EachRow(r, rowExposed, func(_ string, x *exposed) { s.exposed[place{x.Account, x.Key}] = x }),
 	)
 }
+
+// Secrets implements fsm.SecretHolder.
+func (s *State) Secrets(visit func(fsm.StoredSecret)) {
+	of := func(at place, kind, key string, row any, credential, headers *[]byte, names []string) {
+		name := fsm.SecretName{Account: at.account, Kind: kind, ID: at.id, Part: "headers"}
+		visit(fsm.StoredSecret{SecretName: name, Sealed: headers, Blank: len(names) == 0, Key: at.row(key), Row: row})
+		if name.Part = "credential"; credential != nil {
+			visit(fsm.StoredSecret{SecretName: name, Sealed: credential, Key: at.row(key), Row: row})
+		}
+	}
+	for at, p := range s.providers {
+		of(at, "provider", rowProvider, p, &p.Sealed, &p.SealedHeaders, p.Headers)
+	}
+	for at, k := range s.sinks {
+		of(at, "sink", rowSink, k, nil, &k.Sealed, k.Headers)
+	}
+	for at, m := range s.mcpServers {
+		of(at, "MCP server", rowMCPServer, m, &m.Sealed, &m.SealedHeaders, m.Headers)
+	}
+	for at, g := range s.guardrails {
+		of(at, "guardrail", rowGuardrail, g, &g.Sealed, &g.SealedHeaders, g.Headers)
+	}
+}

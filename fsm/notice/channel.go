@@ -71,3 +71,24 @@ func (c *Channel) document() any {
 	}
 	return doc
 }
+
+// Secrets implements fsm.SecretHolder.
+func (s *State) Secrets(visit func(fsm.StoredSecret)) {
+	for _, lines := range s.accounts {
+		for _, l := range lines {
+			c := l.channel
+			field := func(part string, sealed *[]byte) {
+				name := fsm.SecretName{Account: c.Account, Kind: "channel", ID: c.ID, Part: part}
+				visit(fsm.StoredSecret{SecretName: name, Sealed: sealed, Key: channelRow(c.Account, c.ID), Row: c})
+			}
+			field("URL", &c.Sealed)
+			for i := range c.Secrets {
+				part := "signing secret"
+				if i > 0 { // a rotation has replaced it
+					part = ""
+				}
+				field(part, &c.Secrets[i].Sealed)
+			}
+		}
+	}
+}

@@ -56,3 +56,21 @@ func (s *State) identify(old, p *Person) {
 
 // willEnd notes when a session ends.
 func (s *State) willEnd(x *Session) { heap.Push(&s.endings, ending{x.ExpiresAt, x.Digest}) }
+
+// Secrets implements fsm.SecretHolder.
+func (s *State) Secrets(visit func(fsm.StoredSecret)) {
+	for _, p := range s.providers {
+		name := fsm.SecretName{Account: p.Account, Kind: "identity provider", ID: p.ID, Part: "client secret"}
+		visit(fsm.StoredSecret{SecretName: name, Sealed: &p.Sealed, Key: rowProvider + p.Account + "\x00" + p.ID, Row: p})
+	}
+	for _, p := range s.persons {
+		if p.TOTP == nil {
+			continue
+		}
+		name := fsm.SecretName{Kind: "person", ID: p.Email}
+		if p.TOTP.Confirmed {
+			name.Part = "2FA app"
+		}
+		visit(fsm.StoredSecret{SecretName: name, Sealed: &p.TOTP.Sealed, Key: rowPerson + p.ID, Row: p})
+	}
+}

@@ -24,8 +24,8 @@ type Keyset struct {
 	Cluster string `msgpack:"c,omitempty"`
 }
 
-// Signer is the key with which the cluster signs checkpoints. It never changes, so that a tenant with the
-// public part can verify every checkpoint there ever was.
+// Signer is the key with which the cluster signs checkpoints. Only the loss of the master key changes it, so a tenant
+// with the public part can verify every checkpoint there ever was.
 type Signer struct {
 	Verifier string `msgpack:"p"` // the public part, as golang.org/x/mod/sumdb/note writes it
 	Sealed   []byte `msgpack:"s"` // the private part
@@ -127,6 +127,16 @@ func (s *State) putSigner(x *Signer) (fsm.Plan, *fsm.Error) {
 		t.Put(rowSigner, x)
 		t.Audit("signer.put", "", "signer", nil, map[string]string{"verifier": x.Verifier})
 	}}, nil
+}
+
+// DiscardKeys implements fsm.KeyHolder. The next secret makes another keyset, and the next checkpoint another signer.
+func (s *State) DiscardKeys(t *fsm.Txn) {
+	if s.signer != nil {
+		t.Audit("signer.delete", "", "signer", map[string]string{"verifier": s.signer.Verifier}, nil)
+	}
+	s.keyset, s.signer = nil, nil
+	t.Delete(rowKeyset)
+	t.Delete(rowSigner)
 }
 
 func corrupt(message string) *fsm.Error {

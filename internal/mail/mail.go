@@ -36,6 +36,8 @@ type Sender struct {
 	server server
 	from   string
 
+	withheld func() error // see Unless; nil: never
+
 	mu    sync.Mutex
 	print io.Writer // in place of a server; nil: there is a server
 }
@@ -65,13 +67,31 @@ func New(smtpURL, from string) (*Sender, error) {
 // Printer returns a sender that prints mails for the person at the terminal.
 func Printer(w io.Writer) *Sender { return &Sender{print: w} }
 
+// Unless returns a sender that sends nothing while withheld returns an error. A printer sends nothing anyway.
+func (s *Sender) Unless(withheld func() error) *Sender {
+	if s == nil || s.print != nil {
+		return s
+	}
+	return &Sender{server: s.server, from: s.from, withheld: withheld}
+}
+
+func (s *Sender) whyWithheld() error {
+	if s.withheld == nil {
+		return nil
+	}
+	return s.withheld()
+}
+
 // Delivers reports whether a mail reaches its address. If not, the caller has to hand over what it says.
-func (s *Sender) Delivers() bool { return s != nil && s.print == nil }
+func (s *Sender) Delivers() bool { return s != nil && s.print == nil && s.whyWithheld() == nil }
 
 // Send returns once the mail server has taken the mail, or refused it. Errors: ErrNoServer.
 func (s *Sender) Send(ctx context.Context, m Message) error {
 	if s == nil {
 		return ErrNoServer
+	}
+	if err := s.whyWithheld(); err != nil {
+		return err
 	}
 	if len(m.To) > maxAddressBytes || len(m.Text) > maxTextBytes {
 		return fmt.Errorf("the mail is too large: the address may have %d bytes, the text %d", maxAddressBytes, maxTextBytes)

@@ -23,6 +23,8 @@ const MasterKeyBytes = 32
 var (
 	ErrMasterKey = errors.New("the master key is not the one that the secrets were encrypted with")
 	ErrSecret    = errors.New("the secret cannot be decrypted: it is damaged, or was made for another place")
+	// ErrDiscarded stands for a secret that was given up with its master key.
+	ErrDiscarded = errors.New("its secret was discarded when the cluster was restored, and must be entered again")
 )
 
 // MasterKey wraps keysets. Its file may have two keys while the master key is being changed: keysets are

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 // The codes of problems, as in the API's documentation. codeInternal is not in it, because it is
@@ -202,6 +203,8 @@ func ProblemOf(err error) *Problem {
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%s cannot be read: this node cannot get segment %s; its log says why", lost.File.Content(), lost.File.Name())
 	case errors.As(err, new(*report.EngineError)):
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "this query needs ClickHouse, which has not answered it; the node's log says why")
+	case errors.Is(err, vault.ErrDiscarded):
+		p = Conflict("this needs a stored secret that was discarded when the cluster was restored: an administrator must enter it again")
 	case errors.Is(err, ErrNotAllSaid): // only reads return it
 		p = NewProblem(http.StatusServiceUnavailable, CodeUnavailable, "%v", ErrNotAllSaid)
 	case errors.Is(err, enforcer.ErrUnknownOutcome):

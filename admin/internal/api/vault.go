@@ -71,6 +71,9 @@ func (v *Vault) Open(secret []byte, account, field string) (string, error) {
 	if len(secret) == 0 {
 		return "", nil
 	}
+	if fsm.IsDiscarded(secret) {
+		return "", vault.ErrDiscarded
+	}
 	k, _, err := v.open()
 	if err != nil {
 		return "", err

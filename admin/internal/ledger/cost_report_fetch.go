@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/bill"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 // Bounds of reading one cost report.
@@ -54,6 +55,9 @@ var costAPIs = map[string]costAPI{
 // nothing of a response or of the operator's network.
 func (c CostReports) addReport(ctx context.Context, s *costreport.Settings, sheet *bill.Sheet) error {
 	key, err := c.Vault.Open(s.Sealed, s.Account, costreport.KeyField(s.ID))
+	if errors.Is(err, vault.ErrDiscarded) {
+		return err
+	}
 	if err != nil {
 		c.Log.Warn("an admin key cannot be decrypted", "account", s.Account, "cost_report", s.ID, "error", err)
 		return errors.New("the leader cannot decrypt the admin key: check its --master-key-file")

@@ -81,7 +81,7 @@ func (h *Handlers) retention(account string) (*api.Response[client.Retention], e
 		return nil, err
 	}
 	r := client.Retention{
-		RequireExport: s.RequireExport, LastSeq: s.Last, ExportedThrough: s.Exported, DroppedThrough: s.Dropped,
+		RequireExport: s.RequireExport, Paused: s.Paused, LastSeq: s.Last, ExportedThrough: s.Exported, DroppedThrough: s.Dropped,
 		DiskBytes: client.DiskBytes{Lines: disk.Lines, Index: disk.Index, Events: disk.Events, Sums: disk.Sums, Total: disk.Lines + disk.Index + disk.Events + disk.Sums},
 	}
 	if s.Days != 0 {

@@ -86,6 +86,9 @@ func (h *Handlers) backup(ctx context.Context, write func(context.Context, io.Wr
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
+	if h.Machine().IsDrill() { // it would pass for the newest backup of the cluster that it copies
+		return nil, api.Conflict("this cluster is a drill, and is not backed up")
+	}
 	select {
 	case h.backups <- struct{}{}:
 	default:

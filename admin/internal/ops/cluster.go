@@ -117,11 +117,24 @@ func (h *Handlers) readCluster() (*api.Response[client.Cluster], error) {
 	if err := h.addInDoubt(members); err != nil {
 		return nil, err
 	}
-	return &api.Response[client.Cluster]{Index: index, Body: client.Cluster{
+	out := &api.Response[client.Cluster]{Index: index, Body: client.Cluster{
 		ID: s.ClusterID, Node: s.Name, Leader: api.OrNull(s.Leader), State: s.State,
 		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members, Version: int(s.Version),
 		Segments: segmentCopies(s.Segments.Copies),
-	}}, nil
+	}}
+	h.Machine().View(func(v *fsm.View) { addRestore(&out.Body, v) })
+	return out, nil
+}
+
+// maxLeftByRestore bounds each list of what a restore has left to do.
+const maxLeftByRestore = 1000
+
+func addRestore(c *client.Cluster, v *fsm.View) {
+	paused, secrets := v.PausedRetentions(), v.DiscardedSecrets()
+	c.Drill, c.PausedRetentions = v.IsDrill(), paused[:min(len(paused), maxLeftByRestore)]
+	for _, name := range secrets[:min(len(secrets), maxLeftByRestore)] {
+		c.DiscardedSecrets = append(c.DiscardedSecrets, name.String())
+	}
 }
 
 func segmentCopies(c *cluster.CopyStatus) *client.SegmentCopies {

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -81,6 +82,26 @@ func TestAResetLeavesTheSecondFactorOn(t *testing.T) {
 	if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", nextPassword, "")); r.JSON["code"] != api.CodeSecondFactor {
 		t.Errorf("%d %s", r.Status, r.Body)
 	}
+}
+
+func TestWithADiscardedAppOnlyARecoveryCodeCompletesASignIn(t *testing.T) {
+	f := admintest.NewFront(t)
+	ada := f.Join("ada@acme.test")
+	code, err := totp.GenerateCode(ada.Must(0, "POST", "/v1/me/totp", "").JSON["secret"].(string), time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	recovery := ada.Must(0, "POST", "/v1/me/totp/confirm", fmt.Sprintf(`{"code":%q}`, code)).JSON["recovery_codes"].([]any)[0].(string)
+	f.Apply(fsm.Restore{ClusterID: "second", Node: "n9"})
+	f.Apply(fsm.GuardRestore{From: "first", DiscardSecrets: true})
+	// What anybody can compute, if a missing seed counts as an empty one.
+	ofNoSeed, _ := totp.GenerateCode("", time.Now())
+	for shown, want := range map[string]string{"": api.CodeSecondFactor, code: "was discarded", ofNoSeed: "was discarded", "aaaa-bbbb-cccc-dddd": `"status":401`} {
+		if r := f.NewBrowser().Do(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, shown)); r.Status < 400 || !strings.Contains(string(r.Body), want) {
+			t.Errorf("with the code %q: %d %s, want %s", shown, r.Status, r.Body, want)
+		}
+	}
+	f.NewBrowser().Must(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, recovery))
 }
 
 func TestAResetLocksOutAPasskeyFromBefore(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"crypto/subtle"
 	"encoding/base32"
 	"encoding/hex"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 func (h *Handlers) totpRoutes() {
@@ -129,6 +131,8 @@ func (h *Handlers) guessCode(ctx context.Context, p *people.Person, code string,
 	return err
 }
 
+var errAppDiscarded = api.Conflict("your authenticator app's secret was discarded when the cluster was restored: use a recovery code, or ask an operator to reset your sign-in")
+
 // proveCode adds to a proof what a code shows, if the person has turned codes on.
 func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof) error {
 	if !p.HasSecondFactor() {
@@ -138,10 +142,13 @@ func (h *Handlers) proveCode(p *people.Person, code string, proof *people.Proof)
 		return errSecondFactor
 	}
 	step, err := h.stepOf(p, code)
-	if err != nil {
+	switch {
+	case errors.Is(err, vault.ErrDiscarded) && len(strings.ReplaceAll(code, " ", "")) == otp.DigitsSix.Length():
+		return errAppDiscarded
+	case errors.Is(err, vault.ErrDiscarded): // recovery codes are digests, and need no key
+	case err != nil:
 		return err
-	}
-	if step != 0 {
+	case step != 0:
 		proof.Step, proof.Factors = step, append(proof.Factors, people.FactorTOTP)
 		return nil
 	}

@@ -92,7 +92,8 @@ func (j *Job) distrust(f *sharedFile, fault error) {
 func (j *Job) readChecksums(ctx context.Context, byName map[string]*sharedFile, wanted int) error {
 	var records []string
 	err := j.Store.Files(ctx, namePrefix, func(name string, _ int64) {
-		if strings.HasPrefix(name, namePrefix) && strings.HasSuffix(name, checksumsSuffix) {
+		stem, isRecord := strings.CutSuffix(name, checksumsSuffix)
+		if _, isBackup := timeOf(stem + ".age"); isRecord && isBackup {
 			records = append(records, name)
 		}
 	})

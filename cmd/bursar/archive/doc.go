@@ -9,7 +9,8 @@
 // Invariants:
 //   - A backup appears under its name only once it is whole. Only a shared file is ever written twice, to repair it.
 //   - Old backups are deleted only after a new one is listed with the size that was written.
-//   - Nothing is deleted but what has the name of a backup, of its list, of its checksums or of a segment in that list.
+//   - Nothing is deleted but what has the name of a backup, of its list, checksums or mark, or of a segment in that list.
+//   - No backup of another cluster is deleted, unless the operator has named that cluster.
 //
 // Files:
 //
@@ -21,5 +22,6 @@
 //	key.go        keys, encryption and decryption
 //	segments.go   the ledger's segments, which the backups of a store share
 //	checksums.go  finding damage of those shared files
+//	owner.go      which cluster a backup belongs to
 //	job.go        one backup, retention, and the schedule
 package archive

@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -32,8 +33,10 @@ type Job struct {
 	Timeout    time.Duration // of one backup
 	// RereadPercent is the share of the stored segments whose content each backup checks; see minRereadBytes.
 	RereadPercent int
-	// Take writes a backup without the segments that it returns, and fails unless it is whole.
-	Take func(ctx context.Context, w io.Writer) ([]segment.File, error)
+	// TakeOver names other clusters, or Unmarked, whose backups count towards Keep like the cluster's own.
+	TakeOver []string
+	// Take writes a backup without the segments that it lists, and fails unless it is whole.
+	Take func(ctx context.Context, w io.Writer) (fsm.BackupInfo, error)
 	// Segment returns the file of an account's segment that ends with a line. Its error may wrap segment.ErrLost.
 	Segment func(ctx context.Context, account string, through uint64) (io.ReadCloser, error)
 	// Report tells the cluster the outcome.
@@ -63,7 +66,7 @@ func (j *Job) Once(ctx context.Context) (Backup, error) {
 		j.Log.Error("the backup lacks segments: recover them or write them off", "err", lack)
 		j.report(ctx, client.BackupReport{Location: b.Location}, lack) // raises the alert until somebody has decided
 	}
-	if err = j.prune(work, older, b.missing); err != nil && ctx.Err() == nil {
+	if err = j.prune(work, b, older); err != nil && ctx.Err() == nil {
 		j.report(ctx, client.BackupReport{Location: j.Store.Location("")}, err) // or the store fills up unnoticed
 	}
 	return b, err
@@ -73,17 +76,20 @@ func (j *Job) Once(ctx context.Context) (Backup, error) {
 // is dated later is of another job, which may be pruning too, or of a wrong clock, and must push no good one out.
 func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	name := newName(time.Now())
+	var info fsm.BackupInfo
 	var missing []segment.File
 	written, err := putSummed(ctx, j.Store, name, func(w io.Writer) error {
 		sealed, err := age.Encrypt(w, j.Recipients...)
 		if err != nil {
 			return err
 		}
-		segments, err := j.Take(ctx, sealed)
-		if err != nil {
+		if info, err = j.Take(ctx, sealed); err != nil {
 			return err
 		}
-		missing, err = j.storeSegments(ctx, name, segments)
+		if err := j.claim(ctx, name, &info.Origin); err != nil {
+			return err
+		}
+		missing, err = j.storeSegments(ctx, name, info.Segments)
 		return errors.Join(err, sealed.Close())
 	})
 	if err != nil {
@@ -97,15 +103,17 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	if i < 0 && !j.isLost(ctx, name) { // some stores list a new object only after a while
 		j.Log.Warn("the backup is stored but not listed yet, so no older one is deleted", "location", j.Store.Location(name))
 		at, _ := timeOf(name)
-		return Backup{Name: name, Location: j.Store.Location(name), TakenAt: at, Bytes: written.bytes}.lacking(missing), nil, nil
+		return Backup{Name: name, Location: j.Store.Location(name), TakenAt: at, Bytes: written.bytes, Cluster: info.Origin.Cluster}.lacking(missing), nil, nil
 	}
 	if i < 0 || all[i].Bytes != written.bytes {
 		// Left there, it would count as a good one for retention and for a restore.
-		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.bytes), j.Store.Delete(ctx, name))
+		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.bytes),
+			j.Store.Delete(ctx, name), j.Store.Delete(ctx, markOf(name, info.Origin.Cluster)))
 	}
 	if all[0].isAhead() {
 		j.Log.Warn("a backup is dated in the future, so retention keeps it: correct the clock, or delete the backup", "location", all[0].Location)
 	}
+	all[i].Cluster = info.Origin.Cluster // its mark may not be listed yet
 	return all[i].lacking(missing), all[i+1:], nil
 }
 
@@ -120,17 +128,18 @@ func (j *Job) isLost(ctx context.Context, name string) bool {
 
 // prune never sees the new backup, so that one stays whatever the clock has named it. older is nil if the
 // store's list is behind, and then nothing tells which segments are still needed.
-func (j *Job) prune(ctx context.Context, older []Backup, missing []segment.File) error {
+func (j *Job) prune(ctx context.Context, stored Backup, older []Backup) error {
 	if j.Keep == 0 || older == nil {
 		return nil
 	}
+	older = j.ownOf(stored.Cluster, older)
 	surplus := older[min(j.Keep-1, len(older)):]
 	for _, b := range surplus {
 		if err := j.Store.Delete(ctx, b.Name); err != nil {
 			return fmt.Errorf("the backup is stored, but an old one cannot be deleted: %w", err)
 		}
 	}
-	if err := j.pruneSegments(ctx, surplus, missing); err != nil {
+	if err := j.pruneSegments(ctx, stored, surplus); err != nil {
 		return fmt.Errorf("the backup is stored, but the segments of an old one cannot be deleted: %w", err)
 	}
 	return nil

@@ -17,8 +17,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
+
+const ownCluster = "clu_own"
 
 // rig is a job that backs up content, and then fails with failure.
 type rig struct {
@@ -26,17 +29,18 @@ type rig struct {
 	t        *testing.T
 	keyFile  string
 	content  []byte
+	origin   fsm.BackupOrigin
 	segments []segment.File
 	failure  error
 	reports  []client.BackupReport
 }
 
 func newRig(t *testing.T, s Store) *rig {
-	r := &rig{t: t, keyFile: filepath.Join(t.TempDir(), "key"), content: []byte("ada@acme.test")}
+	r := &rig{t: t, keyFile: filepath.Join(t.TempDir(), "key"), content: []byte("ada@acme.test"), origin: fsm.BackupOrigin{Cluster: ownCluster}}
 	r.Job = Job{Store: s, Recipients: must(Recipients([]string{must(NewKey(r.keyFile))})), Keep: 2, Timeout: time.Hour, Log: slog.New(slog.DiscardHandler),
-		Take: func(_ context.Context, w io.Writer) ([]segment.File, error) {
+		Take: func(_ context.Context, w io.Writer) (fsm.BackupInfo, error) {
 			_, err := w.Write(r.content)
-			return r.segments, errors.Join(err, r.failure)
+			return fsm.BackupInfo{Origin: r.origin, Segments: r.segments}, errors.Join(err, r.failure)
 		},
 		Report: func(_ context.Context, x client.BackupReport) error { r.reports = append(r.reports, x); return nil },
 	}
@@ -58,8 +62,21 @@ func (r *rig) put(name string) string {
 	return name
 }
 
+// putBackup stores a backup of the rig's cluster with its mark.
+func (r *rig) putBackup(age time.Duration) string {
+	name := newName(time.Now().Add(-age))
+	r.put(markOf(name, ownCluster))
+	return r.put(name)
+}
+
+// wantFiles expects a mark beside each backup.
 func (r *rig) wantFiles(want ...string) {
 	r.t.Helper()
+	for _, name := range want {
+		if _, isBackup := timeOf(name); isBackup {
+			want = append(want, markOf(name, ownCluster))
+		}
+	}
 	var got []string
 	err := r.Store.Files(r.t.Context(), "", func(name string, _ int64) { got = append(got, name) })
 	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(got))); err != nil || diff != "" {
@@ -71,7 +88,7 @@ func (r *rig) wantFiles(want ...string) {
 func (r *rig) exercise(o S3Options) {
 	t, ctx := r.t, r.t.Context()
 	foreign := r.put("bursar-notes.txt")
-	oldest, old := r.put(newName(time.Now().Add(-2*time.Hour))), r.put(newName(time.Now().Add(-time.Hour)))
+	oldest, old := r.putBackup(2*time.Hour), r.putBackup(time.Hour)
 
 	r.failure = errors.New("the node went away")
 	if _, err := r.Once(ctx); !errors.Is(err, r.failure) || len(r.reports) != 1 || r.reports[0].Error == "" {
@@ -105,8 +122,8 @@ func TestADirectoryKeepsTheNewestGoodBackups(t *testing.T) {
 
 func TestBackupsFromTheFutureNeitherPushOutNorPassForTheNewest(t *testing.T) {
 	r := newRig(t, dir(t.TempDir()))
-	r.put(newName(time.Now().Add(-2 * time.Hour)))
-	good, ahead := r.put(newName(time.Now().Add(-time.Hour))), r.put(newName(time.Now().Add(2*time.Hour)))
+	r.putBackup(2 * time.Hour)
+	good, ahead := r.putBackup(time.Hour), r.putBackup(-2*time.Hour)
 	r.wantFiles(good, ahead, must(r.Once(t.Context())).Name)
 	if _, name, err := Find(t.Context(), r.Store.Location(""), S3Options{}); err == nil || !strings.Contains(err.Error(), ahead) {
 		t.Errorf("the newest backup is %q: %v", name, err)
@@ -118,10 +135,10 @@ func TestTwoJobsAtOnceDoNotDeleteEachOthersBackups(t *testing.T) {
 		r := newRig(t, dir(t.TempDir()))
 		r.Keep = 1
 		other, later := r.Job, Backup{}
-		r.Take = func(ctx context.Context, _ io.Writer) ([]segment.File, error) {
+		r.Take = func(ctx context.Context, _ io.Writer) (fsm.BackupInfo, error) {
 			time.Sleep(time.Second)
 			later, _, _ = other.store(ctx)
-			return nil, nil
+			return fsm.BackupInfo{Origin: r.origin}, nil
 		}
 		b := must(r.Once(t.Context()))
 		r.wantFiles(b.Name, later.Name) // the other job may delete the first now
@@ -162,7 +179,7 @@ func TestABackupThatIsNotListedYetCountsUnlessItIsLost(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		store := dir(t.TempDir())
 		r := newRig(t, store)
-		old := r.put(newName(time.Now().Add(-time.Hour)))
+		old := r.putBackup(time.Hour)
 		r.Keep, r.Store = 1, lagging{store, old, forgets}
 		b, err := r.Once(t.Context())
 		if r.Store = store; (err != nil) != forgets {
@@ -185,7 +202,7 @@ func (l lossy) Put(ctx context.Context, name string, write func(io.Writer) error
 func TestABackupThatTheStoreCutsShortReplacesNothing(t *testing.T) {
 	r := newRig(t, lossy{dir(t.TempDir())})
 	r.Keep = 1
-	good := r.put(newName(time.Now().Add(-time.Hour)))
+	good := r.putBackup(time.Hour)
 	if _, err := r.Once(t.Context()); err == nil || r.reports[0].Error == "" {
 		t.Errorf("%v, reported as %+v", err, r.reports)
 	}
@@ -198,11 +215,11 @@ func TestTheScheduleContinuesFromTheStoreAndRetriesSoon(t *testing.T) {
 		r.put(newName(began.Add(-4 * time.Hour)))
 		r.put(newName(began.Add(100 * time.Hour))) // by a wrong clock
 		var at []time.Duration
-		r.Take = func(context.Context, io.Writer) ([]segment.File, error) {
+		r.Take = func(context.Context, io.Writer) (fsm.BackupInfo, error) {
 			if at = append(at, time.Since(began)); len(at) == 2 {
-				return nil, errors.New("no leader")
+				return fsm.BackupInfo{}, errors.New("no leader")
 			}
-			return nil, nil
+			return fsm.BackupInfo{Origin: r.origin}, nil
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Hour)
 		defer cancel()

@@ -116,32 +116,42 @@ func readList(ctx context.Context, s Store, list string) (names []string, err er
 	return names, err
 }
 
-// pruneSegments deletes the lists of backups that are gone, with the segments that no other list names. The list of a
-// backup that may still be under way stays. So does a copy of a missing segment under former keys, which may be the last.
-func (j *Job) pruneSegments(ctx context.Context, deleted []Backup, missing []segment.File) error {
-	files := map[string]bool{}
-	if err := j.Store.Files(ctx, namePrefix, func(name string, _ int64) { files[name] = true }); err != nil {
+// pruneSegments deletes the lists and marks of backups that are gone, with the segments that no other list names. Those of a
+// backup that may still be under way stay, and those of other clusters. So does a copy of a segment that the stored backup
+// lacks, under former keys, which may be the last.
+func (j *Job) pruneSegments(ctx context.Context, stored Backup, deleted []Backup) error {
+	files, owners := map[string]bool{}, map[string]string{} // owners has every backup with a list or a mark
+	err := j.Store.Files(ctx, namePrefix, func(name string, _ int64) {
+		files[name] = true
+		if backup, cluster, ok := parseMark(name); ok {
+			owners[backup] = cluster
+		} else if stem, ok := strings.CutSuffix(name, listSuffix); ok {
+			owners[stem+".age"] = cmp.Or(owners[stem+".age"], Unmarked)
+		}
+	})
+	if err != nil {
 		return err
 	}
 	var lists []string
 	needed, lost := map[string]bool{}, map[string]bool{}
-	for i := range missing {
-		lost[sharedName(&missing[i])] = true
+	for i := range stored.missing {
+		lost[sharedName(&stored.missing[i])] = true
 	}
-	for list := range files {
-		backup := strings.TrimSuffix(list, listSuffix) + ".age"
-		at, ours := timeOf(backup)
-		if !ours || !strings.HasSuffix(list, listSuffix) {
+	for backup, owner := range owners {
+		at, isBackup := timeOf(backup)
+		if !isBackup {
 			continue
 		}
-		names, err := readList(ctx, j.Store, list)
+		names, err := readList(ctx, j.Store, listOf(backup))
 		if err != nil {
 			return err
 		}
-		abandoned := time.Since(at) > j.Timeout+abandonedAfter
+		abandoned := time.Since(at) > j.Timeout+abandonedAfter && (owner == Unmarked || j.owns(stored.Cluster, owner))
 		gone := !files[backup] && (abandoned || slices.ContainsFunc(deleted, func(b Backup) bool { return b.Name == backup }))
-		if gone {
-			lists = append(lists, checksumsOf(backup), list)
+		for _, name := range []string{checksumsOf(backup), listOf(backup), markOf(backup, owner)} {
+			if gone && files[name] {
+				lists = append(lists, name)
+			}
 		}
 		for _, name := range names {
 			needed[name] = needed[name] || !gone || lost[path.Base(name)]

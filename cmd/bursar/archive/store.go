@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -56,6 +57,7 @@ type Backup struct {
 	Location string    `json:"location"`
 	TakenAt  time.Time `json:"taken_at"`
 	Bytes    int64     `json:"bytes"`
+	Cluster  string    `json:"cluster"` // whose it is, or Unmarked
 	// Missing names the segments that the cluster had lost. Only the job that has taken the backup knows them.
 	Missing []string `json:"missing_segments,omitempty"`
 
@@ -94,12 +96,17 @@ func timeOf(name string) (at time.Time, ok bool) {
 
 // List returns the backups in a store, the newest first.
 func List(ctx context.Context, s Store) ([]Backup, error) {
-	all := []Backup{}
+	all, owners := []Backup{}, map[string]string{}
 	err := s.Files(ctx, namePrefix, func(name string, bytes int64) {
 		if at, ok := timeOf(name); ok {
 			all = append(all, Backup{Name: name, Location: s.Location(name), TakenAt: at, Bytes: bytes})
+		} else if backup, cluster, ok := parseMark(name); ok {
+			owners[backup] = cluster
 		}
 	})
+	for i := range all {
+		all[i].Cluster = cmp.Or(owners[all[i].Name], Unmarked)
+	}
 	slices.SortFunc(all, func(a, b Backup) int { return strings.Compare(b.Name, a.Name) })
 	return all, err
 }
@@ -120,5 +127,5 @@ func Find(ctx context.Context, location string, s3 S3Options) (s Store, name str
 	if all[0].isAhead() {
 		return nil, "", fmt.Errorf("%s is dated ahead of this machine's clock, so it may not be the newest; name a file from `bursar backups list`", all[0].Location)
 	}
-	return s, all[0].Name, nil
+	return s, all[0].Name, checkSuccession(ctx, s, all)
 }

@@ -62,12 +62,17 @@ func plainNumbers(value any) any {
 	return value
 }
 
-// objectFor returns those fields of an API object that a Spec has too, and that are not empty.
+// objectFor returns those fields of an API object that a Spec has too, and that are not empty. A switch that the
+// Spec can leave out is not empty when it is off.
 func objectFor[Spec any](wire any) fileObject {
 	all := wireFields(wire)
 	out := fileObject{}
 	for field := range reflect.TypeFor[Spec]().Fields() {
-		if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" {
+		switch name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); {
+		case name == "":
+		case field.Type == reflect.TypeFor[*bool]() && all[name] != nil:
+			out[name] = all[name]
+		default:
 			out.set(name, all[name])
 		}
 	}
@@ -133,6 +138,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.allCapabilities[c.ID] = c
 	}
 	own := objectFor[accountSpec](account)
+	b.otherSettings(ctx, account, own)
 	entities, budgets := b.entities(ctx), b.budgets(ctx)
 	own.set("defaults", b.defaults(ctx))
 	own.set("policies", b.policies(ctx))
@@ -199,6 +205,33 @@ func (e *accountExport) noteDifferences(ctx context.Context, text io.Reader) err
 		}
 	}
 	return nil
+}
+
+// otherSettings names the account's own settings that the file lacks. A comparison cannot find them, because a setting that
+// a file leaves out stays as it is.
+func (b *specBuilder) otherSettings(ctx context.Context, account client.Account, own fileObject) {
+	values := fileObject{}
+	for name, value := range wireFields(account) {
+		values.set(name, value)
+	}
+	for field := range reflect.TypeFor[client.Account]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if isSet := values[name] != nil && field.Tag.Get("readOnly") == ""; isSet && own[name] == nil {
+			text, _ := json.Marshal(values[name]) // it was read from JSON
+			b.notApplied("the account's %s, which is %s", name, text)
+		}
+	}
+	kept, err := b.s.Retention(ctx, b.Account)
+	if b.fail(err); kept.Days != nil || kept.RequireExport {
+		text, _ := json.Marshal(map[string]any{"days": kept.Days, "require_export": kept.RequireExport})
+		b.notApplied("the ledger's retention, which is %s", text)
+	}
+	switch _, err := b.s.Directory(ctx, b.Account); {
+	case err == nil:
+		b.notApplied("the SCIM directory")
+	case !errors.Is(err, client.ErrNotFound):
+		b.fail(err)
+	}
 }
 
 // decimals returns those of a capability, which the file then defines.

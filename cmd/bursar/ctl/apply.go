@@ -123,6 +123,7 @@ type accountSpec struct {
 	EndUserHeader  *string      `yaml:"end_user_header" json:"-"` // the same
 	MemberHeader   *string      `yaml:"member_header" json:"-"`   // the same
 	Pseudonymize   *[]string    `yaml:"pseudonymize" json:"-"`    // the same
+	EmbedOrigins   *[]string    `yaml:"embed_origins" json:"-"`   // the same
 	Invoice        *invoiceSpec `yaml:"invoice" json:"-"`
 	Buyers         buyerSpecs   `yaml:"buyers" json:"-"`
 }
@@ -401,6 +402,7 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 	}
 	x := client.Account{
 		ID: a.ID, Name: a.Name, Timezone: a.Timezone, DetectSubjects: a.DetectSubjects, Pseudonymize: a.Pseudonymize, EndUserHeader: a.EndUserHeader, MemberHeader: a.MemberHeader,
+		EmbedOrigins: a.EmbedOrigins,
 	}
 	if x != (client.Account{ID: a.ID}) {
 		if err := putAccount(ctx, s, x); err != nil {

@@ -59,7 +59,7 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := tableOf(s, nodeColumns, row).list(cl.Members, nil); err != nil || cl.Version == 0 {
 			return err
 		}
-		fmt.Fprint(s.Out, troubleText(&cl), shortText(cl.Segments))
+		fmt.Fprint(s.Out, troubleText(&cl), shortText(cl.Segments), restoreText(&cl))
 		_, err = fmt.Fprintf(s.Out, "\nCluster version %d.%s\n", cl.Version, upgradeText(cl.Version, cl.Members))
 		return err
 	})
@@ -99,6 +99,20 @@ func shortText(s *client.SegmentCopies) string {
 		return ""
 	}
 	return fmt.Sprintf("\nLedger segments that are short of copies: %d of %d. Without any copy within reach: %d.\n", s.Short, s.Total, s.Unavailable)
+}
+
+// restoreText says that the cluster is a drill, and what a restore has left to do.
+func restoreText(c *client.Cluster) (s string) {
+	if c.Drill {
+		s += "\nThis cluster is a DRILL: it only reads the archive, and sends no backup, alert, mail or log.\n"
+	}
+	if len(c.DiscardedSecrets) > 0 {
+		s += "\nA restore has discarded these secrets. Enter them again:\n  " + strings.Join(mapped(c.DiscardedSecrets, visible), "\n  ") + "\n"
+	}
+	if len(c.PausedRetentions) > 0 {
+		s += "\nA restore has paused the retention of " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume it: bursar retention set.\n"
+	}
+	return s
 }
 
 // upgradeText says which nodes a rolling upgrade waits for, if one is under way.

@@ -39,6 +39,9 @@ var retentionColumns = []column[retentionRow]{
 }
 
 func showRetention(s *Conn, account string, r client.Retention, err error) error {
+	if r.Paused {
+		fmt.Fprintln(s.warnings, "A restore has paused this retention. Nothing is dropped until you run bursar retention set.")
+	}
 	return tableOf(s, retentionColumns, func(r client.Retention) retentionRow { return retentionRow{r, account} }).one(r, err)
 }
 

@@ -40,6 +40,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 	admin, cluster := connect(ctx, r.Check("token", ""), asked.url, o.Token)
 	if admin != nil {
 		defer admin.Close()
+		checkRestore(r, cluster)
 		checkMembers(r, cluster, nodes)
 	}
 	checkVersions(r.Check("versions", ""), cluster, nodes)
@@ -57,7 +58,9 @@ func Cluster(ctx context.Context, o Options) *Report {
 			checkProviders(ctx, r, admin, o.Accounts)
 			checkCustomerKeys(ctx, r, admin, o.Accounts)
 			checkPrices(ctx, r.Check("prices", ""), admin)
-			checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)
+			if !cluster.Drill {
+				checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)
+			}
 			return r
 		}
 		r.Check("quorum", "").Fail("the cluster does not confirm a read: "+err.Error(), "retry; the quorum may just have been lost")
@@ -89,6 +92,19 @@ func connect(ctx context.Context, c Check, url, token string) (*client.Admin, cl
 		c.unread(err)
 	}
 	return nil, client.Cluster{}
+}
+
+// checkRestore reports a drill, and what a restore has left to do.
+func checkRestore(r *Report, cluster client.Cluster) {
+	if cluster.Drill {
+		r.Check("drill", "").Warn("this cluster is a drill: it only reads the archive, and sends no backup, alert, mail or log", "send it no real traffic; for that, restore without --drill")
+	}
+	if left := cluster.DiscardedSecrets; len(left) > 0 {
+		r.Check("secrets", "").Fail(fmt.Sprintf("a restore has discarded %s, such as %s", count(len(left), "secret"), left[0]), "enter again those that `bursar cluster status` lists")
+	}
+	if paused := cluster.PausedRetentions; len(paused) > 0 {
+		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused it for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for those that `bursar cluster status` lists")
+	}
 }
 
 // checkMembers judges the quorum, and how many more nodes may fail.

@@ -32,6 +32,18 @@ func (n *nodeState) checkLedger(r *Report) {
 	}
 }
 
+// slowScrub is more than the scrub of a small state takes.
+const slowScrub = time.Minute
+
+// checkScrub reports erased or purged data that is still on the node's disk.
+func (n *nodeState) checkScrub(r *Report) {
+	seconds, _ := n.gauge("bursar_scrub_pending_seconds")
+	if age := time.Duration(seconds) * time.Second; age >= slowScrub {
+		r.Check("scrub", n.name()).Warn(fmt.Sprintf("data that was erased or purged %v ago is still on its disk", age),
+			"a large state takes a while; if the scrub is stuck, the node's log says why under \"deleted data is still\"")
+	}
+}
+
 // checkCopies reports whether the cluster has enough verified copies of its segments, by the worst that a node says.
 func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	var segments, short, unavailable float64

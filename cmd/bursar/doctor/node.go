@@ -170,6 +170,7 @@ func (n *nodeState) check(r *Report) bool {
 	}
 	n.checkMasterKey(r.Check("master-key", n.name()))
 	n.checkLedger(r)
+	n.checkScrub(r)
 	return true
 }
 

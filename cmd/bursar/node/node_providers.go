@@ -31,10 +31,7 @@ type ReplicatedProviders struct {
 // Refresh implements gateway.Refresher. A call must not go to another provider than the one that its
 // account has chosen, only because a credential cannot be read.
 func (r *ReplicatedProviders) Refresh(_ context.Context, account string) error {
-	if r.setup(account).partial {
-		return client.ErrUnavailable
-	}
-	return nil
+	return r.setup(account).refusal
 }
 
 // Providers implements gateway.Providers.
@@ -71,7 +68,7 @@ func (r *ReplicatedProviders) setup(account string) setup {
 		if s := stored.Of(v); s != r.state || s.Changes() != r.changes {
 			r.state, r.changes, r.accounts = s, s.Changes(), map[string]setup{}
 		}
-		if s, known := r.accounts[account]; !known || s.partial {
+		if s, known := r.accounts[account]; !known || s.refusal != nil {
 			sealed = new(server.GatewaySetup(v, account))
 		}
 	})

@@ -52,8 +52,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.catalog = newBuiltinPrices(n.Machine, !n.C.NoBuiltinPrices, n.log)
 	n.Vault = admin.NewVault(n.Machine, n.C.MasterKey)
+	n.C.Outside.Mail = n.C.Outside.Mail.Unless(n.whyNoMail)
 	if err := n.Vault.Check(); err != nil {
-		return fmt.Errorf("--master-key-file: %w", err)
+		return fmt.Errorf("--master-key-file: %w; if that key is permanently lost, see `bursar restore --discard-secrets` in the runbook", err)
 	}
 	if err := cluster.CheckOwner(n.C.DataDir, n.C.Name); err != nil {
 		return err

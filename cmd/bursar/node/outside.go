@@ -1,6 +1,10 @@
 package node
 
-import "github.com/bursar-dev/bursar/admin"
+import (
+	"errors"
+
+	"github.com/bursar-dev/bursar/admin"
+)
 
 // outside returns the configured Outside with the addresses of the node's open ports. --gateway-url takes
 // precedence over the node's own gateway.
@@ -15,4 +19,12 @@ func (n *Node) outside() admin.Outside {
 		o.Gateway = ownGateway{n}
 	}
 	return o
+}
+
+// whyNoMail keeps a drill from writing to people, whatever its command line says.
+func (n *Node) whyNoMail() error {
+	if n.Machine.IsDrill() {
+		return errors.New("this cluster is a drill, which sends no mail")
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -57,7 +59,7 @@ func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
 		t = last
 	} else if t.err != nil {
 		r.Log.Error("the cluster's providers cannot be read: calls are refused", "account", account, "error", t.err)
-		t.setup, t.err = r.told(account).setup, client.ErrUnavailable // calls under way keep theirs
+		t.setup, t.err = r.told(account).setup, cmp.Or(t.refusal, client.ErrUnavailable) // calls under way keep theirs
 	}
 	t.at = time.Now()
 	r.accounts.Store(account, t)
@@ -73,6 +75,9 @@ func (r *RemoteProviders) ask(ctx context.Context, account string) (setup, error
 	return openSetup(account, sealed, func(secret []byte, account, field string) (string, error) {
 		if len(secret) == 0 {
 			return "", nil
+		}
+		if fsm.IsDiscarded(secret) {
+			return "", vault.ErrDiscarded
 		}
 		k, err := keyset()
 		if err != nil {

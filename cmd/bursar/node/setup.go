@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 // setup has the providers and sinks that the cluster keeps for an account. Their secrets are decrypted,
@@ -18,11 +20,19 @@ type setup struct {
 	sinks      []gateway.Sink
 	mcpServers []gateway.MCPServer
 	guardrails []client.Guardrail
-	partial    bool // something could not be decrypted
+	drill      bool
+	refusal    error // of the account's calls, if something could not be decrypted
 }
 
 // openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it.
 func openSetup(account string, sealed client.GatewaySetup, open func(secret []byte, account, field string) (string, error)) (s setup, failed error) {
+	var discarded []string
+	fail := func(what string, err error) {
+		failed = errors.Join(failed, fmt.Errorf("%s: %w", what, err))
+		if errors.Is(err, vault.ErrDiscarded) {
+			discarded = append(discarded, what)
+		}
+	}
 	openHeaders := func(secret []byte, account, field string) (map[string]string, error) {
 		headers := map[string]string{}
 		text, err := open(secret, account, field)
@@ -38,7 +48,7 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 			headers, err = openHeaders(p.SealedHeaders, p.Account, stored.ProviderHeadersField(p.ID))
 		}
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("provider %s: %w", p.ID, err))
+			fail("provider "+p.ID, err)
 			continue
 		}
 		s.providers = append(s.providers, gateway.Provider{
@@ -52,7 +62,7 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 	for _, k := range sealed.Sinks {
 		headers, err := openHeaders(k.Sealed, account, stored.HeadersField(k.ID))
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("sink %s: %w", k.ID, err))
+			fail("sink "+k.ID, err)
 		} else if *k.Sample > 0 { // the gateway takes 0 for all
 			s.sinks = append(s.sinks, gateway.Sink{
 				ID: k.ID, Account: account, Type: k.Type, URL: k.URL, Headers: headers, Entity: *k.Entity, Sample: *k.Sample, Content: !*k.Privacy,
@@ -65,7 +75,7 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 			m.Headers, err = openHeaders(m.SealedHeaders, m.Account, stored.MCPHeadersField(m.ID))
 		}
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("MCP server %s: %w", m.ID, err))
+			fail("MCP server "+m.ID, err)
 			continue
 		}
 		s.mcpServers = append(s.mcpServers, gateway.MCPServer{MCPServer: m.MCPServer, Own: m.Account != "", SessionKey: m.SessionKey})
@@ -76,12 +86,19 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 			g.Headers, err = openHeaders(g.SealedHeaders, account, stored.GuardrailHeadersField(g.ID))
 		}
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("guardrail %s: %w", g.ID, err))
+			fail("guardrail "+g.ID, err)
 			continue
 		}
 		s.guardrails = append(s.guardrails, g.Guardrail)
 	}
-	s.partial = failed != nil
+	s.drill = sealed.Drill
+	switch {
+	case len(discarded) > 0:
+		detail := "a restore has discarded the secrets of " + strings.Join(discarded, ", ") + ", which an administrator must enter again"
+		s.refusal = errors.Join(client.ErrUnavailable, &client.Problem{Reason: "secret_discarded", Detail: detail})
+	case failed != nil:
+		s.refusal = client.ErrUnavailable
+	}
 	return s, failed
 }
 
@@ -95,7 +112,7 @@ func (s setup) providersAnd(also gateway.Providers, account string) []gateway.Pr
 
 // sinksAnd returns the setup's sinks, and after them those of the command line.
 func (s setup) sinksAnd(also gateway.Providers, account string) []gateway.Sink {
-	if more, ok := also.(gateway.Sinks); ok {
+	if more, ok := also.(gateway.Sinks); ok && !s.drill {
 		return slices.Concat(s.sinks, more.Sinks(account))
 	}
 	return s.sinks

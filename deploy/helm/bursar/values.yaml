@@ -133,6 +133,8 @@ restore:
   name: ""
   # What the old nodes had leased: wait, free or charge.
   inDoubt: wait
+  # The master key is lost: give up the secrets that it encrypts. The Job's log lists them.
+  discardSecrets: false
 
 # For the Prometheus Operator.
 monitoring:

@@ -39,6 +39,9 @@ spec:
             - --data-dir=/var/lib/bursar/node
             - --backup-key-file=/etc/bursar/restore/backup.key
             - --in-doubt={{ .Values.restore.inDoubt }}
+            {{- if .Values.restore.discardSecrets }}
+            - --discard-secrets
+            {{- end }}
             {{- include "bursar.backupArgs" . | indent 12 }}
             - {{ list (include "bursar.backupLocation" .) .Values.restore.name | compact | join "/" | quote }}
           env:

@@ -1,0 +1,228 @@
+package ledger
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// recovery is a node with a gateway, whose provider, webhook, sink and mail server are the test's.
+type recovery struct {
+	*e2e.Cluster
+	key, gateway string
+
+	url, smtp             string
+	calls, others, dialed *atomic.Int64 // requests of the provider; of the webhook and the sink; connections for mail
+}
+
+const accountPath = "/v1/accounts/" + e2e.Account
+
+func newRecovery(t *testing.T) *recovery {
+	r := &recovery{calls: new(atomic.Int64), others: new(atomic.Int64), dialed: new(atomic.Int64)}
+	outside := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if t.Log(req.Method, req.URL); !strings.HasPrefix(req.URL.Path, "/v1/") {
+			r.others.Add(1)
+			return
+		}
+		r.calls.Add(1)
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, `{"model":"gpt-4o-mini","choices":[{"message":{"content":"hi"},"finish_reason":"stop"}],"usage":{"prompt_tokens":1,"completion_tokens":1}}`)
+	}))
+	t.Cleanup(outside.Close)
+	mail := httptest.NewUnstartedServer(nil)
+	mail.Config.ConnState = func(c net.Conn, _ http.ConnState) { r.dialed.Add(1); c.Close() }
+	mail.Start()
+	t.Cleanup(mail.Close)
+	r.url, r.smtp = outside.URL, "smtp://"+mail.Listener.Addr().String()
+	return r
+}
+
+// start starts a cluster of one node. With arguments for `bursar restore`, it returns what that has said.
+func (r *recovery) start(t *testing.T, masterKey byte, restore ...string) (said string) {
+	keyFile := filepath.Join(t.TempDir(), "master-key")
+	if err := os.WriteFile(keyFile, slices.Repeat([]byte{masterKey}, 32), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.gateway = e2e.Loopback(e2e.FreePorts(t, 1))
+	r.Cluster = e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.ExtraArgs = []string{"--master-key-file", keyFile, "--gateway-addr", r.gateway, "--outbound-allow", "127.0.0.1/32", "--smtp-url", r.smtp, "--mail-from", "bursar@acme.test"}
+		if restore != nil {
+			said = (&e2e.Cluster{T: t}).Must(append([]string{"restore", "--node-id", n.Name, "--data-dir", n.Dir, "--in-doubt", "free"}, restore...)...)
+		}
+	})
+	return said
+}
+
+func (r *recovery) post(path string, body, answer any) {
+	r.T.Helper()
+	if err := r.Call(http.MethodPost, "http://"+r.Nodes[0].Admin+path, body, answer); err != nil {
+		r.T.Fatal(err)
+	}
+}
+
+func (r *recovery) enterSecrets() {
+	r.Put(0, "/v1/providers/openai", map[string]any{"kind": "openai", "base_url": r.url + "/v1", "credential": "invented"})
+	r.Put(0, accountPath+"/sinks/logs", map[string]any{"type": "http", "url": r.url + "/sink", "headers": map[string]string{"X-Key": "invented"}})
+}
+
+// backUp gives the cluster secrets, a key and channels, and stops it.
+func (r *recovery) backUp() (backup string) {
+	r.MustBursar(0, "account", "create", e2e.Account, "Acme")
+	var key struct{ Secret, Key string }
+	r.post(accountPath+"/keys", map[string]any{"name": "app", "entity": e2e.Account}, &key)
+	r.key = key.Secret + key.Key
+	r.enterSecrets()
+	r.Put(0, accountPath+"/channels/hook", map[string]any{"type": "webhook", "url": r.url + "/hook", "events": []string{"key.*"}})
+	r.Put(0, accountPath+"/retention", map[string]any{"days": 400})
+	backup = takeBackup(r.Cluster, 0)
+	r.StopAll()
+	return backup
+}
+
+func (r *recovery) chat() (status int, body string) {
+	caller := *r.Cluster
+	caller.Token = r.key
+	status, answer, err := caller.Do(r.T.Context(), http.MethodPost, "http://"+r.gateway+"/v1/chat/completions",
+		map[string]any{"model": "gpt-4o-mini", "messages": []map[string]string{{"role": "user", "content": "hi"}}})
+	return status, fmt.Sprint(string(answer), err)
+}
+
+// awaitAttempt raises an alert, and waits for an attempt of a channel that has ended with a text.
+func (r *recovery) awaitAttempt(channel, text string) {
+	r.T.Helper()
+	r.post(accountPath+"/keys", map[string]any{"name": channel, "entity": e2e.Account}, nil)
+	e2e.Eventually(r.T, time.Minute, func() error {
+		var got json.RawMessage
+		if err := r.Get(0, accountPath+"/channels/"+channel+"/deliveries", &got); err != nil || !strings.Contains(string(got), text) {
+			return fmt.Errorf("no attempt has ended with %q: %s, %v", text, got, err)
+		}
+		return nil
+	})
+}
+
+func (r *recovery) says(text string, wants ...string) {
+	r.T.Helper()
+	for _, want := range wants {
+		if !strings.Contains(text, want) {
+			r.T.Errorf("%q is missing in:\n%s", want, text)
+		}
+	}
+}
+
+func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	r := newRecovery(t)
+	r.start(t, 1)
+	lost := []string{"the credential of provider openai", "the headers of sink logs", "the signing secret of channel hook"}
+	r.says(r.start(t, 2, "--discard-secrets", r.backUp()), append(lost, "Retention drops no lines")...)
+	r.says(r.MustBursar(0, "cluster", "status"), append(lost, "paused the retention of "+e2e.Account)...)
+	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
+	r.says(doctor, "a restore has discarded", "a restore has paused")
+	var audit json.RawMessage
+	if err := r.Get(0, "/v1/audit?action=cluster.discard_secrets", &audit); err != nil {
+		t.Fatal(err)
+	}
+	r.says(string(audit), `"provider":1`)
+
+	status, body := r.chat()
+	r.says(body, "a restore has discarded the secrets of provider openai, sink logs")
+	r.awaitAttempt("hook", "discarded")
+	if status != http.StatusServiceUnavailable || r.calls.Load()+r.others.Load() != 0 {
+		t.Errorf("the call gets %d; the provider has had %d requests, and the receivers %d", status, r.calls.Load(), r.others.Load())
+	}
+
+	r.enterSecrets()
+	r.Put(0, accountPath+"/channels/hook", map[string]any{"type": "webhook", "url": r.url + "/hook", "events": []string{"key.*"}})
+	r.MustBursar(0, "channel", "rotate", e2e.Account, "hook")
+	r.MustBursar(0, "retention", "set", e2e.Account, "--days", "400")
+	r.awaitAttempt("hook", `"delivered"`)
+	if status, body := r.chat(); status != http.StatusOK {
+		t.Errorf("with the secrets entered again: %d %s", status, body)
+	}
+	if said := r.MustBursar(0, "cluster", "status"); strings.Contains(said, "A restore") {
+		t.Errorf("something is left to do:\n%s", said)
+	}
+}
+
+func TestADrillSaysSoAndSendsNothing(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	r := newRecovery(t)
+	r.start(t, 1)
+	r.says(r.start(t, 1, "--drill", r.backUp()), "It is a drill")
+	r.says(r.MustBursar(0, "cluster", "status"), "is a DRILL")
+	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
+	r.says(doctor, "this cluster is a drill")
+	_, refusal, _ := r.Bursar(0, "backup", filepath.Join(t.TempDir(), "backup"))
+	r.says(refusal, "is a drill")
+
+	if status, body := r.chat(); status != http.StatusOK {
+		t.Errorf("a call: %d %s", status, body)
+	}
+	r.Put(0, accountPath+"/channels/mail", map[string]any{"type": "email", "to": []string{"ada@acme.test"}, "events": []string{"key.*"}})
+	r.awaitAttempt("hook", "is a drill")
+	r.awaitAttempt("mail", "is a drill")
+	if r.StopAll(); r.others.Load()+r.dialed.Load() != 0 { // a gateway that stops sends what its sinks have left
+		t.Errorf("the receivers have had %d requests, and the mail server %d connections", r.others.Load(), r.dialed.Load())
+	}
+}
+
+func TestEveryFieldOfAnAccountSurvivesAnExportOrIsNamed(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	unusual := map[string]any{ // no default among them
+		"name": "Shop", "timezone": "Asia/Tokyo", "sign_in": map[string]any{"require": "second_factor"}, "detect_subjects": false,
+		"end_user_header": "X-User", "member_header": "X-Member", "pseudonymize": []any{"end_user"}, "embed_origins": []any{"https://app.example"},
+		"days": 400.0, "require_export": true,
+	}
+	named := []string{"sign_in", "days", "require_export"} // all others must come back
+	old, fresh, dir := e2e.StartCluster(t, 1, nil), e2e.StartCluster(t, 1, nil), filepath.Join(t.TempDir(), "export")
+	paths, types := []string{accountPath, accountPath + "/retention"}, []reflect.Type{reflect.TypeFor[client.Account](), reflect.TypeFor[client.Retention]()}
+	settings := []map[string]any{{}, {}}
+	for i, path := range paths {
+		for field := range types[i].Fields() {
+			if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); field.Tag.Get("readOnly") == "" {
+				if settings[i][name] = unusual[name]; unusual[name] == nil {
+					t.Fatalf("%s.%s is new: give it a value in this test", types[i], field.Name)
+				}
+			}
+		}
+		old.Put(0, path, settings[i])
+	}
+	var manifest struct {
+		NotApplied []string `json:"not_applied"`
+	}
+	if err := json.Unmarshal([]byte(old.MustBursar(0, "account", "export", e2e.Account, dir, "-o", "json")), &manifest); err != nil {
+		t.Fatal(err)
+	}
+	fresh.MustBursar(0, "apply", "-f", filepath.Join(dir, "account.yaml"))
+	for i, path := range paths {
+		var got map[string]any
+		if err := fresh.Get(0, path, &got); err != nil {
+			t.Fatal(err)
+		}
+		for name, want := range settings[i] {
+			isNamed := strings.Contains(strings.Join(manifest.NotApplied, "\n"), name)
+			if isNamed != slices.Contains(named, name) || !isNamed && !cmp.Equal(got[name], want) {
+				t.Errorf("%s was %v and is %v; the manifest names %q", name, want, got[name], manifest.NotApplied)
+			}
+		}
+	}
+}
