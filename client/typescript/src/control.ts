@@ -367,10 +367,13 @@ export type Cluster = {
   "applied": Integer;
   "cluster_version": Integer;
   "commit": Integer;
+  "discarded_secrets"?: Array<string> | null;
+  "drill"?: boolean;
   "id": string;
   "leader": string | null;
   "members": Array<ClusterNode>;
   "node": string;
+  "paused_retentions"?: Array<string> | null;
   "segments"?: SegmentCopies;
   "state": string;
   "term": Integer;
@@ -1966,6 +1969,7 @@ export type Retention = {
   "dropped_until"?: string | null;
   "exported_through"?: Integer;
   "last_seq"?: Integer;
+  "paused"?: boolean;
   "require_export"?: boolean;
 };
 

@@ -630,10 +630,13 @@ Cluster = TypedDict("Cluster", {
     "applied": int,
     "cluster_version": int,
     "commit": int,
+    "discarded_secrets": NotRequired[list[str] | None],
+    "drill": NotRequired[bool],
     "id": str,
     "leader": str | None,
     "members": list[ClusterNode],
     "node": str,
+    "paused_retentions": NotRequired[list[str] | None],
     "segments": NotRequired[SegmentCopies],
     "state": str,
     "term": int,
@@ -2294,6 +2297,7 @@ Retention = TypedDict("Retention", {
     "dropped_until": NotRequired[str | None],
     "exported_through": NotRequired[int],
     "last_seq": NotRequired[int],
+    "paused": NotRequired[bool],
     "require_export": NotRequired[bool],
 })
 
