@@ -21,7 +21,8 @@ import (
 // A renewal never lowers a limit, so a call that fits the lease does not wait for one.
 
 // ampleBeforeExpiry is how many milliseconds before an expiry a budget stops being ample, whatever it has left. A stream
-// that reserves ahead would go on with expired credits, and a settlement that waits would be paid by the wrong grant.
+// that reserves ahead would go on with expired credits, and before cluster version 7 a settlement that waits would be paid
+// by the wrong grant.
 const ampleBeforeExpiry = 60_000
 
 // creditsExpired reports whether a call would take from a lease that expired credits may be part of. It needs no lock.

@@ -112,3 +112,57 @@ func TestCreditsThatAreAboutToExpireAreNotAmple(t *testing.T) {
 		}
 	}
 }
+
+func TestACallIsPaidByTheCreditsThatAdmittedIt(t *testing.T) {
+	onEachHome(t, func(t *testing.T, s *sim, life time.Duration, beforeEvent func()) {
+		num := s.assign("team", 0, fsm.EveryNever)
+		nextMinute(30 * time.Second)
+		s.grant(allowance())
+		id, _ := s.node(2).reserveFor(800, life)
+		nextMinute(time.Second)
+		if life == long {
+			s.wantRoom(num, 10_000) // while the call runs
+		}
+		beforeEvent()
+		mustDo(t, s.node(3).ingest("e", 800, id.String()))
+		s.settle()
+		if b := CreditBalanceOf(s.budget(num), time.Now().UnixMilli()); b.Remaining != 10_000 {
+			t.Errorf("the new period has %+v", *b)
+		}
+	})
+}
+
+func TestAReservationOnALeaseIsNotInTheWayOfRenewedCredits(t *testing.T) {
+	withLeasedCredits(t, allowance, func(_ *testing.T, s *sim) {
+		time.Sleep(30 * time.Second)
+		s.node(2).mustReserve(100)
+		nextMinute(time.Second)
+		s.wantRoom(1, 10_000)
+	})
+}
+
+func TestASenderCannotChooseWhenItsCallWasAdmitted(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 71)
+		defer s.close()
+		s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
+		s.assign("team", 100, fsm.EveryNever)
+		num := s.assign("other", 0, fsm.EveryNever)
+		nextMinute(30 * time.Second)
+		s.commit(fsm.GrantCredits{Account: simAccount, Assignment: "asg_othernever", Terms: allowance()})
+		s.settle()
+		reservation, before := s.node(2).mustReserve(1), time.Now().UnixMilli()
+		nextMinute(time.Second)
+		for id, named := range map[string]string{"backdated": "", "unknown": "none", "added": reservation} {
+			ev := &fsm.Event{
+				Account: simAccount, ID: id, Entities: []string{"alice", "other"}, Reservation: named, At: before, ReceivedAt: time.Now().UnixMilli(),
+				Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}, Charges: []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: num}, Amount: 1, Admitted: before}},
+			}
+			mustDo(t, s.node(2).now().Ingest(t.Context(), []IngestItem{{Event: ev, Timed: true}}, true))
+		}
+		s.settle()
+		if b := CreditBalanceOf(s.budget(num), time.Now().UnixMilli()); b.Remaining != 10_000-3 {
+			t.Errorf("after three events without a reservation of this budget, the new period has %+v", *b)
+		}
+	})
+}

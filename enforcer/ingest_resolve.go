@@ -61,6 +61,10 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 		}
 		start, _ := t.item.terms.Cadence.Period(admitted)
 		ev.Charges = append(ev.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
+		// Only the budgets that the call has reserved: a name that the event adds must not reach credits that have ended.
+		if mayHaveCredits := t.item.terms.Cadence.Every == fsm.EveryNever; mayHaveCredits && reserved && t.reserved && e.roster.Load().admissions {
+			ev.Charges[len(ev.Charges)-1].Admitted = admitted
+		}
 	}
 	return nil
 }

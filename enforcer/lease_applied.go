@@ -395,6 +395,7 @@ func (e *Enforcer) readNodes() {
 			staleness = time.Duration(set.MaxStalenessMS) * time.Millisecond
 		}
 		r.Roster, r.complete, r.fences = v.Roster(), v.Version() >= fsm.Version5, v.Version() >= fsm.Version6
+		r.admissions = v.Version() >= fsm.Version7
 		for _, n := range v.Nodes() {
 			if n.RemovedAt == 0 {
 				r.members++

@@ -12,7 +12,7 @@ import (
 // caller is what a reservation keeps of the check that made it. Its growths and its event are resolved from
 // it, so they concern the same budgets as the check. The journal has it, and so has a row.
 //
-//	at         i64, Unix milliseconds; the reservation holds budgets in the periods of this time
+//	at         i64, Unix milliseconds; the reservation holds budgets in the periods of this time. The state machine reads it, too
 //	tier       u8, with a flag for each of subjects, chain and extension that is there
 //	model      u16+bytes
 //	member     u16+bytes

@@ -40,7 +40,7 @@ func (b *Budget) ownLimit(limit int64, debt bool) int64 {
 	if b.Open && debt {
 		return 0
 	}
-	return ceiling(saturate.Add(limit, b.Credits.net()), b.Raised, b.Carried)
+	return ceiling(saturate.Add(limit, b.Credits.added()), b.Raised, b.Carried)
 }
 
 // begins reports whether what is carried into r's period that starts at start is still to be fixed. A

@@ -100,6 +100,9 @@ func (t *txn) applyPutDefault(c PutDefault) *Error {
 	if err := cmp.Or(t.checkDefault(tn, d), tn.defaults.admit(d)); err != nil {
 		return err
 	}
+	if err := t.checkStrandsNoCredits(tn, d); err != nil {
+		return err
+	}
 	var from any
 	d.CreatedAt, d.UpdatedAt = t.s.now, t.s.now
 	if old := tn.defaults.byID[d.ID]; old != nil {

@@ -191,7 +191,7 @@ func (t *txn) follow(tn *tenant, sp Spender) {
 			a := s.to.assignment(sp, nil, t.s.now)
 			a.ID = followerID(t.s.now, t.s.nextAssignment)
 			t.createAssignment(tn, a, 0)
-		case s.to.from == nil && s.r.holdsCredits(t.s.now): // they may have been paid for
+		case s.to.from == nil && t.s.outlivesDefault(s.r):
 			old := t.s.assignment(s.r)
 			t.changeAssignment(tn, old, old.detached(t.s.now))
 		case s.to.from == nil:
@@ -278,7 +278,7 @@ func (v *View) BudgetsOf(account string, sp Spender) (all []*Assignment) {
 			all = append(all, a)
 		} else if steps[i].to.from != nil {
 			all = append(all, steps[i].to.assignment(sp, a, v.s.now))
-		} else if r.holdsCredits(v.s.now) {
+		} else if v.s.outlivesDefault(r) {
 			all = append(all, a.detached(v.s.now))
 		}
 	}

@@ -18,11 +18,12 @@ import (
 //	        | entities | chain | [key] | [member] | [model] | [tier and basis] | [pricing] | [billing] | [subjects] | usage | [reservation] | [metadata] | charges
 //	pricing flags | version | [revision] | model | [names] | [doubts] | terms: usage u8, field, quantity, decimals u8, coefficient, scale u8
 //	billing see codec_billing.go
-//	charges 4 · number + draws | each: budget, amount, [drawn, on]
+//	charges 4 · number + draws | each: budget, amount, [drawn, on], [admitted]
 //
 // Texts that tend to repeat, and budgets, are indexes into the tables. Ids and metadata values are
 // written in place. draws says for all charges at once that none drew anything (0), that each drew
-// its whole amount on the node that accepted the event (1), or that each says so itself (3).
+// its whole amount on the node that accepted the event (1), or that each says so itself (3). From
+// Version7 on, each may also say when it was admitted (2).
 //
 // An event by itself, as in a ledger line, has no tables. Its texts are near ones (see
 // codec_pack.go). Of a budget it has the assignment, and the start less that of the charge before.
@@ -60,9 +61,10 @@ const (
 
 // How an event says what its charges drew.
 const (
-	drewNothing = 0
-	drewAllHere = 1
-	drewEach    = 3
+	drewNothing  = 0
+	drewAllHere  = 1
+	drewAdmitted = 2
+	drewEach     = 3
 )
 
 // The fewest bytes that elements of lists take.
@@ -226,8 +228,11 @@ func (p *eventPacker) lines(b []byte, e *Event) []byte {
 			p.start = l.Budget.Start
 		}
 		b = binary.AppendVarint(b, l.Amount)
-		if draws == drewEach {
+		if draws == drewEach || draws == drewAdmitted {
 			b = binary.AppendUvarint(binary.AppendVarint(b, l.Drawn), uint64(l.On))
+		}
+		if draws == drewAdmitted {
+			b = binary.AppendVarint(b, l.Admitted)
 		}
 	}
 	return b
@@ -243,6 +248,8 @@ func drawsOf(e *Event) int {
 		all = all && !none && l.Drawn == l.Amount && l.On == e.Node
 	}
 	switch {
+	case e.saysAdmission():
+		return drewAdmitted
 	case nothing:
 		return drewNothing
 	case all:

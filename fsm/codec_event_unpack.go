@@ -288,8 +288,10 @@ func (x *eventUnpacker) lines(e *Event) {
 	for i := range e.Charges {
 		l := &e.Charges[i]
 		l.Budget = x.budget()
-		l.Amount = x.varint()
+		l.Amount, l.Admitted = x.varint(), 0
 		switch draws {
+		case drewAdmitted:
+			l.Drawn, l.On, l.Admitted = x.varint(), NodeNum(x.number(16)), x.varint()
 		case drewEach:
 			l.Drawn, l.On = x.varint(), NodeNum(x.number(16))
 		case drewAllHere:

@@ -67,6 +67,8 @@ var commands = [...]entryKind{
 	kindPruneRows:           on((*txn).applyPruneRows),
 	kindGrantCredits:        on((*txn).applyGrantCredits),
 	kindVoidCredits:         on((*txn).applyVoidCredits),
+	kindEndCredits:          on((*txn).applyEndCredits),
+	kindDebitCredits:        on((*txn).applyDebitCredits),
 	kindRenewCredits:        on((*txn).applyRenewCredits),
 	kindModule:              on((*txn).applyModule),
 	kindRaiseLimit:          on((*txn).applyRaiseLimit),

@@ -12,17 +12,17 @@ import (
 // A credit grant is an amount that a budget which never resets may spend once. The budget stays one number,
 // so checks, leases and ledger lines know nothing of grants:
 //
-//	Limit   = the assignment's limit + Raised + Net
-//	Net     = granted − expired − voided = Drawn + Σ Remaining of the live grants
+//	Limit   = the assignment's limit + Raised + Net + Covered
+//	Net     = granted − expired − voided − debited = Drawn + Σ Remaining of the live grants − Owed
 //	balance = Net − Used                   negative: an overdraft, which the next grant pays
 //
-// Events change Used alone. Which grant has paid for them is worked out when a grant begins, renews or ends,
+// Most events change Used alone. Which grant has paid for them is worked out at the next change of the grants,
 // and on a copy for a reader. Between two such changes the order of the grants is fixed, so the result is the
-// same as if each event had drawn by itself.
+// same as if each event had drawn by itself. From Version7 on, an event that has another payer than the one before
+// is such a change (credit_payment.go), as is that of a call which has outlived its grants (credit_leftover.go).
 //
 //	INV10  Before an entry changes a budget's Used, it makes the renewals and expiries that are due by the
-//	       log's time. So usage draws from the grants that are live when it settles, however long other
-//	       budgets keep the log busy.
+//	       log's time. So which grant pays does not depend on how long other budgets keep the log busy.
 //
 // This file has the arithmetic, as pure functions. credit_command.go applies it.
 
@@ -49,7 +49,7 @@ const (
 
 // CreditGrant is a grant with what has become of it. The amounts are sums over all its renewals:
 //
-//	Granted = Used + Expired + Voided + Remaining
+//	Granted = Used + Expired + Voided + Debited + Remaining
 type CreditGrant struct {
 	CreditTerms
 	Seq       uint64       `msgpack:"n"` // counts the assignment's grants
@@ -62,6 +62,13 @@ type CreditGrant struct {
 	Expired   int64 `msgpack:"e,omitempty"`
 	Voided    int64 `msgpack:"v,omitempty"`
 	Remaining int64 `msgpack:"l,omitempty"`
+
+	// From Version7 on.
+	Debited  int64 `msgpack:"b,omitempty"`
+	Since    int64 `msgpack:"f,omitempty"` // when Remaining was granted
+	Older    int64 `msgpack:"h,omitempty"` // what the rows hold that were admitted before Since, or more
+	VoidedAt int64 `msgpack:"w,omitempty"`
+	Stopped  bool  `msgpack:"z,omitempty"` // it was told to end at Until
 }
 
 // Status returns the grant's status.
@@ -77,10 +84,18 @@ func (g *CreditGrant) Status() CreditStatus {
 
 // WillRenew reports whether the grant is granted again at Until.
 func (g *CreditGrant) WillRenew() bool {
-	return g.Ended == "" && g.Renews != nil && g.Until < g.lastUntil()
+	return g.Ended == "" && g.Renews != nil && g.Until < g.endsAt()
 }
 
-// lastUntil returns when the grant ends for good.
+// endsAt returns when the grant ends for good.
+func (g *CreditGrant) endsAt() int64 {
+	if g.Stopped {
+		return g.Until
+	}
+	return g.lastUntil()
+}
+
+// lastUntil returns when the grant ends by its terms.
 func (g *CreditTerms) lastUntil() int64 { return cmp.Or(g.ExpiresAt, Forever) }
 
 // untilFrom returns when an amount that is granted at a time expires.
@@ -101,16 +116,18 @@ func drawOrder(a, b CreditGrant) int {
 type CreditMovements struct {
 	Granted int64 `msgpack:"g,omitempty"`
 	Used    int64 `msgpack:"d,omitempty"` // negative if corrections have given back more than calls have used
-	Expired int64 `msgpack:"e,omitempty"`
+	Expired int64 `msgpack:"e,omitempty"` // negative, like Voided, if calls have drawn on an earlier month's leftovers
 	Voided  int64 `msgpack:"v,omitempty"`
+	Debited int64 `msgpack:"b,omitempty"`
 }
 
 // Sum returns by how much the movements change a balance.
-func (m CreditMovements) Sum() int64 { return m.Granted - m.Used - m.Expired - m.Voided }
+func (m CreditMovements) Sum() int64 { return m.Granted - m.Used - m.Expired - m.Voided - m.Debited }
 
 // Add adds other movements.
 func (m *CreditMovements) Add(o CreditMovements) {
 	m.Granted, m.Used, m.Expired, m.Voided = m.Granted+o.Granted, m.Used+o.Used, m.Expired+o.Expired, m.Voided+o.Voided
+	m.Debited += o.Debited
 }
 
 // CreditMonth has a budget's movements in one month of its account's time zone. A month without any has no
@@ -127,8 +144,8 @@ type Credits struct {
 	Grants []CreditGrant `msgpack:"g,omitempty"` // the live ones, in drawOrder
 	Made   uint64        `msgpack:"n"`           // the Seq of the latest grant
 	Net    int64         `msgpack:"t"`
-	// Drawn is what grants have paid. If a correction takes Used below it, the difference is a refund: it is
-	// spent before any grant, and does not expire.
+	// Drawn is what grants have paid. If a correction takes Used below it, the difference is a refund that has
+	// found no grant: it is spent before any grant, and does not expire.
 	Drawn int64 `msgpack:"d,omitempty"`
 	// Unrefunded is the refund that was voided with a deleted budget. It has left Drawn.
 	Unrefunded int64 `msgpack:"f,omitempty"`
@@ -142,12 +159,33 @@ type Credits struct {
 
 	// LowBelow is the balance after the latest grant or renewal. Only a lower balance is reported as low.
 	LowBelow int64 `msgpack:"l"`
+
+	// From Version7 on.
+	Leftovers []creditLeftover `msgpack:"lo,omitempty"` // in leftoverOrder
+	Retired   []CreditGrant    `msgpack:"re,omitempty"` // that have ended and have a leftover, because an event cannot read their rows
+	Covered   int64            `msgpack:"co,omitempty"` // the part of Held that leftovers will pay
+
+	Payer      int64  `msgpack:"pa,omitempty"` // with PayerSince, the creditPeriod of the latest row of a payer
+	PayerSince int64  `msgpack:"ps,omitempty"`
+	Repayments uint64 `msgpack:"rp,omitempty"` // counts their rows
+
+	Debits        uint64 `msgpack:"de,omitempty"` // the Seq of the latest debit
+	Owed          int64  `msgpack:"ow,omitempty"` // what no grant has paid of the debits yet
+	RefundDebited int64  `msgpack:"rd,omitempty"` // what a refund without a grant has paid of them. It has left Drawn
 }
 
 // lowReported is the LowBelow of a balance that was reported as low, and has had no grant since.
 const lowReported = math.MinInt64
 
-// net returns what grants add to a limit. c may be nil.
+// added returns what grants add to a limit. c may be nil.
+func (c *Credits) added() int64 {
+	if c == nil {
+		return 0
+	}
+	return c.Net + c.Covered
+}
+
+// net returns what grants add to a balance. c may be nil.
 func (c *Credits) net() int64 {
 	if c == nil {
 		return 0
@@ -172,13 +210,20 @@ func (b *Budget) CreditBalance() (remaining, overdraft int64) {
 	return max(0, balance), max(0, saturate.Sub(0, balance))
 }
 
+// CreditsKept returns the part of the limit that ended credits keep for running calls.
+func (b *Budget) CreditsKept() int64 { return b.Credits.added() - b.Credits.net() }
+
 // WithCreditsAt returns the budget as an entry at a time would find it, with all usage drawn from its grants.
 func (b Budget) WithCreditsAt(at int64) Budget {
 	if b.Credits != nil {
-		x := b.Credits.change(b.Used)
+		x := b.Credits.change(b.Used, b.Held)
 		x.catchUp(at)
 		x.draw()
-		b.Limit = ceiling(b.Limit, x.Net-b.Credits.Net, 0)
+		x.closeLeftovers()
+		if b.Limit == 0 { // it does not show what debits have taken below that
+			b.Limit = min(0, b.Credits.added())
+		}
+		b.Limit = ceiling(b.Limit, x.added()-b.Credits.added(), 0)
 		b.Credits = &x.Credits
 	}
 	return b
@@ -218,27 +263,41 @@ func (c *Credits) next(amountOf func(*CreditGrant) int64) (at, amount int64) {
 // creditChange is a copy of Credits that is being changed, with what has to be stored beside it.
 type creditChange struct {
 	Credits
-	used   int64         // the budget's Used
-	ended  []CreditGrant // that have left Grants
-	closed []CreditMonth // that are no longer the latest
+	used   int64             // the budget's Used
+	held   int64             // the budget's Held
+	tracks bool              // the cluster is at Version7, so leftovers and payments are kept
+	ended  []CreditGrant     // that are not in Grants: the retired ones, and those that the change has ended or read
+	closed []CreditMonth     // that are no longer the latest
+	repaid []creditRepayment // of the overdraft
 }
 
-func (c *Credits) change(used int64) *creditChange {
-	x := &creditChange{Credits: *c, used: used}
-	x.Grants = slices.Clone(c.Grants)
+// change returns a copy. A reader's copy tracks if an entry has named a payer.
+func (c *Credits) change(used, held int64) *creditChange {
+	x := &creditChange{Credits: *c, used: used, held: held, tracks: c.Payer != paidByOverdraft}
+	x.Grants, x.Leftovers, x.ended = slices.Clone(c.Grants), slices.Clone(c.Leftovers), slices.Clone(c.Retired)
 	return x
 }
 
-// draw spreads the usage that no grant has paid yet over the live grants, in order.
+// draw spreads the usage that no grant has paid yet over the live grants, in order. Then they pay what debits owe.
 //
 //	Used 130, Drawn 0, remaining 100 and 50    remaining 0 and 20, Drawn 130
 //	Used 170, Drawn 0, remaining 100 and 50    remaining 0 and 0, Drawn 150, overdraft 20
 func (x *creditChange) draw() {
+	var repaid []creditPayment
 	for i := range x.Grants {
 		g := &x.Grants[i]
 		paid := max(0, min(g.Remaining, x.used-x.Drawn))
 		g.Remaining, g.Used, x.Drawn = g.Remaining-paid, g.Used+paid, x.Drawn+paid
-		if g.Remaining == 0 && !g.WillRenew() {
+		if paid > 0 && x.tracks && x.Payer == paidByOverdraft {
+			repaid = append(repaid, creditPayment{By: g.period(), Amount: paid})
+		}
+	}
+	if repaid != nil {
+		x.repaid = append(x.repaid, creditRepayment{Payments: repaid, Clears: x.used <= x.Drawn})
+	}
+	x.payDebits()
+	for i := range x.Grants {
+		if g := &x.Grants[i]; g.Remaining == 0 && !g.WillRenew() {
 			g.Ended = cmp.Or(g.Ended, CreditDepleted)
 		}
 	}
@@ -253,7 +312,7 @@ func (x *creditChange) arrange() {
 			x.ended = append(x.ended, g)
 			return true
 		}
-		x.Due, x.Expires = min(x.Due, g.Until), min(x.Expires, g.lastUntil())
+		x.Due, x.Expires = min(x.Due, g.Until), min(x.Expires, g.endsAt())
 		return false
 	})
 	slices.SortFunc(x.Grants, drawOrder)
@@ -299,12 +358,12 @@ func (x *creditChange) catchUp(to int64) {
 		x.draw() // a renewal pays an overdraft
 	}
 	x.book(to)
+	x.forgetLeftovers(to)
 }
 
 // expire ends what remains of a grant. One that renews is granted again, for the period of a time.
 func (x *creditChange) expire(g *CreditGrant, at int64) {
-	g.Expired, x.Month.Expired = g.Expired+g.Remaining, x.Month.Expired+g.Remaining
-	x.Net, g.Remaining = x.Net-g.Remaining, 0
+	x.endPeriod(g)
 	if g.WillRenew() {
 		x.fill(g, at)
 	} else {
@@ -316,7 +375,9 @@ func (x *creditChange) expire(g *CreditGrant, at int64) {
 func (x *creditChange) fill(g *CreditGrant, at int64) {
 	g.Granted, x.Month.Granted = g.Granted+g.Amount, x.Month.Granted+g.Amount
 	x.Net, g.Remaining = x.Net+g.Amount, g.Amount
-	g.Until = g.untilFrom(at)
+	if g.Until = g.untilFrom(at); x.tracks {
+		g.Since, g.Older = at, x.held
+	}
 	x.LowBelow = x.Net - x.used
 }
 
@@ -332,28 +393,34 @@ func (x *creditChange) add(terms CreditTerms, at int64) CreditGrant {
 	return *x.find(terms.ID)
 }
 
-// void ends a live grant, and takes away what remains of it. Usage must have been drawn.
-func (x *creditChange) void(g *CreditGrant) {
-	g.Voided, x.Month.Voided = g.Remaining, x.Month.Voided+g.Remaining
-	x.Net, g.Remaining = x.Net-g.Remaining, 0
-	g.Ended = CreditVoided
+// void ends a grant at a time, and takes away what remains of it. Usage must have been drawn.
+func (x *creditChange) void(g *CreditGrant, at int64) {
+	if g.Ended = CreditVoided; x.tracks {
+		g.VoidedAt = at
+	}
+	x.endPeriod(g)
 }
 
 // voidAll takes away all that remains, a refund included. An overdraft stays in the books.
-func (x *creditChange) voidAll() {
+func (x *creditChange) voidAll(at int64) {
 	x.draw()
 	for i := range x.Grants {
-		x.void(&x.Grants[i])
+		x.void(&x.Grants[i], at)
 	}
 	x.arrange()
+	x.Leftovers, x.Retired, x.Covered = nil, nil, 0
 	x.Unrefunded = max(0, x.Drawn-x.used)
 	x.Drawn, x.Net, x.Month.Voided = x.Drawn-x.Unrefunded, x.Net-x.Unrefunded, x.Month.Voided+x.Unrefunded
 }
 
-// find returns a grant that is live or has ended in this change, or nil.
+// find returns a grant that the change has, live or ended; or nil.
 func (x *creditChange) find(id string) *CreditGrant {
+	return x.findFunc(func(g CreditGrant) bool { return g.ID == id })
+}
+
+func (x *creditChange) findFunc(is func(CreditGrant) bool) *CreditGrant {
 	for _, grants := range [][]CreditGrant{x.Grants, x.ended} {
-		if i := slices.IndexFunc(grants, func(g CreditGrant) bool { return g.ID == id }); i >= 0 {
+		if i := slices.IndexFunc(grants, is); i >= 0 {
 			return &grants[i]
 		}
 	}

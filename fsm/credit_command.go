@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -15,9 +16,11 @@ const (
 const (
 	actionCreditPut     = "credit_grant.put"
 	actionCreditVoid    = "credit_grant.void"
+	actionCreditEnd     = "credit_grant.end"
 	actionCreditRenew   = "credit_grant.renew"
 	actionCreditExpire  = "credit_grant.expire"
 	actionCreditRestore = "credit_grant.restore"
+	actionCreditDebit   = "credit_debit.put"
 )
 
 // GrantCredits makes a credit grant. It changes nothing if the assignment has had the same grant before.
@@ -27,13 +30,22 @@ type GrantCredits struct {
 	Terms      CreditTerms `msgpack:"t"`
 }
 
-// VoidCredits ends a grant, and takes away what remains of it. It changes nothing if the grant has ended.
+// VoidCredits ends a grant, and takes away what remains of it. A grant that is spent or has expired becomes void
+// too, so that no refund brings it back. Before Version7 that changes nothing.
 type VoidCredits struct {
 	Account    string `msgpack:"a"`
 	Assignment string `msgpack:"i"`
 	Grant      string `msgpack:"g"`
 }
 
+// EndCredits stops a grant's renewals. What remains of it lasts until its next boundary. It may be repeated.
+type EndCredits struct {
+	Account    string `msgpack:"a"`
+	Assignment string `msgpack:"i"`
+	Grant      string `msgpack:"g"`
+}
+
+func (EndCredits) kind() kind   { return kindEndCredits }
 func (GrantCredits) kind() kind { return kindGrantCredits }
 func (VoidCredits) kind() kind  { return kindVoidCredits }
 
@@ -42,6 +54,9 @@ func (GrantCredits) Needs() Version { return Version6 }
 
 // Needs implements Versioned.
 func (VoidCredits) Needs() Version { return Version6 }
+
+// Needs implements Versioned.
+func (EndCredits) Needs() Version { return Version7 }
 
 func (t *txn) applyGrantCredits(c GrantCredits) *Error {
 	r, err := t.creditRecord(c.Account, c.Assignment)
@@ -85,15 +100,44 @@ func (t *txn) applyVoidCredits(c VoidCredits) *Error {
 	}
 	b := t.materialized(r, 0)
 	x := t.beginCredits(r, b)
+	if x.find(c.Grant) == nil {
+		stored, _ := t.storedGrant(c.Account, c.Assignment, c.Grant) // read again: it may have expired just now
+		x.ended = append(x.ended, stored)
+	}
 	g := x.find(c.Grant)
-	if g == nil || g.Ended != "" {
+	if g.Ended == CreditVoided || g.Ended != "" && !x.tracks {
 		return nil
 	}
 	was := g.document()
-	x.void(g)
+	x.void(g, t.s.now)
 	x.arrange()
 	t.keepCredits(r, b, x)
 	t.audit(actionCreditVoid, c.Account, c.Assignment, was, x.find(c.Grant).document())
+	return nil
+}
+
+func (t *txn) applyEndCredits(c EndCredits) *Error {
+	r, err := t.creditRecord(c.Account, c.Assignment)
+	if err != nil {
+		return err
+	}
+	switch stored, ok := t.storedGrant(c.Account, c.Assignment, c.Grant); {
+	case !ok:
+		return noCreditGrant(c.Assignment, c.Grant)
+	case stored.Renews == nil:
+		return conflict("credit grant %q does not renew, so there are no renewals to end; void it to take away what remains", c.Grant)
+	}
+	b := t.materialized(r, 0)
+	x := t.beginCredits(r, b)
+	g := x.find(c.Grant)
+	if g == nil || !g.WillRenew() {
+		return nil
+	}
+	was := g.document()
+	g.Stopped = true
+	x.draw()
+	t.keepCredits(r, b, x)
+	t.audit(actionCreditEnd, c.Account, c.Assignment, was, x.find(c.Grant).document())
 	return nil
 }
 
@@ -237,11 +281,7 @@ func (t *txn) checkHoldsNoCredits(r *record) *Error {
 
 // beginCredits returns a copy of the credits of a budget that this entry has materialized, with all usage drawn.
 func (t *txn) beginCredits(r *record, b *cachedBudget) *creditChange {
-	x := &creditChange{used: b.Used}
-	if b.Credits != nil {
-		x = b.Credits.change(b.Used)
-	}
-	x.Timezone = t.s.accounts[r.account()].Zone()
+	x := t.copyCredits(r, b)
 	if b.Credits == nil {
 		x.openMonth(t.s.now) // before the usage so far is booked
 	}
@@ -250,17 +290,29 @@ func (t *txn) beginCredits(r *record, b *cachedBudget) *creditChange {
 	return x
 }
 
+// copyCredits returns a copy of the credits of a budget, as they are.
+func (t *txn) copyCredits(r *record, b *cachedBudget) *creditChange {
+	x := cmp.Or(b.Credits, &Credits{}).change(b.Used, b.Held)
+	x.Timezone, x.tracks = t.s.accounts[r.account()].Zone(), t.s.version() >= Version7
+	return x
+}
+
 // keepCredits makes a change the budget's credits. It reads nothing, so an entry with events only may call it.
 func (t *txn) keepCredits(r *record, b *cachedBudget, x *creditChange) {
 	if x.Due != Forever && (b.Credits == nil || b.Credits.Due != x.Due) {
 		t.s.creditEnds.expect(r.num, x.Due)
 	}
+	a := t.s.assignment(r)
+	if x.tracks {
+		x.closeLeftovers()
+		t.putPayer(a, x, t.nextLine(r))
+	}
 	kept := x.Credits
-	kept.Grants = slices.Clone(x.Grants) // without room for more
+	kept.Grants, kept.Leftovers = slices.Clone(x.Grants), slices.Clone(x.Leftovers) // without room for more
 	b.Credits = &kept
 	b.setLimit(b.ownLimit(r.limit, false), t.roster)
 	t.touch(&b.Budget)
-	t.putCredits(t.s.assignment(r), x)
+	t.putCredits(a, x)
 }
 
 // putCredits writes the rows of a change.
@@ -284,9 +336,12 @@ func (t *txn) closeCredits(r *record) {
 	}
 	x, a := t.beginCredits(r, t.materialized(r, 0)), t.s.assignment(r)
 	live := slices.Clone(x.Grants)
-	x.voidAll()
+	x.voidAll(t.s.now)
 	for _, was := range live {
 		t.audit(actionCreditVoid, a.Account, a.ID, was.document(), x.find(was.ID).document())
+	}
+	if x.tracks { // no correction can reach it any more
+		t.delFew(prefixRange(creditPrefix(a.Account, a.ID, creditPayments)))
 	}
 	a.Num, a.Subject = 0, ""
 	t.putCredits(a, x)
@@ -305,12 +360,17 @@ type creditGrantDocument struct {
 	Expired   int64            `json:"expired"`
 	Voided    int64            `json:"voided"`
 	Remaining int64            `json:"remaining"`
+	Debited   int64            `json:"debited,omitempty"`
+	EndsAt    string           `json:"ends_at,omitempty"`
 }
 
 func (g *CreditGrant) document() any {
 	d := creditGrantDocument{
 		ID: g.ID, Amount: g.Amount, Priority: g.Priority, Reason: g.Reason, Status: g.Status(),
-		Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Remaining: g.Remaining,
+		Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Remaining: g.Remaining, Debited: g.Debited,
+	}
+	if g.Stopped {
+		d.EndsAt = timestamp(g.Until)
 	}
 	if g.ExpiresAt != 0 {
 		d.ExpiresAt = timestamp(g.ExpiresAt)

@@ -21,9 +21,12 @@ type creditRow struct {
 
 // The kinds of rows in tableCreditHistory.
 const (
-	creditGrants = 'g'
-	creditIDs    = 'i'
-	creditMonths = 'm'
+	creditDebits   = 'd'
+	creditDebitIDs = 'e'
+	creditGrants   = 'g'
+	creditIDs      = 'i'
+	creditMonths   = 'm'
+	creditPayments = 'p'
 )
 
 func creditsKey(account, assignment string) []byte {
@@ -98,7 +101,7 @@ func (row *creditRow) used(r pebble.Reader) (int64, error) {
 // at returns the row's credits as an entry at a time would find them, with all usage drawn and booked.
 func (row *creditRow) at(r pebble.Reader, now int64) (*creditChange, error) {
 	used, err := row.used(r)
-	x := row.Credits.change(used)
+	x := row.Credits.change(used, 0)
 	x.catchUp(now)
 	x.draw()
 	return x, err
@@ -173,7 +176,7 @@ func (m *Machine) ListCreditGrants(account, assignment string, now int64, after 
 
 // CreditStatement accounts for one budget's credits in one month. A balance is negative while there is an overdraft.
 //
-//	Closing = Opening + Granted − Used − Expired − Voided = the Opening of the next month
+//	Closing = Opening + Granted − Used − Expired − Voided − Debited = the Opening of the next month
 type CreditStatement struct {
 	Assignment, Entity, Subject, Capability string
 	Deleted                                 bool // the assignment; Subject is then empty

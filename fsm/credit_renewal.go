@@ -62,11 +62,12 @@ var creditActor = Actor{Type: ActorNode, ID: "cluster", Name: "cluster"}
 
 // renewCredits makes the renewals and expiries of a budget that are due by a time.
 func (t *txn) renewCredits(r *record, b *cachedBudget, by int64) {
-	before := b.Credits.change(b.Used)
+	before := t.copyCredits(r, b)
 	before.draw()
-	x := b.Credits.change(b.Used)
-	x.Timezone = t.s.accounts[r.account()].Zone()
-	x.catchUp(by)
+	x := t.copyCredits(r, b)
+	if x.catchUp(by); x.tracks {
+		x.draw() // also at the turn of a month, so that the payer is known
+	}
 	t.keepCredits(r, b, x)
 
 	actor, id := t.cmd.Actor, t.s.assignment(r).ID
@@ -148,8 +149,10 @@ func (t *txn) resetCredits(r *record) {
 			x.closed[i].Month, x.closed[i].End = x.Month.Month, x.Month.End
 		}
 	}
+	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool { return l.Period.Until > t.s.now })
 	for _, g := range scanAll[CreditGrant](t, creditPrefix(a.Account, a.ID, creditGrants)) {
-		if g.Ended == CreditExpired && g.ExpiresAt > t.s.now {
+		if g.Ended == CreditExpired && g.endsAt() > t.s.now {
+			x.ended = slices.DeleteFunc(x.ended, func(retired CreditGrant) bool { return retired.Seq == g.Seq })
 			was, back := g.document(), min(g.Expired, g.Amount)
 			g.Ended, g.Expired, g.Remaining = "", g.Expired-back, back
 			x.Net, x.Month.Expired, x.Grants = x.Net+back, x.Month.Expired-back, append(x.Grants, g)
@@ -158,7 +161,10 @@ func (t *txn) resetCredits(r *record) {
 		}
 	}
 	for i := range x.Grants {
-		x.Grants[i].Until = x.Grants[i].untilFrom(t.s.now)
+		g := &x.Grants[i]
+		if g.Until = g.untilFrom(t.s.now); g.Since > 0 {
+			g.Since, g.Older = min(g.Since, t.s.now), b.Held
+		}
 	}
 	x.arrange()
 	x.draw()

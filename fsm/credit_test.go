@@ -294,8 +294,8 @@ func TestAnExpiryIsNotAuditedAsTheWorkOfWhoeverCameNext(t *testing.T) {
 	}
 }
 
-func TestARefundOfCreditsThatHaveEndedDoesNotExpire(t *testing.T) {
-	w := newRig(t).wallet(0)
+func TestBeforeVersion7ARefundOfCreditsThatHaveEndedDoesNotExpire(t *testing.T) {
+	w := newRigAt(t, Version6).wallet(0)
 	w.grant(CreditTerms{ID: "trial", Amount: 100, ExpiresAt: w.now + minute})
 	w.refund(w.pay(10))
 	event := w.pay(30)

@@ -22,7 +22,11 @@
 //	  budget_record.go, budget_unused.go       the compact forms in memory, beside budget_cache.go
 //	  budget_allocation*.go                    limits that are carved out of a parent's
 //	  budget_derived.go                        capabilities that are derived from cost
-//	credit*.go        credit grants
+//	  budget_lifetime.go                       budgets that never reset, and so have no time zone
+//	credit*.go        credit grants and debits
+//	  credit_leftover.go    what has expired or was voided, and still pays for calls that were admitted before
+//	  credit_payment.go     which grants have paid a line, and get its refund
+//	  credit_default.go     the edits of defaults that would strand credits
 //	price*.go         the price book; package price has the arithmetic
 //
 // What nodes send:

@@ -24,6 +24,10 @@ type Charge struct {
 	Amount int64     `msgpack:"a"`
 	Drawn  int64     `msgpack:"d,omitempty"`
 	On     NodeNum   `msgpack:"o,omitempty"`
+
+	// Admitted is when the call was admitted, if it has reserved this budget and that may have credit grants. The node takes
+	// it from the reservation, never from the sender. From Version7 on; no ledger line has it.
+	Admitted int64 `msgpack:"t,omitempty"`
 }
 
 // Event is one accepted event on its way into the ledger. It counts once, by (Account, ID).

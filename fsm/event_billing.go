@@ -93,6 +93,9 @@ func (e *Event) Uncertain() bool {
 
 // Needs returns the lowest cluster version that can hold the event.
 func (e *Event) Needs() Version {
+	if e.saysAdmission() {
+		return Version7
+	}
 	if e.TimeFlag {
 		return Version5
 	}
@@ -103,6 +106,10 @@ func (e *Event) Needs() Version {
 		return Version2
 	}
 	return e.Pricing.needs()
+}
+
+func (e *Event) saysAdmission() bool {
+	return slices.ContainsFunc(e.Charges, func(c Charge) bool { return c.Admitted != 0 })
 }
 
 // whole returns an event without parts as its only part.

@@ -20,7 +20,7 @@ func (t *txn) applyEvent(node NodeNum, e *Event) {
 		row = t.endReservation(e.Account, e.Reservation)
 	}
 	if applied.Outcome = refusal; refusal == 0 {
-		applied.Outcome, applied.Charges = Settled, t.settleEvent(e, row)
+		applied.Outcome, applied.Charges = Settled, t.settleEvent(e, settlement{row: row})
 	}
 	if named && !t.roster.Rows && applied.Outcome == Settled {
 		t.markEnded(e.Account, e.Reservation)
@@ -46,9 +46,9 @@ func (t *txn) screenEvent(e *Event) EventOutcome {
 	return 0
 }
 
-// settleEvent charges a new event. row is the one that it has ended, or nil.
-func (t *txn) settleEvent(e *Event, row *Reservation) []Charge {
-	tenant := t.s.accounts[e.Account]
+// settleEvent charges a new event.
+func (t *txn) settleEvent(e *Event, s settlement) []Charge {
+	tenant, row := t.s.accounts[e.Account], s.row
 	line := &t.s.scratch.line
 	*line = Line{Kind: KindUsage, Index: t.index, Settled: t.s.now, Event: *e}
 	line.Event.keep()
@@ -59,7 +59,8 @@ func (t *txn) settleEvent(e *Event, row *Reservation) []Charge {
 		if row != nil { // the row has taken the place of whatever lease its node had in mind
 			l.Drawn, l.On = row.Of(l.Budget), 0
 		}
-		b := t.settleCharge(e, l)
+		b := t.settleCharge(e, l, s)
+		l.Admitted = 0 // the ledger does not keep it
 		if b == nil {
 			lines = lines[:len(lines)-1]
 			continue
@@ -127,7 +128,7 @@ func (t *txn) appendLine(tn *tenant, l *Line) {
 // settleCharge makes one charge of e and returns the budget. It returns nil if the charge names no
 // budget of the account, because its assignment is gone. If a charge says that it drew more than it
 // used, settleCharge corrects that.
-func (t *txn) settleCharge(e *Event, l *Charge) *cachedBudget {
+func (t *txn) settleCharge(e *Event, l *Charge, s settlement) *cachedBudget {
 	r := t.s.records.get(l.Budget.Assignment)
 	if r == nil || r.account() != e.Account || l.Amount < 0 {
 		return nil
@@ -145,6 +146,7 @@ func (t *txn) settleCharge(e *Event, l *Charge) *cachedBudget {
 		b.Leases = slices.Clone(b.Leases)
 	}
 	t.replaceForfeit(b, l)
+	t.payCredits(r, b, e, l, s)
 	b.settle(*l, t.roster)
 	if r.value != nil {
 		t.seen(e.Account, r.of.ID, r.value)

@@ -38,7 +38,7 @@ func TestEventIsChargedOnceHoweverOftenItComes(t *testing.T) {
 	e, other := r.event("e1", k, 10, 10, 1), r.event("e1", k, 99, 0, 1)
 	other.Hash = [32]byte{0xff}
 	fromElsewhere := e
-	fromElsewhere.Charges = []Charge{{k, 10, 10, 2}}
+	fromElsewhere.Charges = []Charge{{Budget: k, Amount: 10, Drawn: 10, On: 2}}
 	// In one entry, in one call, in the next call, and after a restart.
 	r.apply(
 		Reconcile{Parts: []Part{{Node: 1, Boot: 1, Events: []Event{e, e}}, {Node: 2, Boot: 1, Events: []Event{fromElsewhere, other}}}},

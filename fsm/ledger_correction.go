@@ -296,7 +296,7 @@ func (t *txn) correctionLine(tn *tenant, x *correction) (seq uint64) {
 			if amount == 0 {
 				continue
 			}
-			if b := t.charge(tn, key, amount); b != nil {
+			if b := t.chargeCorrection(tn, x.event, key, amount); b != nil {
 				line.Event.Charges = append(line.Event.Charges, Charge{Budget: key, Amount: amount})
 				line.Overage = line.Overage || b.over()
 				line.Late = line.Late || b.end <= t.s.now

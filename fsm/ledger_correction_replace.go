@@ -26,6 +26,7 @@ func Replace(taken string, e Event) Correct {
 	e.Charges = slices.Clone(e.Charges)
 	for i := range e.Charges {
 		e.Charges[i].Drawn, e.Charges[i].On = 0, 0 // no node has it pending
+		e.Charges[i].Admitted = 0                  // the grants that have paid for the line that it replaces pay
 	}
 	return Correct{Account: e.Account, Replacement: &e, Items: []Correction{{
 		ID: "reported-" + hex.EncodeToString(e.Hash[:16]), Event: taken, Kind: KindVoid,
@@ -67,6 +68,6 @@ func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
 		return conflict("event %q cannot be recorded", e.ID)
 	}
 	t.correct(tn, &todo[0])
-	t.settleEvent(e, nil)
+	t.settleEvent(e, settlement{replaces: todo[0].event.line.Seq})
 	return nil
 }

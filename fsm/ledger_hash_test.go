@@ -126,8 +126,8 @@ func TestChainHashCoversEveryField(t *testing.T) {
 	}
 	l.Event.Subjects = Subjects("end_user:u-17\n")
 	// These say where a price was found, and the terms say what it was; a line has none of the others.
-	// TimeFlag decides only how long the event's ID stays in the state, and is in no export.
-	leftOut := regexp.MustCompile(`^LedgerLine\.(Hash|Event\.TimeFlag)$|Pricing\.(Revision|Layer|Names|Served|Doubts)$|Conditions\.(PriceAs|Served)$`)
+	// TimeFlag decides only how long the event's ID stays in the state, and is in no export. No line has a charge's Admitted.
+	leftOut := regexp.MustCompile(`^LedgerLine\.(Hash|Event\.TimeFlag)$|\]\.Admitted$|Pricing\.(Revision|Layer|Names|Served|Doubts)$|Conditions\.(PriceAs|Served)$`)
 	whole := l.ChainHash([32]byte{})
 	if l.ChainHash([32]byte{1}) == whole {
 		t.Error("the hash does not depend on the one before")

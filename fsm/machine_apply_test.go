@@ -162,8 +162,8 @@ func TestChangesNameWhatChangedOnce(t *testing.T) {
 		Budgets: []Budget{r.budget(k)},
 		Deleted: []uint64{gone.Num},
 		Events: []EventApplied{
-			{Account: "acme", ID: "e1", Hash: [32]byte{'e', '1'}, Node: 1, Outcome: Settled, Charges: []Charge{{k, 10, 10, 1}}},
-			{Account: "acme", ID: "e2", Hash: [32]byte{'e', '2'}, Node: 1, Outcome: Settled, Charges: []Charge{{r.period(gone), 10, 10, 1}}},
+			{Account: "acme", ID: "e1", Hash: [32]byte{'e', '1'}, Node: 1, Outcome: Settled, Charges: []Charge{{Budget: k, Amount: 10, Drawn: 10, On: 1}}},
+			{Account: "acme", ID: "e2", Hash: [32]byte{'e', '2'}, Node: 1, Outcome: Settled, Charges: []Charge{{Budget: r.period(gone), Amount: 10, Drawn: 10, On: 1}}},
 		},
 		Seen:    []ReleaseResult{{2, 1, 1}, {2, 1, 1}},
 		Witness: witness(r.index),

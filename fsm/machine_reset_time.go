@@ -51,6 +51,7 @@ func (t *txn) applyResetTime(ResetTime) *Error {
 	s.DoubtUntil = min(s.DoubtUntil, now+(MaxLeasedTTL+doubtMargin).Milliseconds())
 	t.putSettings(&s)
 	t.resetNodes()
+	t.resetRows()
 	for r := range t.s.records.all() {
 		t.loadRecent(r)
 		t.resetBudgets(r)
@@ -73,6 +74,16 @@ func (t *txn) resetNodes() {
 			n = t.change(n)
 			n.AdmittedAt, n.RemovedAt = min(n.AdmittedAt, admitted), min(n.RemovedAt, t.s.now)
 			t.putNode(n)
+		}
+	}
+}
+
+// resetRows brings back the admissions of rows that lie ahead, or no later expiry of credits would count them right.
+func (t *txn) resetRows() {
+	for _, id := range slices.Sorted(maps.Keys(t.s.reservations)) {
+		if row := *t.s.reservations[id]; row.Admitted > t.s.now {
+			row.Admitted = t.s.now
+			t.putRow(&row, false)
 		}
 	}
 }

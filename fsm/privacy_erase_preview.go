@@ -73,19 +73,27 @@ func (x *Erasure) findInStatements() {
 	}
 }
 
-// findInCreditGrants reports the grants whose ids or reasons have the name. A grant's terms never change.
+// findInCreditGrants reports the grants and debits whose ids or reasons have the name. Their terms never change.
 func (x *Erasure) findInCreditGrants() {
-	grants := 0
+	grants, debits := 0, 0
 	lower, upper := prefixRange(accountPrefix(tableCreditHistory, x.Account))
-	err := x.store.scan(lower, upper, false, func(_, value []byte) (bool, error) {
+	err := x.store.scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		var g CreditGrant
-		if x.mayHave(value) && decodeValue(value, &g) == nil && x.Mentions(g.ID, g.Reason) { // the table has other rows too
+		var d CreditDebit
+		switch _, kind, _ := bytes.Cut(key[len(lower):], []byte{0}); {
+		case len(kind) == 0 || !x.mayHave(value):
+		case kind[0] == creditGrants && decodeValue(value, &g) == nil && x.Mentions(g.ID, g.Reason):
 			grants++
+		case kind[0] == creditDebits && decodeValue(value, &d) == nil && x.Mentions(d.ID, d.Reason):
+			debits++
 		}
 		return true, nil
 	})
 	if x.err = cmp.Or(x.err, err); grants > 0 {
 		x.Keep("credit grants with the name in their id or reason: %d", grants)
+	}
+	if debits > 0 {
+		x.Keep("credit debits with the name in their id or reason: %d", debits)
 	}
 }
 

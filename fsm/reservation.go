@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 	"time"
@@ -65,10 +66,12 @@ type Reservation struct {
 	Expires int64   `msgpack:"x"`
 	Holds   []Keep  `msgpack:"h,omitempty"` // ascending by budget
 
-	Caller string `msgpack:"c,omitempty"` // the call, with its event on expiry, as package enforcer encodes it
+	Caller string `msgpack:"c,omitempty"` // the call, with its event on expiry, as package enforcer encodes it; see admittedBy
 	Step   uint32 `msgpack:"s,omitempty"` // the highest number that the caller has given to a growth
 	Change uint64 `msgpack:"g,omitempty"` // of the latest Hold
 	Lapsed bool   `msgpack:"l,omitempty"` // it has expired, and holds its amounts until its event on expiry settles it
+
+	Admitted int64 `msgpack:"t,omitempty"` // when its call was; from Version7 on. See credit_leftover.go
 }
 
 // orphanRest is how long a removed node's incomplete row outlives its expiry and the removal. It covers clocks that
@@ -87,6 +90,15 @@ func (r *Reservation) Of(k BudgetKey) int64 {
 
 func (r *Reservation) place(k BudgetKey) (int, bool) {
 	return slices.BinarySearchFunc(r.Holds, k, func(h Keep, k BudgetKey) int { return h.Budget.Compare(k) })
+}
+
+// admittedBy returns when the Hold's call was admitted, but no later than now: the log may not have reached the node's time.
+// That is all that this package reads of a Caller: its first eight bytes, little endian.
+func (h *Hold) admittedBy(now int64) int64 {
+	if len(h.Caller) < 8 {
+		return now
+	}
+	return max(1, min(now, int64(binary.LittleEndian.Uint64([]byte(h.Caller[:8])))))
 }
 
 func (h *Hold) sound() bool {
@@ -121,6 +133,9 @@ func (t *txn) applyHold(n NodeNum, h *Hold) Grant {
 		next.Expires, next.Holds = max(row.Expires, h.Expires), slices.Clone(row.Holds)
 	} else {
 		*next = Reservation{ID: strings.Clone(h.Reservation), Account: strings.Clone(h.Account), Node: n, Expires: h.Expires}
+		if t.s.version() >= Version7 {
+			next.Admitted = h.admittedBy(t.s.now)
+		}
 		t.changes.c.Made = append(t.changes.c.Made, Made{Row: next, Amounts: slices.Clone(h.Amounts)})
 	}
 	if h.Caller != "" {
@@ -166,7 +181,7 @@ func (t *txn) putRow(row *Reservation, changed bool) {
 
 // lower frees what a row holds beyond amounts.
 func (t *txn) lower(row *Reservation, amounts []HoldAmount) {
-	excess := Reservation{Holds: slices.Clone(row.Holds)}
+	excess := Reservation{Holds: slices.Clone(row.Holds), Admitted: row.Admitted}
 	for i := range row.Holds {
 		h, keep := &row.Holds[i], int64(0)
 		if at := slices.IndexFunc(amounts, func(a HoldAmount) bool { return a.Budget == h.Budget }); at >= 0 {
@@ -223,6 +238,7 @@ func (t *txn) take(n NodeNum, row *Reservation, x taking) {
 	t.noteHeld(x.b, n, x.own, x.fromLease)
 	x.b.addLease(n, -x.fromLease)
 	x.b.Held = saturate.Add(x.b.Held, x.more)
+	t.holdCredits(x.b, row, x.more)
 	x.b.tightenIfOver(t.roster) // what was held while the budget was soft had no lease
 	t.touchCached(x.b)
 	if i, found := row.place(x.b.Key); found {
@@ -268,7 +284,9 @@ func (t *txn) eachHeld(row *Reservation, change func(b *cachedBudget, amount int
 	for _, h := range row.Holds {
 		if r := t.s.records.get(h.Budget.Assignment); r != nil {
 			b := t.materialized(r, h.Budget.Start)
+			held := b.Held
 			change(b, h.Amount)
+			t.holdCredits(b, row, b.Held-held)
 			t.touchCached(b)
 		}
 	}

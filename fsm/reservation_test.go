@@ -117,7 +117,7 @@ func TestHoldTakesOfAllItsBudgetsOrOfNone(t *testing.T) {
 	r.answers(HoldDone, 1, first)
 	r.now++
 	r.answers(HoldShort, 1, r.hold("a", HoldAmount{month, 71, 0}, HoldAmount{day, 71, 0}))
-	want := &Reservation{ID: "a", Account: "acme", Node: 1, Expires: first.Expires, Holds: []Keep{{month, 70}, {day, 70}}}
+	want := &Reservation{ID: "a", Account: "acme", Node: 1, Expires: first.Expires, Holds: []Keep{{month, 70}, {day, 70}}, Admitted: r.now - 1}
 	if diff := cmp.Diff(want, r.row("a")); diff != "" {
 		t.Errorf("after a growth that was short (-want +got):\n%s", diff)
 	}
@@ -172,7 +172,7 @@ func TestHoldsMayBeRepeatedAndOvertaken(t *testing.T) {
 		for _, i := range slices.Concat(order, order) {
 			r.answers(HoldDone, 1, all[i])
 		}
-		want := &Reservation{ID: "a", Account: "acme", Node: 1, Expires: all[2].Expires, Holds: []Keep{{month, 5}, {day, 80}}}
+		want := &Reservation{ID: "a", Account: "acme", Node: 1, Expires: all[2].Expires, Holds: []Keep{{month, 5}, {day, 80}}, Admitted: r.now}
 		if diff := cmp.Diff(want, r.row("a")); diff != "" {
 			t.Errorf("order %v (-want +got):\n%s", order, diff)
 		}

@@ -26,7 +26,8 @@ import (
 //	'L' account NUL 'e' entity      usage of the plans that it has left; 'a' num: what an assignment resumed (see budget_policy_usage.go)
 //	'b' num u64, start i64          budget: one period of assignment num
 //	'g' account NUL assignment-id   credits of a budget, with its live grants (see credit_read.go)
-//	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month
+//	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month;
+//	    'd' seq u64: debit; 'e' debit-id: its seq; 'p': who has paid which lines (see credit_payment.go)
 //	'D' account NUL default-id      default
 //	'S' account NUL entity NUL subject   value of a subject: the day after it was last seen
 //	't' token-id                    token

@@ -319,8 +319,8 @@ func (v *verifier) auditAt(at int64, low, high uint64) (seq uint64, err error) {
 
 // credits checks the books of each budget that has had a credit grant. budgetCheck has compared its Used with the lines.
 //
-//	each grant       granted = used + expired + voided + remaining
-//	the months       add up to what the grants have granted, expired and voided, and to the budget's Used
+//	each grant       granted = used + expired + voided + debited + remaining
+//	the months       add up to what the grants have granted, expired and voided, to the debits, and to the budget's Used
 //	the budget       Net and Drawn are the grants' sums, and its limit has Net
 func (v *verifier) credits() error {
 	lower, upper := prefixRange(accountPrefix(tableCredits, v.account))
@@ -346,10 +346,11 @@ func (v *verifier) creditsOf(row *creditRow, where string) error {
 		}
 	}
 	var grants CreditMovements
-	var count, live int64
+	var count, live, debits, debited int64
 	months := c.Month.CreditMovements
 	err := errors.Join(
 		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditMonths), func(m *CreditMonth) { months.Add(m.CreditMovements) }),
+		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditDebits), func(d *CreditDebit) { debits, debited = debits+1, debited+d.Amount }),
 		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditGrants), func(g *CreditGrant) {
 			if i := slices.IndexFunc(c.Grants, func(o CreditGrant) bool { return o.Seq == g.Seq }); i >= 0 {
 				g, live = &c.Grants[i], live+1
@@ -357,14 +358,18 @@ func (v *verifier) creditsOf(row *creditRow, where string) error {
 				compare("remaining of the ended grant "+g.ID, 0, g.Remaining)
 			}
 			count++
-			compare("granted of grant "+g.ID, g.Used+g.Expired+g.Voided+g.Remaining, g.Granted)
-			grants.Add(CreditMovements{Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided})
+			compare("granted of grant "+g.ID, g.Used+g.Expired+g.Voided+g.Debited+g.Remaining, g.Granted)
+			grants.Add(CreditMovements{Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited})
 		}),
 	)
 	if err != nil {
 		return err
 	}
-	grants.Used, grants.Voided = grants.Used-c.Unrefunded, grants.Voided+c.Unrefunded
+	grants.Used, grants.Voided = grants.Used-c.Unrefunded-c.RefundDebited, grants.Voided+c.Unrefunded
+	compare("number of debits", int64(c.Debits), debits)
+	compare("debited in all months", debited, months.Debited)
+	compare("debited from grants or owed", debited, grants.Debited+c.RefundDebited+c.Owed)
+	compare("covered", covered(c.Leftovers), c.Covered)
 	compare("number of grants", int64(c.Made), count)
 	compare("number of live grants", int64(len(c.Grants)), live)
 	compare("granted in all months", grants.Granted, months.Granted)
@@ -372,7 +377,7 @@ func (v *verifier) creditsOf(row *creditRow, where string) error {
 	compare("voided in all months", grants.Voided, months.Voided)
 	compare("used in all months", c.Booked, months.Used)
 	compare("drawn", grants.Used, c.Drawn)
-	compare("granted less expired and voided", grants.Granted-grants.Expired-grants.Voided, c.Net)
+	compare("granted less expired, voided and debited", grants.Granted-grants.Expired-grants.Voided-debited, c.Net)
 	if row.Num == 0 {
 		return nil
 	}

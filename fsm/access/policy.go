@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -121,6 +122,22 @@ func (s *State) Policy(account, id string) *Policy {
 		return nil
 	}
 	return s.policies[fsm.EntityID{Account: account, ID: id}]
+}
+
+// DropZones is fsm.DropZones for a policy's budgets. They replace its own, or by a change of plans another policy's.
+func (s *State) DropZones(p *Policy) {
+	var own, others []*fsm.Assignment
+	if s != nil && slices.ContainsFunc(p.Budgets, func(b fsm.Assignment) bool { return b.Cadence.Every == fsm.EveryNever }) {
+		for id, stored := range s.policies {
+			if id.Account == p.Account && id.ID == p.ID {
+				own = fsm.Pointers(stored.Budgets)
+			} else if id.Account == p.Account {
+				others = append(others, fsm.Pointers(stored.Budgets)...)
+			}
+		}
+	}
+	slices.SortFunc(others, func(a, b *fsm.Assignment) int { return cmp.Compare(a.Cadence.Timezone, b.Cadence.Timezone) })
+	fsm.DropZones(p.Budgets, own, others)
 }
 
 // Bound returns the policies bound to an entity, in ascending order. The caller must not change the

@@ -1,0 +1,128 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+)
+
+// A budget that never resets has no time zone. But a zone is part of a budget's identity, and releases up to 0.5.0
+// have stored the one that they were given. So before a write is proposed, each such budget gets the zone of the
+// stored budget that it means, and otherwise UTC. The log's commands are applied as they always were.
+
+// isLifetime reports whether a budget never resets. One with an unknown zone is left for validation to refuse.
+func (a *Assignment) isLifetime() bool {
+	if a.Cadence.Every != EveryNever {
+		return false
+	}
+	_, err := period.Location(a.Cadence.Normal().Timezone)
+	return err == nil
+}
+
+// differsAtMostInZone reports whether a budget that never resets counts what another does.
+func (a *Assignment) differsAtMostInZone(o *Assignment) bool {
+	return o.Cadence.Every == EveryNever && a.Capability == o.Capability && slices.Equal(a.Scope, o.Scope) && slices.Equal(a.Models, o.Models)
+}
+
+// takeZone gives a budget the zone of the stored budget that it means, and reports whether there is one. Of stored twins
+// it means the one with its own zone, so that each can still be changed.
+func (a *Assignment) takeZone(stored []*Assignment) bool {
+	stored = slices.DeleteFunc(slices.Clone(stored), func(o *Assignment) bool { return !a.differsAtMostInZone(o) })
+	if len(stored) > 0 && !slices.ContainsFunc(stored, func(o *Assignment) bool { return o.Cadence == a.Cadence }) {
+		a.Cadence.Timezone = stored[0].Cadence.Timezone
+	}
+	return len(stored) > 0
+}
+
+// DropZones takes the zones from those of some budgets that never reset. stored are the budgets that they may replace,
+// in groups: the first group that has a budget's kind decides.
+func DropZones(budgets []Assignment, stored ...[]*Assignment) {
+	for i := range budgets {
+		budgets[i].dropZone(stored...)
+	}
+}
+
+func (a *Assignment) dropZone(stored ...[]*Assignment) {
+	if a.isLifetime() && !slices.ContainsFunc(stored, a.takeZone) {
+		a.Cadence.Timezone = "UTC"
+	}
+}
+
+// Pointers returns budgets as a group for DropZones.
+func Pointers(budgets []Assignment) []*Assignment {
+	all := make([]*Assignment, len(budgets))
+	for i := range budgets {
+		all[i] = &budgets[i]
+	}
+	return all
+}
+
+// OwnBudgetsOf is BudgetsOf without the budgets of policies.
+func (v *View) OwnBudgetsOf(account string, sp Spender) []*Assignment {
+	return slices.DeleteFunc(v.BudgetsOf(account, sp), func(a *Assignment) bool { return a.Policy != "" })
+}
+
+// DropZone is DropZones for one budget of a spender. An allocation has to be of its pool's kind.
+func (v *View) DropZone(a *Assignment) {
+	if !a.isLifetime() {
+		return
+	}
+	stored := [][]*Assignment{v.OwnBudgetsOf(a.Account, a.Spender())}
+	for e := v.Entity(a.Account, a.Entity); a.Mode == Allocated && e != nil && e.Parent != ""; e = v.Entity(a.Account, e.Parent) {
+		stored = append(stored, v.OwnBudgetsOf(a.Account, Spender{Entity: e.Parent}))
+	}
+	a.dropZone(stored...)
+}
+
+// DefaultBudgetsFor returns the budgets that an account's defaults give to a type, or to the values of a subject.
+func (v *View) DefaultBudgetsFor(account, entityType, subject string) (all []*Assignment) {
+	for _, d := range v.Defaults(account) {
+		if d.Type == entityType && d.Subject == subject {
+			all = append(all, Pointers(d.Budgets)...)
+		}
+	}
+	return all
+}
+
+// DropDefaultZones is DropZones for the budgets of a default. If all credits of its spenders are in one zone, a new
+// default takes that one, and an old one may be given it: that mends the twins which an earlier release has made.
+func (v *View) DropDefaultZones(d *Default) {
+	tn := v.s.accounts[d.Account]
+	if tn == nil {
+		return
+	}
+	var own []*Assignment
+	if old := tn.defaults.byID[d.ID]; old != nil {
+		own = Pointers(old.Budgets)
+	}
+	for i := range d.Budgets {
+		b := &d.Budgets[i]
+		if !b.isLifetime() {
+			continue
+		}
+		given, kept := b.Cadence, slices.ContainsFunc(own, func(o *Assignment) bool { return o.measuresSame(b) })
+		var credited []*Assignment
+		if !kept { // so the usual write looks at no spender
+			credited = v.creditedIn(tn, d, b)
+		}
+		if len(credited) == 0 || credited[0].Cadence != given {
+			b.dropZone(own, credited, v.DefaultBudgetsFor(d.Account, d.Type, d.Subject))
+		}
+	}
+}
+
+// creditedIn returns one of the budgets of b's kind in which d's spenders have a credit balance, if all have one zone.
+func (v *View) creditedIn(tn *tenant, d *Default, b *Assignment) (one []*Assignment) {
+	for r := range tn.prepaid() {
+		kind := Assignment{Capability: r.terms.Capability, Cadence: r.terms.Cadence, Scope: r.terms.Scope, Models: r.terms.Models}
+		switch known := len(one) > 0; {
+		case known && kind.Cadence == one[0].Cadence || !b.differsAtMostInZone(&kind):
+		case !tn.gives(d, r) || !r.hasCreditBalance(v.s.now):
+		case known:
+			return nil
+		default:
+			one = []*Assignment{new(kind)}
+		}
+	}
+	return one
+}

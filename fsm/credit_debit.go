@@ -1,0 +1,181 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A debit takes credits back, also spent ones, as after a chargeback. It is no usage: it lowers Net, and has its own
+// column in the books. It takes from the grant that it names, and then from the grants that would be spent last, because
+// those are the ones that were paid for. The rest is owed, and the next grant pays it like an overdraft.
+
+// DebitTerms are what the caller says of a debit. They never change.
+type DebitTerms struct {
+	ID     string `msgpack:"i"` // the caller's; unique among the assignment's debits, for good
+	Amount int64  `msgpack:"a"`
+	Grant  string `msgpack:"f,omitempty"` // that pays first
+	Reason string `msgpack:"r,omitempty"`
+}
+
+// CreditDebit is a debit that was made.
+type CreditDebit struct {
+	DebitTerms
+	Seq       uint64 `msgpack:"n"` // counts the assignment's debits
+	CreatedAt int64  `msgpack:"t"`
+}
+
+// DebitCredits makes a debit. It changes nothing if the assignment has had the same debit before.
+type DebitCredits struct {
+	Account    string     `msgpack:"a"`
+	Assignment string     `msgpack:"i"`
+	Terms      DebitTerms `msgpack:"t"`
+}
+
+func (DebitCredits) kind() kind { return kindDebitCredits }
+
+// Needs implements Versioned.
+func (DebitCredits) Needs() Version { return Version7 }
+
+func (t *txn) applyDebitCredits(c DebitCredits) *Error {
+	r, err := t.creditRecord(c.Account, c.Assignment)
+	if err != nil {
+		return err
+	}
+	known, repeated, failure := readDebit(t.tail.reader(), c.Account, c.Assignment, c.Terms.ID)
+	if t.fail(failure); repeated {
+		return c.Terms.repeats(&known)
+	}
+	if err := t.checkDebit(r, &c); err != nil {
+		return err
+	}
+	b := t.materialized(r, 0)
+	x := t.beginCredits(r, b)
+	if most := MaxAmount - x.Owed; c.Terms.Amount > most {
+		return invalid("amount", "is %d, and a budget may owe %d for debits; use at most %d", c.Terms.Amount, MaxAmount, most)
+	}
+	x.debit(c.Terms)
+	d := CreditDebit{DebitTerms: c.Terms, Seq: x.Debits, CreatedAt: t.s.now}
+	t.put(debitIDKey(c.Account, c.Assignment, d.ID), d.Seq)
+	t.put(debitKey(c.Account, c.Assignment, d.Seq), &d)
+	t.keepCredits(r, b, x)
+	t.audit(actionCreditDebit, c.Account, c.Assignment, nil, debitDocument(c.Terms))
+	return nil
+}
+
+func (t *txn) checkDebit(r *record, c *DebitCredits) *Error {
+	var f Faults
+	f.ID("id", c.Terms.ID)
+	if c.Terms.Amount < 1 || c.Terms.Amount > MaxAmount {
+		f.Add("amount", "is %d; use 1 to %d", c.Terms.Amount, MaxAmount)
+	}
+	if c.Terms.Grant != "" {
+		f.ID("grant", c.Terms.Grant)
+	}
+	if f.Text("reason", c.Terms.Reason, MaxReasonBytes); f.Err() != nil {
+		return f.Err()
+	}
+	if _, ok := t.storedGrant(c.Account, c.Assignment, c.Terms.Grant); !ok && c.Terms.Grant != "" {
+		return noCreditGrant(c.Assignment, c.Terms.Grant)
+	}
+	if r.credits() == nil { // most likely the wrong budget, whose calls the debit would stop
+		return conflict("budget %q has had no credit grant, so there is nothing to take back; name the budget that has the credits", c.Assignment)
+	}
+	return nil
+}
+
+// repeats returns nil if the terms are those of a debit with the same id, and the conflict otherwise.
+func (d *DebitTerms) repeats(known *CreditDebit) *Error {
+	var field string
+	switch {
+	case d.Amount != known.Amount:
+		field = "amount"
+	case d.Grant != known.Grant:
+		field = "grant"
+	case d.Reason != known.Reason:
+		field = "reason"
+	default:
+		return nil
+	}
+	return conflict("debit %q was made at %s with another %s, and a debit never changes; send the same body to repeat it, or use a new id", d.ID, timestamp(known.CreatedAt), field)
+}
+
+// debit makes a debit. Usage must have been drawn.
+func (x *creditChange) debit(terms DebitTerms) {
+	x.Debits++
+	x.Net, x.Owed, x.Month.Debited = x.Net-terms.Amount, x.Owed+terms.Amount, x.Month.Debited+terms.Amount
+	if g := x.find(terms.Grant); g != nil {
+		x.payDebitsFrom(g)
+	}
+	x.draw()
+}
+
+// payDebits takes what is owed from a refund that has found no grant, and then from the grants, the last in drawOrder first.
+func (x *creditChange) payDebits() {
+	paid := max(0, min(x.Owed, x.Drawn-x.used))
+	x.Owed, x.Drawn, x.RefundDebited = x.Owed-paid, x.Drawn-paid, x.RefundDebited+paid
+	for i := range slices.Backward(x.Grants) {
+		x.payDebitsFrom(&x.Grants[i])
+	}
+}
+
+func (x *creditChange) payDebitsFrom(g *CreditGrant) {
+	paid := min(x.Owed, g.Remaining)
+	g.Remaining, g.Debited, x.Owed = g.Remaining-paid, g.Debited+paid, x.Owed-paid
+}
+
+// debitDocument is the audit trail's record of a debit.
+type debitDocument struct {
+	ID     string `json:"id"`
+	Amount int64  `json:"amount"`
+	Grant  string `json:"grant,omitempty"`
+	Reason string `json:"reason,omitempty"`
+}
+
+func debitKey(account, assignment string, seq uint64) []byte {
+	return binary.BigEndian.AppendUint64(creditPrefix(account, assignment, creditDebits), seq)
+}
+
+func debitIDKey(account, assignment, id string) []byte {
+	return append(creditPrefix(account, assignment, creditDebitIDs), id...)
+}
+
+func readDebit(r pebble.Reader, account, assignment, id string) (d CreditDebit, ok bool, err error) {
+	var seq uint64
+	if ok, err = getFrom(r, debitIDKey(account, assignment, id), &seq); ok {
+		ok, err = getFrom(r, debitKey(account, assignment, seq), &d)
+	}
+	return d, ok, err
+}
+
+// CreditDebit returns a debit, or ErrNotFound.
+func (m *Machine) CreditDebit(account, assignment, id string) (d CreditDebit, err error) {
+	found := false
+	err = m.readConsistent(func(r pebble.Reader) (err error) {
+		d, found, err = readDebit(r, account, assignment, id)
+		return err
+	})
+	if err == nil && !found {
+		err = notFound("budget %q has no debit %q", assignment, id)
+	}
+	return d, err
+}
+
+// ListCreditDebits lists an assignment's debits, newest first. after and next are as in ListCreditGrants.
+func (m *Machine) ListCreditDebits(account, assignment string, after uint64, limit int) (items []CreditDebit, next uint64, err error) {
+	lower, upper := prefixRange(creditPrefix(account, assignment, creditDebits))
+	if after != 0 {
+		upper = debitKey(account, assignment, after)
+	}
+	err = m.scan(lower, upper, true, func(_, value []byte) (bool, error) {
+		if len(items) == pageSize(limit) {
+			next = items[len(items)-1].Seq
+			return false, nil
+		}
+		d, _, err := all[CreditDebit](value)
+		items = append(items, d)
+		return true, err
+	})
+	return items, next, err
+}

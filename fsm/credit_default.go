@@ -1,0 +1,124 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+)
+
+// The hazard: credits belong to one budget, and a call needs room in every budget that it meets. If an edit of a default
+// gave their holder a second, empty budget, that one would refuse every call, and the holder's debt would be left behind.
+//
+// So a budget that never resets has no time zone to differ by (budget_lifetime.go), and from Version7 on any other such
+// edit is refused.
+
+// hasCreditBalance reports whether r has credits that can be spent at a time or will renew, or owes some.
+func (r *record) hasCreditBalance(at int64) bool {
+	if r.credits() == nil {
+		return false
+	}
+	b := r.budgets.WithCreditsAt(at)
+	return len(b.Credits.Grants) > 0 || b.Credits.Net != b.Used
+}
+
+// outlivesDefault reports whether r stays as its spender's own when no default gives it any more: its credits may have
+// been paid for, and its debt must not be erased.
+func (s *state) outlivesDefault(r *record) bool {
+	if s.version() < Version7 {
+		return r.holdsCredits(s.now)
+	}
+	return r.hasCreditBalance(s.now)
+}
+
+// prepaid yields the account's assignments that have had a credit grant, in no order.
+func (tn *tenant) prepaid() iter.Seq[*record] {
+	return func(yield func(*record) bool) {
+		each := func(r *record) bool {
+			for ; r != nil; r = r.next {
+				if r.credits() != nil && !yield(r) {
+					return false
+				}
+			}
+			return true
+		}
+		for _, m := range tn.entities {
+			if !each(m.first) {
+				return
+			}
+		}
+		for _, values := range tn.pools {
+			for _, v := range values {
+				if !each(v.first) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// isAtOrBelow reports whether an entity is top, or in its subtree.
+func (tn *tenant) isAtOrBelow(id, top string) bool {
+	for id != top && id != "" {
+		id = tn.entities[id].Parent
+	}
+	return id == top
+}
+
+// gives reports whether r's spender is one of those that d gives budgets to.
+func (tn *tenant) gives(d *Default, r *record) bool {
+	if r.value != nil {
+		return r.of.ID == d.Under && d.isForSubjectOf(r)
+	}
+	return r.of.Type == d.Type && r.of.ID != d.Under && tn.isAtOrBelow(r.of.ID, d.Under)
+}
+
+func (d *Default) isForSubjectOf(r *record) bool {
+	return r.value != nil && Spender{Subject: r.value.subject}.SubjectName() == d.Subject
+}
+
+// gaveAlready reports whether the default, which may be nil, has given the spenders of next a limit like b.
+func (d *Default) gaveAlready(next *Default, b *Assignment) bool {
+	if d == nil || d.Under != next.Under || d.Type != next.Type || d.Subject != next.Subject {
+		return false
+	}
+	return slices.ContainsFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) && o.Leased() && (o.Limit == 0 || b.Limit > 0) })
+}
+
+// strands reports whether b, a new hard budget of d that never resets, would take the place of r or stand in its way.
+func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
+	gives := tn.gives(d, r)
+	if r.terms.Capability != b.Capability || gives && r.measures(b) {
+		return false
+	}
+	if r.value == nil && r.of.Type == d.Type && !gives { // the entity gets nothing of d
+		return false
+	}
+	keeps := gives && slices.ContainsFunc(d.Budgets, func(o Assignment) bool { return r.measures(&o) })
+	if r.terms.Default == d.ID && !keeps {
+		return true
+	}
+	sameCalls := gives || d.isForSubjectOf(r) && (tn.isAtOrBelow(r.of.ID, d.Under) || tn.isAtOrBelow(d.Under, r.of.ID))
+	return sameCalls && b.Limit == 0
+}
+
+// checkStrandsNoCredits refuses a default that would lock out those who have a credit balance. It looks at the account's
+// spenders only if the write adds a hard budget that never resets.
+func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
+	for i := range d.Budgets {
+		b := &d.Budgets[i]
+		if t.s.version() < Version7 || b.Cadence.Every != EveryNever || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
+			continue
+		}
+		var oldest *record
+		for r := range tn.prepaid() {
+			if (oldest == nil || r.num < oldest.num) && tn.strands(d, b, r) && r.hasCreditBalance(t.s.now) {
+				oldest = r
+			}
+		}
+		if oldest != nil {
+			a := t.s.assignment(oldest)
+			return conflict("this would give a new budget of %s to those who have credits or an overdraft in another, such as budget %q at %q. Their balance would stay behind, and the new budget would refuse their calls; "+
+				"keep that budget's under, subject or type, and models. A further cap needs a default of its own, with a limit above 0", b.Capability, a.ID, a.Entity)
+		}
+	}
+	return nil
+}

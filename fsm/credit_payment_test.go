@@ -1,0 +1,246 @@
+package fsm
+
+import (
+	"strings"
+	"testing"
+)
+
+func (w wallet) adjust(event string, to int64) {
+	w.t.Helper()
+	w.must(Correct{Account: "acme", Items: []Correction{{ID: timestamp(w.now) + event, Event: event, Kind: KindAdjust, Usage: []Quantity{{CapRequests, to}}}}})
+	w.now += 1000
+}
+
+func (w wallet) debit(id string, amount int64, grant string) {
+	w.t.Helper()
+	w.must(DebitCredits{"acme", w.a.ID, DebitTerms{ID: id, Amount: amount, Grant: grant}})
+}
+
+// audited returns how many entries of the audit trail have an action.
+func (w wallet) audited(action string) (n int) {
+	if err := eachValue(committed(w.t, w.m), []byte{tableAudit}, func(e *AuditEntry) {
+		if e.Action == action {
+			n++
+		}
+	}); err != nil {
+		w.t.Fatal(err)
+	}
+	return n
+}
+
+func TestARefundReturnsToTheGrantsThatPaid(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "plan", Amount: 500, Priority: 10, Renews: monthly})
+	w.grant(CreditTerms{ID: "pack", Amount: 300, Priority: 50})
+	free, both, paid := w.pay(400), w.pay(200), w.pay(200)
+	w.nextMonth()
+	w.reopen()
+	w.refund(paid)
+	w.holds(700, "plan active 500/0/0/500", "pack active 100/0/0/200")
+	w.adjust(both, 50) // the last payer first
+	w.holds(800, "plan active 450/50/0/500", "pack active 0/0/0/300")
+	w.refund(free)
+	w.holds(800, "plan active 50/450/0/500", "pack active 0/0/0/300")
+	w.adjust(both, 100)
+	w.holds(800, "plan active 100/400/0/500", "pack active 0/0/0/300")
+}
+
+func TestARefundSharesTheExpiryOfASpentGrant(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "trial", Amount: 400, ExpiresAt: w.now + minute})
+	event := w.pay(400)
+	w.grant(CreditTerms{ID: "pack", Amount: 1})
+	w.now += minute
+	w.refund(event)
+	w.holds(1, "trial expired 0/400/0/0", "pack active 0/0/0/1")
+}
+
+func TestASpentPackThatIsVoidedStaysVoid(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "pack", Amount: 1000})
+	event := w.pay(1000)
+	w.void("pack")
+	w.void("pack")
+	w.refund(event)
+	w.holds(0, "pack voided 0/0/1000/0")
+	if n := w.audited(actionCreditVoid); n != 1 {
+		t.Errorf("%d voids are audited, want 1", n)
+	}
+}
+
+func TestARefundOfAnOverdraftReturnsToTheGrantThatPaidItOff(t *testing.T) {
+	w := newRig(t).wallet(0)
+	early := w.pay(30)
+	w.grant(CreditTerms{ID: "trial", Amount: 30, ExpiresAt: w.now + minute})
+	w.now += minute
+	late := w.pay(50)
+	w.grant(CreditTerms{ID: "pack", Amount: 20})
+	w.refund(early)
+	w.holds(-30, "trial expired 0/30/0/0", "pack depleted 20/0/0/0")
+	w.refund(late)
+	w.holds(20, "trial expired 0/30/0/0", "pack active 0/0/0/20")
+}
+
+func TestALateReportIsPaidByTheGrantsThatPaidItsReservation(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "plan", Amount: 100, Renews: monthly})
+	held := w.eventAdmitted("gone", w.now, 100)
+	held.Basis = Held
+	w.must(settle(1, held))
+	w.nextMonth()
+	w.must(Replace(held.ID, w.eventAdmitted("gone", 0, 70)))
+	w.holds(100, "plan active 70/30/0/100")
+}
+
+func TestLinesWithTheSamePayerWriteNothingOfCredits(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "pack", Amount: 100})
+	before := w.budget(w.key()).Credits
+	w.reserve("call", 5)
+	w.finish("call", 5)
+	if w.pay(95); w.budget(w.key()).Credits != before {
+		t.Error("the credits were written again")
+	}
+}
+
+func TestARefundOfUsageFromBeforeTheUpgrade(t *testing.T) {
+	w := newRigAt(t, Version6).wallet(0)
+	w.grant(CreditTerms{ID: "old", Amount: 10})
+	drawn := w.pay(10)
+	w.grant(CreditTerms{ID: "pack", Amount: 100})
+	undrawn := w.pay(40)
+	w.must(Upgrade{To: Version7})
+	w.holds(60, "old depleted 10/0/0/0", "pack active 40/0/0/60")
+	w.refund(undrawn)
+	w.holds(100, "old depleted 10/0/0/0", "pack active 0/0/0/100")
+	w.refund(drawn) // it finds no grant
+	w.holds(110, "old depleted 10/0/0/0", "pack active 0/0/0/100")
+	w.debit("back", 15, "")
+	w.holds(95, "old depleted 10/0/0/0", "pack active 0/0/0/95")
+}
+
+func TestBeforeVersion7NothingNewIsStored(t *testing.T) {
+	w := newRigAt(t, Version6).wallet(0)
+	w.grant(CreditTerms{ID: "plan", Amount: 100, Renews: monthly})
+	w.grant(CreditTerms{ID: "spent", Amount: 10, ExpiresAt: w.now + minute})
+	event := w.pay(10)
+	w.reserve("call", 50)
+	w.void("spent")
+	w.nextMonth()
+	w.refund(event)
+	w.must(settle(1, w.eventOf("call", w.key(), 50)))
+	w.holds(60, "plan active 40/100/0/60", "spent depleted 10/0/0/0")
+	w.refused(CodeConflict, EndCredits{"acme", w.a.ID, "plan"})
+	w.refused(CodeConflict, DebitCredits{"acme", w.a.ID, DebitTerms{ID: "d", Amount: 1}})
+
+	c := w.budget(w.key()).Credits
+	if g := c.Grants[0]; g.Since != 0 || g.Older != 0 || c.Payer != 0 || c.Repayments != 0 || len(c.Leftovers) > 0 {
+		t.Errorf("the credits are %+v", *c)
+	}
+	lower, upper := prefixRange(creditPrefix("acme", w.a.ID, creditPayments))
+	if err := scan(committed(t, w.m), lower, upper, false, func(key, _ []byte) (bool, error) {
+		t.Errorf("a row %q", key)
+		return true, nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAnAllowanceEndsAtItsNextBoundary(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "plan", Amount: 100, Renews: monthly})
+	w.grant(CreditTerms{ID: "pack", Amount: 5, Priority: 50})
+	w.pay(30)
+	for range 2 {
+		w.must(EndCredits{"acme", w.a.ID, "plan"})
+	}
+	w.holds(75, "plan active 30/0/0/70", "pack active 0/0/0/5")
+	if _, end := monthly.Period(w.now); w.budget(w.key()).Credits.Expires != end || w.audited(actionCreditEnd) != 1 {
+		t.Errorf("nodes expect an expiry at %d, want %d; %d audit entries", w.budget(w.key()).Credits.Expires, end, w.audited(actionCreditEnd))
+	}
+	w.nextMonth()
+	w.must(EndCredits{"acme", w.a.ID, "plan"})
+	w.grant(CreditTerms{ID: "plan", Amount: 100, Renews: monthly})
+	w.holds(5, "plan expired 30/70/0/0", "pack active 0/0/0/5")
+	w.refused(CodeConflict, EndCredits{"acme", w.a.ID, "pack"})
+	w.refused(CodeNotFound, EndCredits{"acme", w.a.ID, "none"})
+}
+
+func TestADebitTakesPaidCreditsFirstAndOwesTheRest(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.refused(CodeConflict, DebitCredits{"acme", w.a.ID, DebitTerms{ID: "d", Amount: 1}})
+	w.grant(CreditTerms{ID: "plan", Amount: 100, Priority: 10, Renews: monthly})
+	w.grant(CreditTerms{ID: "first", Amount: 200, Priority: 50})
+	w.grant(CreditTerms{ID: "second", Amount: 200, Priority: 50})
+	w.debit("part", 50, "")
+	w.debit("named", 20, "first")
+	w.debit("named", 20, "first")
+	w.holds(430, "plan active 0/0/0/100", "first active 0/0/0/180", "second active 0/0/0/150")
+	w.debit("all", 580, "")
+	if s := w.statement(w.now); s.Debited != 650 || s.Used != 0 || s.Closing != -150 {
+		t.Errorf("the month: %+v", s)
+	}
+	w.nextMonth()
+	w.holds(0, "plan depleted 0/0/0/0", "first depleted 0/0/0/0", "second depleted 0/0/0/0")
+	_, w.now = monthly.Period(w.now)
+	w.holds(50, "plan active 0/0/0/50", "first depleted 0/0/0/0", "second depleted 0/0/0/0")
+
+	for field, terms := range map[string]DebitTerms{
+		"amount": {ID: "part", Amount: 51}, "grant": {ID: "part", Amount: 50, Grant: "first"}, "reason": {ID: "part", Amount: 50, Reason: "x"},
+	} {
+		if err := w.refused(CodeConflict, DebitCredits{"acme", w.a.ID, terms}); !strings.Contains(err.Message, "another "+field) {
+			t.Errorf("another %s: %v", field, err)
+		}
+	}
+	w.refused(CodeNotFound, DebitCredits{"acme", w.a.ID, DebitTerms{ID: "d", Amount: 1, Grant: "none"}})
+	for _, bad := range []DebitTerms{{ID: "a/b", Amount: 1}, {ID: "d"}, {ID: "d", Amount: MaxAmount + 1}, {ID: "d", Amount: 1, Reason: "\x00"}} {
+		w.refused(CodeInvalid, DebitCredits{"acme", w.a.ID, bad})
+	}
+}
+
+func TestARefundAfterAChargebackLowersTheDebt(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "pack", Amount: 1000})
+	event := w.pay(600)
+	w.debit("dispute", 1000, "pack")
+	w.holds(-600, "pack depleted 600/0/0/0")
+	w.refund(event)
+	w.holds(0, "pack depleted 0/0/0/0")
+}
+
+func TestNoEditOfADefaultStrandsCreditsOrADebt(t *testing.T) {
+	prepaid := func(edit func(*Default)) PutDefault {
+		c := PutDefault{Default{Account: "acme", ID: "users", Subject: "end_user", Budgets: requestsPer(EveryNever, 0)}}
+		edit(&c.Default)
+		return c
+	}
+	for _, used := range []int64{10, 130} {
+		r := newRig(t)
+		r.must(prepaid(func(*Default) {}))
+		r.must(called(endUser("u")))
+		w := wallet{r, r.has(endUser("u"))[0]}
+		w.grant(CreditTerms{ID: "pack", Amount: 100})
+		w.pay(used)
+		for _, edit := range []func(*Default){
+			func(d *Default) { d.Under = "alice" },
+			func(d *Default) { d.Under, d.Budgets[0].Limit = "alice", 5 },
+			func(d *Default) { d.Subject = "buyer" },
+			func(d *Default) { d.Budgets[0].Models = Models{"gpt-*"} },
+			func(d *Default) { d.Budgets[0].Cadence.Timezone = "Europe/Berlin" },
+			func(d *Default) { d.ID, d.Under = "second", "alice" },
+		} {
+			if err := r.refused(CodeConflict, prepaid(edit)); !strings.Contains(err.Message, w.a.ID) {
+				t.Errorf("%v does not name the budget", err)
+			}
+		}
+		r.must(prepaid(func(d *Default) { d.ID, d.Under, d.Budgets[0].Limit = "cap", "alice", 500 }))
+		r.must(prepaid(func(d *Default) { d.Budgets[0].Limit, d.Budgets[0].LowBalance = 1, 5 }))
+		r.must(prepaid(func(d *Default) { d.Budgets = requestsPer(EveryDay, 9) }))
+		r.tidy()
+		r.must(prepaid(func(*Default) {}))
+		r.tidy()
+		if own := r.has(endUser("u")); len(own) != 1 || own[0].ID != w.a.ID {
+			t.Errorf("after using %d of 100, and without the default's budget for a while, the end user has %+v", used, own)
+		}
+	}
+}
