@@ -80,6 +80,10 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/accounts/acme/assignments/{assignment}/credit-grants", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/assignments/{assignment}/credit-grants/{grant}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"DELETE", "/v1/accounts/acme/assignments/{assignment}/credit-grants/{grant}", "", 403, 403, 204, 204, 403, 403, 204, 404},
+	{"POST", "/v1/accounts/acme/assignments/{assignment}/credit-grants/{grant}/end", "", 403, 403, 200, 200, 403, 403, 200, 404},
+	{"PUT", "/v1/accounts/acme/assignments/{assignment}/credit-debits/{debit}", `{"amount":1}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"GET", "/v1/accounts/acme/assignments/{assignment}/credit-debits", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/assignments/{assignment}/credit-debits/{debit}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/credit-statements", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/defaults/{default}/subjects?value=a", "", 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/requests", `{"refusal":{"entity":"bob","type":"user","capability":"usd","scope":[],"cadence":"year","limit":5,"used":5,"reserved":0,"requested":1,"resets_at":null}}`, 403, 403, 200, 200, 403, 403, 200, 404},
@@ -302,6 +306,15 @@ func target(p *admintest.Plane, path string) string {
 		p.Must("PUT", "/v1/accounts/acme/defaults/users", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`)
 		p.Apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "end_user:a"}}, Called: true})
 		return strings.ReplaceAll(path, "{default}", "users")
+	case strings.Contains(path, "{grant}/end"):
+		id := p.CreditBudget("carol")
+		p.Must("PUT", "/v1/accounts/acme/assignments/"+id+"/credit-grants/plan", `{"amount":1,"renews":"month"}`)
+		return strings.NewReplacer("{assignment}", id, "{grant}", "plan").Replace(path)
+	case strings.Contains(path, "{debit}"):
+		id := p.CreditBudget("carol")
+		p.Must("PUT", "/v1/accounts/acme/assignments/"+id+"/credit-grants/pack", `{"amount":1}`)
+		p.Must("PUT", "/v1/accounts/acme/assignments/"+id+"/credit-debits/dispute", `{"amount":1}`)
+		return strings.NewReplacer("{assignment}", id, "{debit}", "dispute").Replace(path)
 	case strings.Contains(path, "{grant}"):
 		id := p.CreditBudget("carol")
 		p.Must("PUT", "/v1/accounts/acme/assignments/"+id+"/credit-grants/pack", `{"amount":1}`)

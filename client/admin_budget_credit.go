@@ -9,7 +9,7 @@ import (
 )
 
 // CreditGrant is an amount that a budget which never resets may spend once: a pack, a trial, or with Renews an
-// allowance. Its amounts add up over all renewals: Granted = Used + Expired + Voided + Remaining.
+// allowance. Its amounts add up over all renewals: Granted = Used + Expired + Voided + Debited + Remaining.
 type CreditGrant struct {
 	ID        string     `json:"id,omitempty" readOnly:"true" doc:"chosen by the caller, such as a payment's ID"`
 	Amount    int64      `json:"amount" minimum:"1" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
@@ -24,14 +24,25 @@ type CreditGrant struct {
 	Used      int64      `json:"used" required:"false" readOnly:"true"`
 	Expired   int64      `json:"expired" required:"false" readOnly:"true"`
 	Voided    int64      `json:"voided" required:"false" readOnly:"true"`
+	Debited   int64      `json:"debited,omitempty" readOnly:"true" doc:"what debits have taken of it"`
+	EndsAt    *time.Time `json:"ends_at,omitempty" readOnly:"true" doc:"of a grant whose renewals were ended: the boundary at which it expires"`
 	RenewsAt  *time.Time `json:"renews_at,omitempty" readOnly:"true" doc:"the next renewal"`
+	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
+}
+
+// CreditDebit takes credits back, also spent ones, as after a chargeback. What the grants cannot pay is an overdraft.
+type CreditDebit struct {
+	ID        string     `json:"id,omitempty" readOnly:"true" doc:"chosen by the caller, such as a dispute's ID"`
+	Amount    int64      `json:"amount" minimum:"1" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
+	Grant     string     `json:"grant,omitempty" doc:"the grant to take from first; then, or without it, those that would be spent last"`
+	Reason    string     `json:"reason,omitempty" maxLength:"1000" doc:"the customer sees it"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 }
 
 // CreditBalance is what a budget has of its credit grants. All of it is absent from a budget that has had none.
 type CreditBalance struct {
 	CreditRemaining *int64       `json:"credit_remaining,omitempty" doc:"of a budget with credit grants: what is left of them, reservations included"`
-	Overdraft       *int64       `json:"overdraft,omitempty" doc:"of a budget with credit grants: usage beyond them, which the next grant pays"`
+	Overdraft       *int64       `json:"overdraft,omitempty" doc:"of a budget with credit grants: usage and debits beyond them, which the next grant pays"`
 	NextExpiry      *CreditEvent `json:"next_expiry,omitempty" doc:"the credits that expire next, unless they are spent first"`
 	NextRenewal     *CreditEvent `json:"next_renewal,omitempty" doc:"the credits that are granted next"`
 }
@@ -52,7 +63,7 @@ type CreditAlert struct {
 }
 
 // CreditStatement accounts for one budget's credits in one month:
-// Closing = Opening + Granted − Used − Expired − Voided. An overdraft is a negative balance.
+// Closing = Opening + Granted − Used − Expired − Voided − Debited. An overdraft is a negative balance.
 type CreditStatement struct {
 	Month      string `json:"month" doc:"such as 2026-12, in the account's time zone"`
 	Assignment string `json:"assignment"`
@@ -63,9 +74,10 @@ type CreditStatement struct {
 	Opening    int64  `json:"opening" doc:"the closing balance of the month before"`
 	Granted    int64  `json:"granted"`
 	Used       int64  `json:"used" doc:"usage that was settled in the month, less corrections"`
-	Expired    int64  `json:"expired"`
-	Voided     int64  `json:"voided"`
-	Closing    int64  `json:"closing" doc:"opening + granted - used - expired - voided; negative: an overdraft"`
+	Expired    int64  `json:"expired" doc:"less what calls that were admitted before an expiry have drawn after it, so it may be negative"`
+	Voided     int64  `json:"voided" doc:"likewise"`
+	Debited    int64  `json:"debited" required:"false"`
+	Closing    int64  `json:"closing" doc:"opening + granted - used - expired - voided - debited; negative: an overdraft"`
 }
 
 // CreditQuery selects credit statements. Empty fields match all; an empty Month is the present one.
@@ -99,6 +111,32 @@ func (a *Admin) CreditGrants(ctx context.Context, account, assignment string) it
 // VoidCreditGrant takes away what remains of a grant, and ends its renewals. What was spent stays spent.
 func (a *Admin) VoidCreditGrant(ctx context.Context, account, assignment, id string) error {
 	return a.remove(ctx, creditGrantsPath(account, assignment)+"/"+url.PathEscape(id))
+}
+
+// EndCreditGrant stops a grant's renewals. What remains of it lasts until its next boundary. A grant that does not
+// renew is ErrConflict.
+func (a *Admin) EndCreditGrant(ctx context.Context, account, assignment, id string) (CreditGrant, error) {
+	return write[CreditGrant](ctx, a, http.MethodPost, creditGrantsPath(account, assignment)+"/"+url.PathEscape(id)+"/end", repeatable, nil)
+}
+
+func creditDebitsPath(account, assignment string) string {
+	return accountPath(account) + "/assignments/" + url.PathEscape(assignment) + "/credit-debits"
+}
+
+// PutCreditDebit takes credits from a budget, under the ID in d. The same debit again changes nothing; another with
+// the same ID is ErrConflict.
+func (a *Admin) PutCreditDebit(ctx context.Context, account, assignment string, d CreditDebit) (CreditDebit, error) {
+	return write[CreditDebit](ctx, a, http.MethodPut, creditDebitsPath(account, assignment)+"/"+url.PathEscape(d.ID), repeatable, d)
+}
+
+// CreditDebit returns a debit.
+func (a *Admin) CreditDebit(ctx context.Context, account, assignment, id string) (CreditDebit, error) {
+	return get[CreditDebit](ctx, a, creditDebitsPath(account, assignment)+"/"+url.PathEscape(id))
+}
+
+// CreditDebits lists all debits that a budget has had, newest first.
+func (a *Admin) CreditDebits(ctx context.Context, account, assignment string) iter.Seq2[CreditDebit, error] {
+	return pages[CreditDebit](ctx, a, creditDebitsPath(account, assignment), nil)
 }
 
 // CreditStatements accounts for a month's credits: it lists each budget that had a balance or a movement in it.

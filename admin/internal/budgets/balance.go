@@ -156,7 +156,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes) client.Balance {
 		Cadence: api.WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
-		CreditBalance: WireCreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance,
+		CreditBalance: WireCreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 	}
 	if r.end != fsm.Forever {
 		t := api.Moment(r.end)

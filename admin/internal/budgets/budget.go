@@ -73,6 +73,11 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			Backfill:   x.Backfill,
 		}
 	}
+	h.Machine().View(func(v *fsm.View) {
+		for i := range put.Items {
+			v.DropZone(&put.Items[i].Assignment)
+		}
+	})
 	if err := h.allocateFromPools(ctx, &put); err != nil {
 		return nil, err
 	}

@@ -22,8 +22,11 @@ func (h *Handlers) creditRoutes() {
 		Summary: "Get a credit grant with what remains of it", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.getCreditGrant)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{grant}", ID: "void-credit-grant", Tag: "budgets",
 		Summary: "Void what remains of a credit grant, and end its renewals", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.voidCreditGrant)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{grant}/end", ID: "end-credit-grant", Tag: "budgets",
+		Summary: "End a credit grant's renewals; what remains of it lasts until its next boundary", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.endCreditGrant)
+	h.debitRoutes()
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
-		Summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance",
+		Summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance",
 		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, h.listCreditStatements)
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/defaults/{id}/subjects", ID: "put-subject-value", Tag: "budgets",
 		Summary: "Give a value its budgets before its first call, so that it can be granted credits", Reach: api.OfAccount, Needs: "assignment:write", At: api.InHandler}, h.putValue)
@@ -75,14 +78,14 @@ func (h *Handlers) getCreditGrant(_ context.Context, in *creditGrantInput) (*api
 	return &api.Response[client.CreditGrant]{Index: index, Body: wireCreditGrant(&g)}, nil
 }
 
-type listCreditGrantsInput struct {
+type listCreditsInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
-func (h *Handlers) listCreditGrants(_ context.Context, in *listCreditGrantsInput) (*api.Response[client.List[client.CreditGrant]], error) {
+func (h *Handlers) listCreditGrants(_ context.Context, in *listCreditsInput) (*api.Response[client.List[client.CreditGrant]], error) {
 	index := h.Applied()
 	after, err := api.SeqAfter(in.After)
 	if err != nil {
@@ -103,6 +106,13 @@ func (h *Handlers) voidCreditGrant(ctx context.Context, in *creditGrantInput) (*
 		return nil, err
 	}
 	return &api.Done{Index: h.Applied()}, nil
+}
+
+func (h *Handlers) endCreditGrant(ctx context.Context, in *creditGrantInput) (*api.Response[client.CreditGrant], error) {
+	if err := h.Propose(ctx, fsm.EndCredits{Account: in.Account, Assignment: in.ID, Grant: in.Grant}); err != nil {
+		return nil, err
+	}
+	return h.getCreditGrant(ctx, in)
 }
 
 type listCreditStatementsInput struct {
@@ -142,7 +152,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 	return &api.Response[client.List[client.CreditStatement]]{Index: index, Body: api.ListOf(items, next, func(s *fsm.CreditStatement) client.CreditStatement {
 		return client.CreditStatement{
 			Month: month, Assignment: s.Assignment, Entity: s.Entity, Subject: s.Subject, Capability: s.Capability, Deleted: s.Deleted,
-			Opening: s.Opening, Granted: s.Granted, Used: s.Used, Expired: s.Expired, Voided: s.Voided, Closing: s.Closing,
+			Opening: s.Opening, Granted: s.Granted, Used: s.Used, Expired: s.Expired, Voided: s.Voided, Debited: s.Debited, Closing: s.Closing,
 		}
 	})}, nil
 }
@@ -188,7 +198,10 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
 		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: api.MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: api.MomentOrNull(g.CreatedAt),
-		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided,
+		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited,
+	}
+	if g.Stopped {
+		x.EndsAt = api.MomentOrNull(g.Until)
 	}
 	if g.Renews != nil {
 		x.Renews = new(api.WireCadence(*g.Renews))

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -112,5 +113,68 @@ func TestAKeysBalanceSaysHowToWriteItsCredits(t *testing.T) {
 		return x.Capability == "credits" && x.Decimals == 2 && *x.CreditRemaining == 5000
 	}) {
 		t.Errorf("the balance: %+v", all)
+	}
+}
+
+func TestEndsAndDebitsOverTheAPI(t *testing.T) {
+	p := admintest.NewPlane(t)
+	p.Company()
+	budget := "/v1/accounts/acme/assignments/" + p.CreditBudget("alice")
+	plan := p.Must("PUT", budget+"/credit-grants/plan", `{"amount":30,"renews":{"every":"year","count":10}}`)
+	preview := func(method, path, body string) string {
+		return string(p.Must("POST", "/v1/preview", fmt.Sprintf(`{"method":%q,"path":%q%s}`, method, budget+path, body)).Body)
+	}
+	if got := preview("POST", "/credit-grants/plan/end", ""); !strings.Contains(got, `"field":"ends_at"`) {
+		t.Errorf("the preview of an end: %s", got)
+	}
+	if got := preview("PUT", "/credit-debits/dp_1", `,"body":{"amount":50}`); !strings.Contains(got, `"resource":"credit_debit"`) || !strings.Contains(got, `"code":"stops_callers"`) {
+		t.Errorf("the preview of a debit: %s", got)
+	}
+	if ended := p.Must("POST", budget+"/credit-grants/plan/end", ""); ended.JSON["ends_at"] != plan.JSON["renews_at"] || ended.JSON["renews_at"] != nil || ended.JSON["status"] != "active" {
+		t.Errorf("ended: %s", ended.Body)
+	}
+	made := p.Must("PUT", budget+"/credit-debits/dp_1", `{"amount":50,"reason":"chargeback 812"}`)
+	p.Must("PUT", budget+"/credit-debits/dp_1", string(made.Body))
+	p.Must("PUT", budget+"/credit-debits/dp_2", `{"amount":1,"grant":"plan"}`)
+	admintest.WantStatus(t, "another body", p.Call(p.Root, "PUT", budget+"/credit-debits/dp_1", `{"amount":51}`), 409)
+	admintest.WantStatus(t, "an unknown debit", p.Call(p.Root, "GET", budget+"/credit-debits/none", ""), 404)
+	first := p.Must("GET", budget+"/credit-debits?limit=1", "")
+	second := p.Must("GET", fmt.Sprint(budget, "/credit-debits?after=", first.JSON["next"]), "")
+	month, trail := p.Must("GET", "/v1/accounts/acme/credit-statements", ""), p.Must("GET", "/v1/accounts/acme/audit?action=credit_debit.put&outcome=ok", "")
+	got := fmt.Sprint(first.Items("id"), second.Items("id"), month.Items("closing"), p.Must("GET", budget+"/credit-grants", "").Items("debited"), len(trail.Items("action")))
+	if got != "[dp_2] [dp_1] [-21] [30] 2" {
+		t.Errorf("debits, closing balance, debited of the grant and audit entries: %s", got)
+	}
+}
+
+func TestABudgetThatNeverResetsHasNoZone(t *testing.T) {
+	p := admintest.NewPlane(t)
+	p.Company()
+	put := func(entity, zone string) client.Assignment {
+		body := fmt.Sprintf(`{"assignments":[{"entity":%q,"capability":"output_tokens","limit":0,"cadence":{"every":"never","timezone":%q}}]}`, entity, zone)
+		return admintest.Decoded[client.Assignments](t, p.Must("PUT", "/v1/accounts/acme/assignments", body).Body).Assignments[0]
+	}
+	if first, again := put("alice", "Asia/Tokyo"), put("alice", "Europe/Berlin"); first.ID != again.ID || first.Cadence.Timezone != "UTC" {
+		t.Errorf("%+v, and with another zone %+v", first, again)
+	}
+	inBerlin := fsm.Assignment{ID: "asg_old", Entity: "bob", Capability: "output_tokens", Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "Europe/Berlin"}}
+	p.Apply(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: inBerlin}}})
+	if got := put("bob", "UTC"); got.ID != "asg_old" {
+		t.Errorf("beside a budget that was stored with a zone: %+v", got)
+	}
+
+	const path = "/v1/accounts/acme/defaults/users"
+	budgetsAfter := func(zone string) []client.Balance {
+		p.Must("PUT", path, fmt.Sprintf(`{"subject":"end_user","budgets":[{"capability":"output_tokens","limit":0,"cadence":{"every":"never","timezone":%q}}]}`, zone))
+		return admintest.Decoded[client.SubjectValue](t, p.Must("PUT", path+"/subjects?value=u-1", "").Body).Balances
+	}
+	p.Apply(fsm.PutDefault{Default: fsm.Default{Account: "acme", ID: "users", Subject: "end_user", Budgets: []fsm.Assignment{inBerlin}}})
+	paid := budgetsAfter("UTC")[0].Assignment
+	p.Must("PUT", "/v1/accounts/acme/assignments/"+paid+"/credit-grants/pack", `{"amount":9}`)
+	for _, step := range []string{"edited", "made anew"} {
+		if got := budgetsAfter("Asia/Tokyo"); len(got) != 1 || got[0].Assignment != paid {
+			t.Errorf("the default was %s with another zone: %+v", step, got)
+		}
+		p.Must("DELETE", path, "")
 	}
 }

@@ -85,6 +85,7 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, old, "assignment:write")); err != nil {
 		return nil, err
 	}
+	h.Machine().View(func(v *fsm.View) { v.DropDefaultZones(&d) })
 	if err := h.Propose(ctx, fsm.PutDefault{Default: d}); err != nil {
 		return nil, err
 	}

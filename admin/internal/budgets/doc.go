@@ -12,6 +12,7 @@
 //	default.go            default budgets
 //	raise.go              temporary raises
 //	credit.go             credit grants, and their monthly statements
+//	credit_debit.go       debits, which take credits back
 //	balance*.go           what is used, reserved and left: of any budget, and of those that a key or a member meets
 //	tree*.go              entities with their budgets, filtered and sorted
 //	summary*.go           customers with their spend and balance, searched and sorted

@@ -54,7 +54,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		return nil, api.InvalidField("entity", "is required: the id of the entity that the key is for")
 	}
 	secret, digest := api.NewKeySecret()
-	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: budgets.DomainBudgets(x.Budgets), Key: access.Key{
+	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(in.Account, "", x.Budgets), Key: access.Key{
 		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
 	}}
@@ -129,6 +129,15 @@ type putKeyInput struct {
 	Body    client.Key
 }
 
+// keyBudgets converts the budgets of a key, whose id is empty if it is new.
+func (h *Handlers) keyBudgets(account, id string, given []client.Budget) []fsm.Assignment {
+	all := budgets.DomainBudgets(given)
+	h.Machine().View(func(v *fsm.View) {
+		fsm.DropZones(all, v.OwnBudgetsOf(account, fsm.Spender{Entity: id}), v.DefaultBudgetsFor(account, fsm.TypeKey, ""))
+	})
+	return all
+}
+
 func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[client.Key], error) {
 	now, err := h.readKey(in.Account, in.ID)
 	if err != nil {
@@ -138,7 +147,7 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 	if x.Entity != "" && x.Entity != now.Body.Entity {
 		return nil, api.Conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
 	}
-	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: budgets.DomainBudgets(x.Budgets), Seed: api.NewKeySeed()}
+	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(in.Account, in.ID, x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {
 		change.Name = &x.Name
 	}

@@ -106,7 +106,10 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 		return nil, err
 	}
 	var before *access.Policy
-	h.Machine().View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
+	h.Machine().View(func(v *fsm.View) {
+		before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account)
+		access.Of(v).DropZones(p)
+	})
 	if err := h.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
 	}

@@ -68,9 +68,11 @@ func (h *Handlers) createChild(ctx context.Context, in *createChildInput) (*api.
 	who.MarkJudged() // the command judges the key
 	secret, digest := api.NewKeySecret()
 	id := access.IDPrefix + ulid.Make().String()
+	limits := budgets.DomainBudgets(in.Body.Budgets)
+	fsm.DropZones(limits)
 	if err := h.Propose(ctx, access.Body(access.MakeChild{
 		Parent: who.KeyDigest(), ID: id, Name: cmp.Or(in.Body.Name, "child key"), Digest: digest, Hint: access.Hint(secret),
-		TTLMS: in.Body.TTL, Budgets: budgets.DomainBudgets(in.Body.Budgets), Seed: api.NewKeySeed(), Trusted: trusted,
+		TTLMS: in.Body.TTL, Budgets: limits, Seed: api.NewKeySeed(), Trusted: trusted,
 	})); err != nil {
 		return nil, err
 	}

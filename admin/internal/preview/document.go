@@ -75,6 +75,9 @@ func at(o object, path string) any {
 func measureOf(o object) *fsm.Assignment {
 	var cadence client.Cadence
 	_ = json.Unmarshal(encode(o["cadence"]), &cadence) // the write refuses a wrong one
+	if cadence.Every == string(fsm.EveryNever) {
+		cadence.Timezone = "" // a write ignores it
+	}
 	return &fsm.Assignment{
 		Entity: text(o["entity"]), Subject: fsm.NormalSubject(text(o["subject"])), Capability: text(o["capability"]), Cadence: api.DomainCadence(cadence),
 		Models: fsm.NewModels(texts(o["models"])), Scope: slices.Compact(slices.Sorted(slices.Values(texts(o["scope"])))),

@@ -99,6 +99,7 @@ var samples = map[string]sample{
 var withoutSample = map[string]string{
 	"put-my-password":    "it is no setting",
 	"put-credit-grant":   "a grant never changes",
+	"put-credit-debit":   "a debit never changes",
 	"put-subject-value":  "it has no body",
 	"put-prices":         "see TestPricesThatAreLostAreNamed",
 	"put-price-override": "see TestPricesThatAreLostAreNamed",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -20,6 +21,8 @@ import (
 const (
 	kindBudget   = "budget"
 	kindDefault  = "default"
+	kindGrant    = "credit_grant"
+	kindDebit    = "credit_debit"
 	kindKey      = "key"
 	kindPolicy   = "policy"
 	kindBindings = "policy_bindings"
@@ -31,7 +34,7 @@ const (
 var roots = []string{"accounts", "entity-types", "capabilities", "providers", "mcp-servers", "cost-reports", "prices"}
 
 // actions are the last segments of the POSTs that do so, too. Others may send mail or call a provider.
-var actions = []string{"keys", "move", "archive", "unarchive", "enable", "disable", "freeze", "unfreeze"}
+var actions = []string{"keys", "move", "archive", "unarchive", "enable", "disable", "freeze", "unfreeze", "end"}
 
 // target is a write with the resources that it is about.
 type target struct {
@@ -179,12 +182,19 @@ func (t *target) given() []object {
 // signsOfSecrets are read-only, but they are all that shows that a write has dropped a secret.
 var signsOfSecrets = []string{"credential_set", "header_names"}
 
+// signsOfEnds are the fields of a credit grant that show its end or its void.
+var signsOfEnds = []string{"status", "ends_at", "renews_at", "voided"}
+
 // writable removes from a resource what no write can set.
 func (t *target) writable(resource object) object {
 	for name := range resource {
 		if name == "id" || name == "created_at" || name == "updated_at" || t.part && t.schema.Properties[name] == nil {
 			delete(resource, name)
 		}
+	}
+	if t.kind == kindGrant && t.Method != http.MethodPut {
+		maps.DeleteFunc(resource, func(name string, _ any) bool { return !slices.Contains(signsOfEnds, name) })
+		return resource
 	}
 	t.dropReadOnly(resource, t.schema)
 	return resource

@@ -83,13 +83,16 @@ func (p *run) warnOfBudgets(ctx context.Context, was, is []fsm.BudgetState) {
 // effects returns what the write means for the spender of one budget.
 func (p *run) effects(b *fsm.BudgetState, before, after budgets) (all []client.WriteWarning) {
 	old := before.same(b)
-	if old != nil && old.Limit == b.Limit && old.Unlimited == b.Unlimited && old.Enforcement == b.Enforcement {
-		return nil
-	}
-	name := shortName(b)
 	add := func(code string, expected bool, detail string) {
 		all = append(all, client.WriteWarning{Code: code, Detail: detail, Expected: expected})
 	}
+	if old != nil && old.Limit == b.Limit && old.Unlimited == b.Unlimited && old.Enforcement == b.Enforcement {
+		if tookCredits := p.kind == kindDebit || p.kind == kindGrant; tookCredits && exhausted(b) && !exhausted(old) {
+			add("stops_callers", false, "Calls of "+whoMark+" are refused at once: no credits remain of "+shortName(b)+".")
+		}
+		return all
+	}
+	name := shortName(b)
 	inOtherPeriods := func(o *fsm.BudgetState) bool { return o.Cadence != b.Cadence }
 	twin, replaced := after.find(b, inOtherPeriods), before.find(b, inOtherPeriods)
 	switch {

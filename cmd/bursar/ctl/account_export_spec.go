@@ -440,8 +440,15 @@ type grantRecord struct {
 	client.CreditGrant
 }
 
-// creditGrants records the grants of all budgets. They were paid for, so what remains of them must not get lost unseen.
+// debitRecord is a debit with the budget that has it.
+type debitRecord struct {
+	Assignment string `json:"assignment"`
+	client.CreditDebit
+}
+
+// creditGrants records the grants and debits of all budgets. They were paid for, so what remains of them must not get lost unseen.
 func (b *specBuilder) creditGrants(ctx context.Context) {
+	var prepaid []string
 	grants := recorded(b, "credit-grants", func(yield func(grantRecord, error) bool) {
 		for x, err := range b.s.Balances(ctx, b.Account, client.AssignmentFilter{}) {
 			if err != nil {
@@ -453,6 +460,19 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 			}
 			for g, err := range b.s.CreditGrants(ctx, b.Account, x.Assignment) {
 				if !yield(grantRecord{x.Assignment, x.Entity, x.Subject, x.Capability, g}, err) {
+					return
+				}
+			}
+			prepaid = append(prepaid, x.Assignment)
+		}
+	})
+	recorded(b, "credit-debits", func(yield func(debitRecord, error) bool) {
+		for _, budget := range prepaid {
+			for d, err := range b.s.CreditDebits(ctx, b.Account, budget) {
+				if errors.Is(err, client.ErrNotFound) { // the node is of a release without debits
+					break
+				}
+				if !yield(debitRecord{budget, d}, err) {
 					return
 				}
 			}

@@ -80,7 +80,7 @@ func budgetName(capability string, c client.Cadence, models []string) string {
 	if len(models) > 0 {
 		name += "@" + strings.ToLower(strings.Join(slices.Sorted(slices.Values(models)), ","))
 	}
-	if c.Timezone != "" && c.Timezone != "UTC" {
+	if c.Timezone != "" && c.Timezone != "UTC" && c.Every != "never" {
 		name += " (" + c.Timezone + ")"
 	}
 	if c.Anchor != nil {

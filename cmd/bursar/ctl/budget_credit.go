@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,10 @@ type creditCmd struct {
 	Grant     creditGrantCmd     `cmd:"" help:"Grant credits to a budget that never resets. They count on every node at once."`
 	List      creditListCmd      `cmd:"" help:"List a budget's credit grants, newest first."`
 	Void      creditVoidCmd      `cmd:"" help:"Take away what remains of a grant, and end its renewals."`
-	Statement creditStatementCmd `cmd:"" help:"Account for a month's credits: opening balance, granted, used, expired, voided and closing balance."`
+	End       creditEndCmd       `cmd:"" help:"End a grant's renewals. What remains of it lasts until its next boundary."`
+	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, also spent ones, as after a chargeback. The balance may go below zero."`
+	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
+	Statement creditStatementCmd `cmd:"" help:"Account for a month's credits: opening balance, granted, used, expired, voided, debited and closing balance."`
 }
 
 // creditRow is a grant, with the capability that says how to write its amounts.
@@ -34,10 +38,11 @@ var creditColumns = []column[creditRow]{
 	{title: "USED", number: true, cell: func(r creditRow) string { return r.amount(r.Used) }},
 	{title: "EXPIRED", number: true, cell: func(r creditRow) string { return r.amount(r.Expired) }},
 	{title: "VOIDED", number: true, cell: func(r creditRow) string { return r.amount(r.Voided) }},
+	{title: "DEBITED", number: true, cell: func(r creditRow) string { return r.amount(r.Debited) }},
 	{title: "REMAINING", number: true, cell: func(r creditRow) string { return r.amount(r.Remaining) }},
 	{title: "UNIT", cell: func(r creditRow) string { return r.capability.Unit }},
 	{title: "PRIORITY", number: true, cell: func(r creditRow) string { return strconv.Itoa(*r.Priority) }},
-	{title: "EXPIRES", cell: func(r creditRow) string { return resets(r.ExpiresAt) }},
+	{title: "EXPIRES", cell: func(r creditRow) string { return resets(cmp.Or(r.EndsAt, r.ExpiresAt)) }},
 	{title: "RENEWS", cell: func(r creditRow) string { return at(r.RenewsAt) }},
 	{title: "REASON", cell: func(r creditRow) string { return r.Reason }},
 }
@@ -150,6 +155,76 @@ func (c *creditVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
+type creditEndCmd struct {
+	creditBudget
+	Grant string `arg:"" help:"ID of a grant that renews."`
+	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
+	AdminFlags
+}
+
+func (c *creditEndCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := confirm(k, c.Yes, fmt.Sprintf("End the renewals of grant %s?", c.Grant)); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error {
+		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		if err != nil {
+			return err
+		}
+		return creditTable(s, capability).one(s.EndCreditGrant(ctx, c.Account, c.Assignment, c.Grant))
+	})
+}
+
+func debitTable(s *Conn, c client.Capability) printer[client.CreditDebit, client.CreditDebit] {
+	return table(s, []column[client.CreditDebit]{
+		{title: "DEBIT", cell: func(d client.CreditDebit) string { return d.ID }},
+		{title: "AMOUNT", number: true, cell: func(d client.CreditDebit) string { return formatAmount(d.Amount, c.Decimals) }},
+		{title: "UNIT", cell: func(client.CreditDebit) string { return c.Unit }},
+		{title: "GRANT", cell: func(d client.CreditDebit) string { return d.Grant }},
+		{title: "CREATED", cell: func(d client.CreditDebit) string { return at(d.CreatedAt) }},
+		{title: "REASON", cell: func(d client.CreditDebit) string { return d.Reason }},
+	})
+}
+
+type creditDebitCmd struct {
+	creditBudget
+	Amount string `arg:"" help:"How much is taken, such as 1000 or 25.00."`
+
+	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute's. The same debit again changes nothing." placeholder:"ID"`
+	Grant  string `env:"-" help:"The grant to take from first. Default: those that would be spent last." placeholder:"ID"`
+	Reason string `help:"Reason, which the customer sees." placeholder:"TEXT"`
+	AdminFlags
+}
+
+func (c *creditDebitCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		if err != nil {
+			return err
+		}
+		d := client.CreditDebit{ID: c.ID, Grant: c.Grant, Reason: c.Reason}
+		if d.Amount, err = parseAmount(c.Amount, capability.Decimals); err != nil {
+			return UsageError{fmt.Errorf("amount: %w", err)}
+		}
+		return debitTable(s, capability).one(s.PutCreditDebit(ctx, c.Account, c.Assignment, d))
+	})
+}
+
+type creditDebitsCmd struct {
+	creditBudget
+	AdminFlags
+}
+
+func (c *creditDebitsCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		if err != nil {
+			return err
+		}
+		return debitTable(s, capability).all(s.CreditDebits(ctx, c.Account, c.Assignment))
+	})
+}
+
 type creditStatementRow struct {
 	client.CreditStatement
 	capability client.Capability
@@ -165,6 +240,7 @@ var creditStatementColumns = []column[creditStatementRow]{
 	{title: "USED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Used) }},
 	{title: "EXPIRED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Expired) }},
 	{title: "VOIDED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Voided) }},
+	{title: "DEBITED", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Debited) }},
 	{title: "CLOSING", number: true, cell: func(r creditStatementRow) string { return r.amount(r.Closing) }},
 	{title: "UNIT", cell: func(r creditStatementRow) string { return r.capability.Unit }},
 	{title: "BUDGET", cell: func(r creditStatementRow) string { return r.Assignment }},

@@ -56,7 +56,9 @@ func Cluster(ctx context.Context, o Options) *Report {
 		if err == nil {
 			checkGatewayURL(ctx, r, me.GatewayURL)
 			checkProviders(ctx, r, admin, o.Accounts)
-			checkCustomerKeys(ctx, r, admin, o.Accounts)
+			accounts := accountsToCheck(ctx, r, admin, o.Accounts)
+			checkCustomerKeys(ctx, r, admin, accounts)
+			checkCredits(ctx, r, admin, accounts)
 			checkPrices(ctx, r.Check("prices", ""), admin)
 			if !cluster.Drill {
 				checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)

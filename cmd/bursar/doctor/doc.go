@@ -8,6 +8,7 @@
 //	cluster.go   quorum, redundancy, versions, clocks and distance
 //	service.go   providers, prices and backups
 //	keys.go      customers' keys that may name other entities
+//	credits.go   second budgets that stand in the way of credits
 //	urls.go      the addresses that people and AI clients use
 //
 // Package main checks settings files, because it has the flags.

@@ -10,8 +10,8 @@ import (
 // maxAccountsChecked bounds the accounts that are checked without being named.
 const maxAccountsChecked = 100
 
-// checkCustomerKeys warns of each account in which a customer's key may name other entities.
-func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, named []string) {
+// accountsToCheck returns the accounts that are named, or else the first ones.
+func accountsToCheck(ctx context.Context, r *Report, admin *client.Admin, named []string) []string {
 	accounts, err := within(ctx, func(ctx context.Context) (ids []string, _ error) {
 		if len(named) > 0 {
 			return named, nil
@@ -31,6 +31,11 @@ func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, name
 	if err != nil {
 		r.Check("keys", "").unread(err)
 	}
+	return accounts
+}
+
+// checkCustomerKeys warns of each account in which a customer's key may name other entities.
+func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
 	for _, id := range accounts {
 		effective, err := within(ctx, func(ctx context.Context) (client.Effective, error) { return admin.EffectivePolicies(ctx, id, "", id) })
 		switch c := r.Check("keys", id); {

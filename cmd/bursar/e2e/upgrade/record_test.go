@@ -411,6 +411,12 @@ func (r *recorder) fillCreditGrants(north string) {
 	r.run("credit", "grant", "north", budget, "50", "--id", "refunded")
 	r.run("credit", "void", "north", budget, "refunded", "--yes")
 	r.run("credit", "grant", "north", budget, "10", "--id", "plan", "--renews", "year")
+	if r.has("credit", "debit") {
+		r.run("credit", "debit", "north", budget, "5", "--id", "dispute", "--grant", "pack", "--reason", "chargeback 812")
+		r.run("credit", "grant", "north", budget, "10", "--id", "cancelled", "--renews", "year")
+		r.run("credit", "end", "north", budget, "cancelled", "--yes")
+		r.paths = append(r.paths, north+"assignments/"+budget+"/credit-debits")
+	}
 	for _, grant := range []string{"pack", "refunded"} {
 		r.paths = append(r.paths, north+"assignments/"+budget+"/credit-grants/"+grant)
 	}

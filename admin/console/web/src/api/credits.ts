@@ -12,8 +12,9 @@ export type Credits = Pick<Schemas["Balance"], "capability" | "credit_remaining"
 /** Whether a budget has had a credit grant. Its limit and usage are then sums since the first one, so its balance is shown instead. */
 export const hasCredits = (b: { credit_remaining?: Amount }) => b.credit_remaining != null;
 
-/** What the grants add to a budget's limit: those that are spent, and those that remain. */
-export const credited = (b: Credits & { used: Amount }) => (hasCredits(b) ? BigInt(b.used) + BigInt(b.credit_remaining ?? 0) - BigInt(b.overdraft ?? 0) : 0n);
+/** What the grants add to a budget's limit: those that are spent, remain, or are kept for running calls. A limit of 0 does not show what debits took below it. */
+export const credited = (b: Credits & { used: Amount; limit?: Amount | null; credit_kept?: Amount }) =>
+  hasCredits(b) && Number(b.limit) !== 0 ? BigInt(b.used) + BigInt(b.credit_remaining ?? 0) - BigInt(b.overdraft ?? 0) + BigInt(b.credit_kept ?? 0) : 0n;
 
 export function creditTone(b: Credits): "" | "warm" | "full" {
   const left = BigInt(b.credit_remaining ?? 0);
@@ -34,3 +35,7 @@ export const usePrepaidMetric = () =>
 /** The latest grants of a budget. */
 export const useGrants = (assignment: string, limit: number) =>
   useAsk(["credit grants", assignment, limit], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/credit-grants", { params: { path: { account, id: assignment }, query: { limit } } })));
+
+/** The latest debits of a budget. */
+export const useDebits = (assignment: string, limit: number) =>
+  useAsk(["credit debits", assignment, limit], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/credit-debits", { params: { path: { account, id: assignment }, query: { limit } } })));

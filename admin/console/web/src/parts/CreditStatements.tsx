@@ -9,7 +9,7 @@ import { Holder } from "./BudgetCells";
 import { Card } from "./Card";
 import { Failure } from "./Say";
 
-const columns = { opening: "Opening", granted: "+ Granted", used: "− Used", expired: "− Expired", voided: "− Voided", closing: "Closing" } as const;
+const columns = { opening: "Opening", granted: "+ Granted", used: "− Used", expired: "− Expired", voided: "− Voided", debited: "− Debited", closing: "Closing" } as const;
 const figures = Object.keys(columns) as (keyof typeof columns)[];
 
 /** Shows nothing in a month without credits. */
@@ -26,7 +26,7 @@ export function CreditStatements({ month }: { month: string }) {
             {data.items.map((s) => (
               <tr key={s.assignment}>
                 <th scope="row"><Holder of={s} /> <span className="note">{noun(s.capability)}{s.deleted && ", deleted"}</span></th>
-                {figures.map((f) => <td key={f}><Amount capability={s.capability} value={s[f]} /></td>)}
+                {figures.map((f) => <td key={f}><Amount capability={s.capability} value={s[f] ?? 0} /></td>)}
               </tr>
             ))}
           </tbody>

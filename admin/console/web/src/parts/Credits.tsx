@@ -3,7 +3,7 @@ import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { show } from "../api/amount";
 import { api, take } from "../api/client";
-import { creditTone, dayOf, hasCredits, useGrants, type CreditGrant, type Credits } from "../api/credits";
+import { creditTone, dayOf, hasCredits, useDebits, useGrants, type CreditGrant, type Credits } from "../api/credits";
 import { useChain } from "../api/me";
 import { useAccount, useChange, type Balance } from "../api/queries";
 import { periodOf } from "../api/time";
@@ -43,7 +43,9 @@ export function CreditBalance({ of: b }: { of: Credits & { reserved?: number } }
 /** What has become of a grant, in a few words. */
 function fate(g: CreditGrant, capability: string, zone: string): string {
   if (g.status === "voided") return `${show(capability, g.voided ?? 0)} voided`;
-  if (g.status === "expired") return `${show(capability, g.expired ?? 0)} expired${g.expires_at ? ` on ${dayOf(g.expires_at, zone)}` : ""}`;
+  const end = g.ends_at ?? g.expires_at;
+  if (g.status === "expired") return `${show(capability, g.expired ?? 0)} expired${end ? ` on ${dayOf(end, zone)}` : ""}`;
+  if (g.ends_at) return `no longer renews, and ends on ${dayOf(g.ends_at, zone)}`;
   if (g.renews_at) return `renews on ${dayOf(g.renews_at, zone)}`;
   if (g.status === "depleted") return "";
   return g.expires_at ? `expires on ${dayOf(g.expires_at, zone)}` : "does not expire";
@@ -53,8 +55,10 @@ const live = (g: CreditGrant) => g.status === "active" || !!g.renews_at;
 
 const statuses = { active: "Active", depleted: "Used up", expired: "Expired", voided: "Voided" };
 
-/** voiding: offers to void the grants that are live. */
-export function GrantList({ grants, capability, voiding }: { grants: CreditGrant[]; capability: string; voiding?: (g: CreditGrant) => void }) {
+type Offer = (g: CreditGrant) => void;
+
+/** voiding: offers to void the grants that are live. ending: offers to end those that renew. */
+export function GrantList({ grants, capability, voiding, ending }: { grants: CreditGrant[]; capability: string; voiding?: Offer; ending?: Offer }) {
   const { zone } = useAccount();
   return (
     <ul className="credit-grants" aria-label="Credit grants">
@@ -62,8 +66,13 @@ export function GrantList({ grants, capability, voiding }: { grants: CreditGrant
         <li key={g.id}>
           <b>{g.reason || g.id}</b>
           <span>{g.status === "active" ? <><Amount capability={capability} value={g.remaining} /> left</> : statuses[g.status ?? "active"]}</span>
-          <small>{[`${show(capability, g.amount)} ${g.renews ? `every ${periodOf(g.renews)} since` : "granted on"} ${dayOf(g.created_at ?? "", zone)}`, fate(g, capability, zone)].filter(Boolean).join(" · ")}</small>
-          {voiding && live(g) && <Button variant="subtle" color="red" size="compact-xs" aria-label={`Void ${g.reason || g.id}`} onClick={() => voiding(g)}>Void</Button>}
+          <small>{[`${show(capability, g.amount)} ${g.renews ? `every ${periodOf(g.renews)} since` : "granted on"} ${dayOf(g.created_at ?? "", zone)}`, Number(g.debited) > 0 && `${show(capability, g.debited!)} taken back`, fate(g, capability, zone)].filter(Boolean).join(" · ")}</small>
+          {voiding && live(g) && (
+            <span>
+              {ending && g.renews_at && <Button variant="subtle" size="compact-xs" aria-label={`End ${g.reason || g.id}`} onClick={() => ending(g)}>End</Button>}
+              <Button variant="subtle" color="red" size="compact-xs" aria-label={`Void ${g.reason || g.id}`} onClick={() => voiding(g)}>Void</Button>
+            </span>
+          )}
         </li>
       ))}
     </ul>
@@ -72,19 +81,34 @@ export function GrantList({ grants, capability, voiding }: { grants: CreditGrant
 
 const firstShown = 5, mostShown = 1000;
 
-/** A budget's grants, newest first. may: they can be voided. */
+/** A budget's grants and debits, newest first. may: grants can be ended and voided. */
 export function CreditHistory({ budget: b, may }: { budget: Balance; may: boolean }) {
   const [limit, setLimit] = useState(firstShown);
   const [voiding, setVoiding] = useState<CreditGrant>();
+  const [ending, setEnding] = useState<CreditGrant>();
   const { data, error } = useGrants(b.assignment, limit);
+  const debits = useDebits(b.assignment, limit);
+  const { zone } = useAccount();
   return (
     <>
-      <Failure error={error} />
-      <GrantList grants={data?.items ?? []} capability={b.capability} voiding={may ? setVoiding : undefined} />
-      {data?.next && (limit < mostShown
+      <Failure error={error ?? debits.error} />
+      <GrantList grants={data?.items ?? []} capability={b.capability} voiding={may ? setVoiding : undefined} ending={setEnding} />
+      {!!debits.data?.items.length && (
+        <ul className="credit-grants" aria-label="Credit debits">
+          {debits.data.items.map((d) => (
+            <li key={d.id}>
+              <b>{d.reason || d.id}</b>
+              <span>−{show(b.capability, d.amount)}</span>
+              <small>Taken back on {dayOf(d.created_at ?? "", zone)}</small>
+            </li>
+          ))}
+        </ul>
+      )}
+      {(data?.next || debits.data?.next) && (limit < mostShown
         ? <Button variant="subtle" size="compact-xs" onClick={() => setLimit(Math.min(mostShown, limit * 10))}>Show older grants</Button>
         : <Text size="xs" c="dimmed">The latest {mostShown.toLocaleString("en")} are shown.</Text>)}
       {voiding && <VoidGrant budget={b} grant={voiding} close={() => setVoiding(undefined)} />}
+      {ending && <EndGrant budget={b} grant={ending} close={() => setEnding(undefined)} />}
     </>
   );
 }
@@ -97,6 +121,18 @@ function VoidGrant({ budget: b, grant: g, close }: { budget: Balance; grant: Cre
     <Confirm title={`Void “${g.reason || grant}”?`} action="Void" close={close} change={change}
       same={{ cli: `credit void ${quote(account)} ${quote(b.assignment)} ${lastArgument(grant)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(grant)}` } }}>
       This takes away the <b>{quantity(b.capability, g.remaining ?? 0)}</b> that remain{g.renews_at && ", and ends the renewals"}. What was spent stays spent. It cannot be undone.
+    </Confirm>
+  );
+}
+
+function EndGrant({ budget: b, grant: g, close }: { budget: Balance; grant: CreditGrant; close: () => void }) {
+  const { id: account, zone } = useAccount();
+  const grant = g.id ?? "";
+  const change = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", { params: { path: { account: a, id: b.assignment, grant } } })));
+  return (
+    <Confirm title={`End “${g.reason || grant}”?`} action="End renewals" close={close} change={change}
+      same={{ cli: `credit end ${quote(account)} ${quote(b.assignment)} ${lastArgument(grant)}`, call: { method: "POST", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${encodeURIComponent(grant)}/end` } }}>
+      It no longer renews. The <b>{quantity(b.capability, g.remaining ?? 0)}</b> that remain can be spent until {dayOf(g.renews_at ?? "", zone)}. It cannot be undone.
     </Confirm>
   );
 }

@@ -1,0 +1,81 @@
+package budgets
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func (h *Handlers) debitRoutes() {
+	const path = "/v1/accounts/{account}/assignments/{id}/credit-debits"
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{debit}", ID: "put-credit-debit", Tag: "budgets",
+		Summary: "Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing",
+		Reach:   api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.putCreditDebit)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-credit-debits", Tag: "budgets",
+		Summary: "List all debits that a budget has had, newest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listCreditDebits)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{debit}", ID: "get-credit-debit", Tag: "budgets",
+		Summary: "Get a debit", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.getCreditDebit)
+}
+
+type putCreditDebitInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Debit   string `path:"debit" doc:"an ID of your choice, such as a dispute's"`
+	Body    client.CreditDebit
+}
+
+type creditDebitInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Debit   string `path:"debit"`
+}
+
+func (h *Handlers) putCreditDebit(ctx context.Context, in *putCreditDebitInput) (*api.Response[client.CreditDebit], error) {
+	if _, err := h.Assignment(in.Account, in.ID); err != nil {
+		return nil, err
+	}
+	d := &in.Body
+	if d.ID != "" && d.ID != in.Debit {
+		return nil, api.InvalidField("id", "is %q, but the path has %q; leave it out", api.Shown(d.ID), api.Shown(in.Debit))
+	}
+	terms := fsm.DebitTerms{ID: in.Debit, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason}
+	if err := h.Propose(ctx, fsm.DebitCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
+		return nil, err
+	}
+	return h.getCreditDebit(ctx, &creditDebitInput{in.Account, in.ID, in.Debit})
+}
+
+func (h *Handlers) getCreditDebit(_ context.Context, in *creditDebitInput) (*api.Response[client.CreditDebit], error) {
+	index := h.Applied()
+	if _, err := h.Assignment(in.Account, in.ID); err != nil {
+		return nil, err
+	}
+	d, err := h.Machine().CreditDebit(in.Account, in.ID, in.Debit)
+	if err != nil {
+		return nil, err
+	}
+	return &api.Response[client.CreditDebit]{Index: index, Body: wireCreditDebit(&d)}, nil
+}
+
+func (h *Handlers) listCreditDebits(_ context.Context, in *listCreditsInput) (*api.Response[client.List[client.CreditDebit]], error) {
+	index := h.Applied()
+	after, err := api.SeqAfter(in.After)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := h.Assignment(in.Account, in.ID); err != nil {
+		return nil, err
+	}
+	debits, next, err := h.Machine().ListCreditDebits(in.Account, in.ID, after, in.Limit)
+	if err != nil {
+		return nil, err
+	}
+	return &api.Response[client.List[client.CreditDebit]]{Index: index, Body: api.ListOf(debits, api.SeqCursor(next), wireCreditDebit)}, nil
+}
+
+func wireCreditDebit(d *fsm.CreditDebit) client.CreditDebit {
+	return client.CreditDebit{ID: d.ID, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason, CreatedAt: api.MomentOrNull(d.CreatedAt)}
+}
