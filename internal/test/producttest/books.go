@@ -31,6 +31,7 @@ type ledgerLine struct {
 	EventID     string `json:"event_id"`
 	Kind, Basis string
 	Reservation string
+	Reason      string
 	SettledAt   time.Time `json:"settled_at"`
 	Usage       map[string]int64
 	Metadata    map[string]string
@@ -43,6 +44,8 @@ type ledgerLine struct {
 		PeriodStart time.Time `json:"period_start"`
 	}
 }
+
+func (l ledgerLine) isRefund() bool { return l.Reason == refundReason }
 
 // bill returns the name of the bill that the line is for.
 func (l ledgerLine) bill() string {
@@ -81,10 +84,11 @@ func (t *tenant) balances() map[oracle.Budget]balance {
 	return found
 }
 
-// ledger returns the lines that have amounts and are not void. Those without amounts cancel reservations.
+// ledger returns the lines that have amounts and are not void, as they were before any refund. Those without amounts cancel
+// reservations.
 func (t *tenant) ledger() map[string][]ledgerLine {
 	lines := map[string][]ledgerLine{}
-	all, void := list[ledgerLine](t, "/ledger"), map[string]bool{}
+	all, void := slices.DeleteFunc(list[ledgerLine](t, "/ledger"), ledgerLine.isRefund), map[string]bool{}
 	for _, l := range all {
 		void[l.EventID] = void[l.EventID] || l.Kind == "void"
 	}
@@ -99,7 +103,7 @@ func (t *tenant) ledger() map[string][]ledgerLine {
 // noneReplaced fails if a reservation was charged on expiry although its call was reported later.
 func (t *tenant) noneReplaced(step) {
 	for _, l := range list[ledgerLine](t, "/ledger") {
-		if l.Kind == "void" {
+		if l.Kind == "void" && !l.isRefund() {
 			t.fail(oracle.WrongLedger, "account %s was charged the reservation of %s before its usage", t.name, l.EventID)
 		}
 	}

@@ -56,14 +56,73 @@ func (t *tenant) grantCredits(s step) {
 	t.Wallets[b].Grants = append(t.Wallets[b].Grants, g)
 }
 
-func (t *tenant) voidCredits(s step) {
+// grantNamed returns a grant that was made, with its wallet; or nil.
+func (t *tenant) grantNamed(id string) (*oracle.Wallet, *oracle.CreditGrant) {
 	for _, w := range t.Wallets {
-		for _, g := range w.Grants {
-			if g.ID == s.args[0] && g.Voided == (oracle.Span{}) {
-				g.Voided, _ = t.decided(http.MethodDelete, "/assignments/"+w.ID+"/credit-grants/"+g.ID, nil)
-			}
+		if i := slices.IndexFunc(w.Grants, func(g *oracle.CreditGrant) bool { return g.ID == id }); i >= 0 {
+			return w, w.Grants[i]
 		}
 	}
+	return nil, nil
+}
+
+// decidedTwice is decided for a write that has to be safe to repeat.
+func (t *tenant) decidedTwice(method, path string, body any) (span oracle.Span, made bool) {
+	if span, made = t.decided(method, path, body); made {
+		if _, again := t.decided(method, path, body); !again {
+			t.fail(oracle.WrongAnswer, "account %s: the repetition of %s %s was refused", t.name, method, path)
+		}
+	}
+	return span, made
+}
+
+func (t *tenant) voidCredits(s step) {
+	if w, g := t.grantNamed(s.args[0]); g != nil && g.Voided == (oracle.Span{}) {
+		g.Voided, _ = t.decidedTwice(http.MethodDelete, "/assignments/"+w.ID+"/credit-grants/"+g.ID, nil)
+	}
+}
+
+func (t *tenant) endCredits(s step) {
+	if w, g := t.grantNamed(s.args[0]); g != nil && g.Ended == (oracle.Span{}) && g.Renews {
+		g.Ended, _ = t.decidedTwice(http.MethodPost, "/assignments/"+w.ID+"/credit-grants/"+g.ID+"/end", nil)
+	}
+}
+
+// debitCredits takes credits from the wallet that has a grant.
+func (t *tenant) debitCredits(s step) {
+	w, g := t.grantNamed(s.args[1])
+	if g == nil {
+		return
+	}
+	d, made := &oracle.CreditDebit{ID: s.args[0], Amount: number(s.args[2])}, false
+	body := object{"amount": d.Amount}
+	if s.has("named") {
+		d.Grant, body["grant"] = g.ID, g.ID
+	}
+	if d.Written, made = t.decidedTwice(http.MethodPut, "/assignments/"+w.ID+"/credit-debits/"+d.ID, body); made {
+		w.Debits = append(w.Debits, d)
+	}
+}
+
+const refundReason = "refund"
+
+// refund voids the event of a call that was made with the Go client, or lowers it to a percentage.
+func (t *tenant) refund(s step) {
+	i := slices.IndexFunc(t.reservations, func(r *reservation) bool { return r.Name == s.args[0] && r.event != nil && !r.Refunded })
+	lines := t.ledger()[s.args[0]]
+	if i < 0 || len(lines) != 1 {
+		return
+	}
+	body := object{"id": "refund-" + s.args[0], "event_id": lines[0].EventID, "kind": "void", "reason": refundReason}
+	if s.has("percent") {
+		usage := object{}
+		for _, metric := range oracle.Metrics {
+			usage[metric] = lines[0].Usage[metric] * s.number("percent", 0) / 100
+		}
+		body["kind"], body["usage"] = "adjust", usage
+	}
+	t.reservations[i].Refunded = true
+	t.decided(http.MethodPost, "/adjustments", body)
 }
 
 // readWallets gives the oracle the order of what happened to credits, and what the product makes of it.
@@ -90,8 +149,9 @@ func (t *tenant) readCreditSteps() (count int) {
 		At             time.Time
 		To             struct{ ID string }
 	}
-	var trail struct{ Items []entry }
+	var trail, debits struct{ Items []entry }
 	t.insist(http.MethodGet, t.path("/audit?action=credit_grant.&outcome=ok&order=asc&limit=1000"), nil, &trail)
+	t.insist(http.MethodGet, t.path("/audit?action=credit_debit.&outcome=ok&order=asc&limit=1000"), nil, &debits)
 	lines := list[struct {
 		ledgerLine
 		Index uint64
@@ -99,20 +159,17 @@ func (t *tenant) readCreditSteps() (count int) {
 	for _, w := range t.Wallets {
 		id := w.ID
 		var steps []oracle.CreditStep
-		for _, e := range trail.Items {
-			switch step := (oracle.CreditStep{Index: e.Index, At: e.At.Sub(t.midnight)}); {
-			case e.Target == id && e.Action == "credit_grant.put":
-				step.Grants = e.To.ID
-				steps = append(steps, step)
-			case e.Target == id && e.Action == "credit_grant.void":
-				step.Voids = e.To.ID
-				steps = append(steps, step)
+		for _, e := range slices.Concat(trail.Items, debits.Items) {
+			if e.Target == id {
+				steps = append(steps, oracle.CreditStep{Index: e.Index, At: e.At.Sub(t.midnight), Action: e.Action, ID: e.To.ID})
 			}
 		}
 		for _, l := range lines {
 			for _, charge := range l.Charges {
 				if charge.Assignment == id {
-					steps = append(steps, oracle.CreditStep{Index: l.Index, At: l.SettledAt.Sub(t.midnight), Used: charge.Amount})
+					steps = append(steps, oracle.CreditStep{
+						Index: l.Index, At: l.SettledAt.Sub(t.midnight), ID: l.EventID, Used: charge.Amount, Bill: l.bill(), Reserved: l.Reservation != "",
+					})
 				}
 			}
 		}
@@ -175,12 +232,51 @@ func (g *generator) addCredits(budget step) {
 	g.addAsIs(s)
 }
 
+// earlier returns the account's steps so far that have one of some verbs.
+func (g *generator) earlier(verbs ...string) []step {
+	return slices.DeleteFunc(slices.Clone(*g.script), func(s step) bool { return !slices.Contains(verbs, s.verb) || s.text("account", "a") != g.account })
+}
+
 // actOnCredits mostly tops up the first wallet. Other budgets may refuse a grant.
 func (g *generator) actOnCredits() {
-	grants := slices.DeleteFunc(slices.Clone(*g.script), func(s step) bool { return s.verb != "credit" || s.text("account", "a") != g.account })
-	if g.chance(80) {
+	grants := g.earlier("credit")
+	switch grant := pick(g, grants...); {
+	case g.chance(60):
 		g.addCredits(pick(g, grants[0], grants[0], grants[0], pick(g, g.budgets...)))
-	} else {
-		g.addAsIs(newStep("void", pick(g, grants...).args[2]))
+	case g.chance(40):
+		g.addAsIs(newStep("void", grant.args[2]))
+	case grant.has("renews") && g.chance(60):
+		g.addAsIs(newStep("end", grant.args[2]))
+	default:
+		s := newStep("debit", g.name("d"), grant.args[2], g.amount(grant.args[1], 1, 2, 5))
+		sometimes(50, "named", "")(g, s)
+		g.addAsIs(s)
+	}
+}
+
+// prepayBriefly gives a project an allowance that renews during the run, beside a pack.
+func (g *generator) prepayBriefly() {
+	wallet := g.addAsIs(newStep("budget", "web", g.metric, 0))
+	g.budgets = append(g.budgets, wallet)
+	g.addAsIs(about(wallet, "credit", g.name("g"), g.amount(g.metric, 4, 8, 20)).set("renews", pick(g, "0s", "57s", "2s")))
+	g.addCredits(wallet)
+}
+
+// actAcrossCredits lets reservations begin and end among changes of credits, and refunds calls.
+func (g *generator) actAcrossCredits() {
+	calls, settled := g.earlier("reserve"), g.earlier("settle", "record")
+	switch {
+	case len(calls) == 0 || g.chance(30):
+		s := newStep("reserve", g.name("r"), pick(g, "kim", "lee")).set("model", "large").set("input", 12).set("output", 10).set("node", g.node())
+		sometimes(50, "ttl", "10m")(g, s)
+		g.addAsIs(s)
+	case g.chance(35):
+		g.addAsIs(newStep("settle", pick(g, calls...).args[0]).set("percent", pick(g, 50, 100, 150)))
+	case len(settled) > 0 && g.chance(50):
+		s := newStep("refund", pick(g, settled...).args[0])
+		sometimes(40, "percent", "50")(g, s)
+		g.addAsIs(s)
+	default:
+		g.actOnCredits()
 	}
 }

@@ -19,7 +19,7 @@
 //	socket.go    calls as turns on a WebSocket
 //	guardrail.go a guardrail, and its service
 //	erase.go     pseudonyms, erasures, and the names in lines
-//	credits.go   credit grants, and their books
+//	credits.go   credit grants, debits and refunds, and their books
 //	plan.go      changes of plan
 //	gateways.go  gateways, and their crashes      books.go     reading ledgers and balances
 //	roles.go     members with built-in roles      names.go     what a further entity does to a call

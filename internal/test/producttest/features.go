@@ -220,6 +220,7 @@ var features = []feature{
 		g.add(s)
 	}},
 	{name: "credit grants", percent: 30, setUp: (*generator).prepay, weight: 3, act: (*generator).actOnCredits},
+	{name: "calls that outlive their credits", percent: 15, setUp: (*generator).prepayBriefly, weight: 6, act: (*generator).actAcrossCredits},
 
 	// Rights.
 	{name: "roles", percent: 20, setUp: (*generator).guaranteedPool, weight: 3, act: (*generator).actInRole},

@@ -10,12 +10,15 @@ import (
 // keyOwner is the member who has an own key. Other keys' calls name them too, and no script erases them.
 const keyOwner = "bob@example.com"
 
+// byOwner marks a step whose key is a member's own. No script has it.
+const byOwner = "by_owner"
+
 // withOwner returns a step whose call names the member behind its key, as the product does for an own key and its children.
 func (t *tenant) withOwner(s step) step {
 	if !slices.Contains(callVerbs, s.verb) || !slices.ContainsFunc(t.Setup().Chain(s.args[1]), func(e string) bool { return t.owners[e] != "" }) {
 		return s
 	}
-	return s.clone().set("member", keyOwner)
+	return s.clone().set("member", keyOwner).set(byOwner, "")
 }
 
 // createOwnKey has a new member of web make a key of their own. During a fault the script gets a shared key instead.

@@ -133,7 +133,8 @@ func (t *tenant) addRefusal(refusal oracle.Refusal) {
 // newCall returns a call by the entity or key in a step's second argument.
 func newCall(name string, s step) *oracle.Call {
 	c := &oracle.Call{Name: name, Entities: []string{s.args[1]}, Bills: map[string]oracle.Bill{}}
-	if s.has("also") {
+	c.ByOwner = s.has(byOwner)
+	if gatewayDropsNames := c.ByOwner && s.verb != "reserve" && s.verb != "record"; s.has("also") && !gatewayDropsNames {
 		c.Entities = append(c.Entities, s.text("also", ""))
 	}
 	for _, subject := range []string{"end_user", "member"} {

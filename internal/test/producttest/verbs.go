@@ -42,6 +42,9 @@ var verbs = map[string]verb{
 	// credits.go
 	"credit": {"ENTITY METRIC ID AMOUNT", budgetOptions + "for renews priority", (*tenant).grantCredits},
 	"void":   {"ID", "", (*tenant).voidCredits},
+	"end":    {"ID", "", (*tenant).endCredits},
+	"debit":  {"ID GRANT AMOUNT", "named", (*tenant).debitCredits},
+	"refund": {"NAME", "percent", (*tenant).refund},
 
 	// roles.go and names.go
 	"trespass":  {"ENTITY", "as", acting((*tenant).trespass)},

@@ -58,6 +58,7 @@ type Call struct {
 	Model    string   // that is priced; empty: none
 	Names    []string // all that the model goes by: as requested, as sent and as served
 	Batch    bool
+	ByOwner  bool // its key is a member's own, so no further entity is charged
 
 	// Unforeseen is a name of the model that the gateway could not know before the response.
 	Unforeseen string
@@ -72,6 +73,7 @@ type Call struct {
 	Grants   []Grant // in order; none if the reservation had ended before the event
 	Holds    []Hold  // in order
 	Orphan   *Hold   // a second reservation, from a check whose response was lost
+	Refunded bool    // an administrator has corrected its event downwards
 	Settled  Span    // of the event
 	Bills    map[string]Bill
 }

@@ -1,15 +1,14 @@
 package oracle
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 )
 
 // Which grant pays for a call depends on the order of events, grants and expiries, and only the product's log knows
-// that order. So the oracle takes from the product when each line was settled and each write took effect. All amounts
-// are its own: unlike the product, it draws at every event.
+// that order. So the oracle takes from the product when each line was settled and each write took effect. When a call was
+// admitted it knows only as a span, so it replays a wallet for each admission that makes a difference. All amounts are its own.
 
 // CreditGrant is a credit grant as an administrator wrote it.
 type CreditGrant struct {
@@ -20,24 +19,36 @@ type CreditGrant struct {
 	Renews   bool // every minute
 	Anchor   Time // of the renewals, less than a minute
 
-	Written, Voided Span // Voided is zero if it was not
+	Written, Voided, Ended Span // the last two are zero if it was not
+}
+
+// CreditDebit is a debit as an administrator wrote it.
+type CreditDebit struct {
+	ID, Grant string // Grant may be empty
+	Amount    int64
+	Written   Span
 }
 
 // CreditFigures say what has become of a grant.
-type CreditFigures struct{ Used, Expired, Voided, Remaining int64 }
+type CreditFigures struct{ Used, Expired, Voided, Debited, Remaining int64 }
 
-// CreditStep is one entry of the product's log that concerns a wallet: a grant, a void, or a ledger line.
+// CreditStep is one entry of the product's log that concerns a wallet: a write, or a ledger line.
 type CreditStep struct {
-	Index         uint64
-	At            Time
-	Grants, Voids string // the id of a grant
-	Used          int64  // negative: a correction
+	Index  uint64
+	At     Time
+	Action string // in the audit trail; empty: it is a line
+	ID     string // of the grant, the debit or the event
+
+	Used     int64  // negative: a correction
+	Bill     string // that the line is for
+	Reserved bool   // its event names a reservation
 }
 
 // Wallet is a budget that has had credit grants.
 type Wallet struct {
 	ID     string // of the budget in the product
 	Grants []*CreditGrant
+	Debits []*CreditDebit
 
 	// As the product reports them at the end:
 	Steps   []CreditStep
@@ -46,122 +57,51 @@ type Wallet struct {
 	Books   CreditFigures            // of the month; Remaining is the closing balance
 }
 
-// creditChange is a change of a limit at some instant of a span.
-type creditChange struct {
-	Span
-	amount int64
-}
+// unreserved stands for the admission of a call whose reservation has not decided who pays.
+const unreserved Time = -1
 
-// openGrant is a grant during a replay.
-type openGrant struct {
-	*CreditGrant
-	CreditFigures
-	until Time
-}
+// maxReplays bounds the histories that are tried for one wallet. Beyond it the wallet is not judged.
+const maxReplays = 2_000
 
-// payment is a part of a call's usage, and the grant that paid it.
-type payment struct {
-	by     *openGrant
-	amount int64
-}
-
-// replay is a wallet at one point of the log.
-type replay struct {
-	grants  []*openGrant
-	owed    int64     // an overdraft; negative: a refund, which is spent first
-	recent  []payment // since the grants last changed; a correction undoes these first
-	changes []creditChange
-}
-
-func (r *replay) draw() {
-	order := slices.Clone(r.grants)
-	slices.SortStableFunc(order, func(a, b *openGrant) int {
-		return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.until, b.until))
-	})
-	for _, g := range order {
-		if paid := min(r.owed, g.Remaining); paid > 0 {
-			g.Used, g.Remaining, r.owed = g.Used+paid, g.Remaining-paid, r.owed-paid
-			r.recent = append(r.recent, payment{g, paid})
-		}
+// admissions returns the times at which a line's call may have been admitted, as far as the wallet's history tells them apart.
+func (j *judge) admissions(b Budget, step CreditStep, r *replay) []Time {
+	i := slices.IndexFunc(j.Calls, func(c *Call) bool { _, billed := c.Bills[step.Bill]; return billed })
+	if i < 0 || !step.Reserved {
+		return []Time{unreserved}
 	}
-}
-
-func (r *replay) use(amount int64) {
-	r.owed += amount
-	for i := len(r.recent) - 1; i >= 0 && r.owed < 0; i-- {
-		p := &r.recent[i]
-		back := min(p.amount, -r.owed)
-		p.amount, p.by.Used, p.by.Remaining, r.owed = p.amount-back, p.by.Used-back, p.by.Remaining+back, r.owed+back
-	}
-	r.draw()
-}
-
-// changed follows a change of the grants. What they have paid is final from then on.
-func (r *replay) changed(s Span, amount int64) {
-	r.draw()
-	r.changes, r.recent = append(r.changes, creditChange{s, amount}), nil
-	for _, g := range r.grants {
-		if g.Remaining == 0 && !g.renewsAt(g.until) {
-			g.until = Never
-		}
-	}
-}
-
-func (g *openGrant) renewsAt(t Time) bool { return g.Renews && t < g.Expires }
-
-func (g *openGrant) fill(t Time) {
-	if g.Remaining, g.until = g.Amount, g.Expires; g.Renews {
-		g.until = min(g.Expires, (t+time.Minute-g.Anchor).Truncate(time.Minute)+g.Anchor)
-	}
-}
-
-// pass renews and expires grants up to a time.
-func (r *replay) pass(to Time) {
-	for {
-		at, amount := Never, int64(0)
-		for _, g := range r.grants {
-			at = min(at, g.until)
-		}
-		if at > to {
-			return
-		}
-		for _, g := range r.grants {
-			if g.until != at {
-				continue
-			}
-			amount -= g.Remaining
-			if g.Expired, g.Remaining, g.until = g.Expired+g.Remaining, 0, Never; g.renewsAt(at) {
-				g.fill(at)
-				amount += g.Amount
+	c := j.Calls[i]
+	first := c.Admitted.From.Truncate(time.Millisecond)
+	times := []Time{first}
+	for _, p := range r.pots {
+		for _, t := range []Time{p.since, p.until} {
+			if first < t && t <= c.Admitted.To {
+				times = append(times, t)
 			}
 		}
-		r.changed(Span{at, at}, amount)
 	}
+	surelyReserved := c.foresees(b) && j.always(c.Admitted, func(v version) bool { return v.surelyHas(b) && c.concerns(b)(v) })
+	if !surelyReserved || c.Unbound || len(c.Grants) == 0 || j.faults.During(c.life()) {
+		times = append(times, unreserved)
+	}
+	return times
 }
 
-// replay goes through a wallet's steps, up to a time.
-func (w *Wallet) replay(to Time) *replay {
-	r := &replay{}
-	for _, step := range w.Steps {
-		r.pass(step.At)
-		for _, g := range w.Grants {
-			if g.ID == step.Grants {
-				open := &openGrant{CreditGrant: g}
-				open.fill(step.At)
-				r.grants = append(r.grants, open)
-				r.changed(g.Written, g.Amount)
-			}
+// replays returns the histories that a wallet may have had up to a time, or nil if there are too many.
+func (j *judge) replays(b Budget, to Time) (all []*replay) {
+	for choices := []int{}; len(all) < maxReplays; {
+		r := &replay{choices: choices, paid: map[string][]*payment{}}
+		r.run(j.Wallets[b], to, func(step CreditStep) []Time { return j.admissions(b, step, r) })
+		all = append(all, r)
+		last := len(r.options) - 1
+		for last >= 0 && r.choices[last] == r.options[last]-1 {
+			last--
 		}
-		for _, g := range r.grants {
-			if g.ID == step.Voids {
-				g.CreditFigures.Voided, g.Remaining, g.until = g.Remaining, 0, Never
-				r.changed(g.CreditGrant.Voided, -g.CreditFigures.Voided)
-			}
+		if last < 0 {
+			return all
 		}
-		r.use(step.Used)
+		choices = append(slices.Clone(r.choices[:last]), r.choices[last]+1)
 	}
-	r.pass(to)
-	return r
+	return nil
 }
 
 // credited returns the least and the most that credit grants added to a budget's limit in s.
@@ -170,41 +110,70 @@ func (j *judge) credited(b Budget, s Span) (least, most int64) {
 	switch {
 	case w == nil:
 		return 0, 0
-	case j.Forfeit != nil && j.Forfeit.From <= s.To: // it has spent credits without a line
-		return 0, unlimited
-	}
-	for _, c := range w.replay(min(s.To, w.ReadAt.To)).changes {
-		switch {
-		case c.To <= s.From:
-			least, most = least+c.amount, most+c.amount
-		case c.From <= s.To:
-			least, most = least+min(0, c.amount), most+max(0, c.amount)
+	case j.Forfeit != nil && j.Forfeit.From <= s.To || j.wallets[b] == nil: // a forfeit spends credits without a line
+		for _, d := range w.Debits {
+			least -= d.Amount
 		}
+		return least, unlimited
 	}
-	return max(0, least), most
+	least, most = unlimited, -unlimited
+	for _, r := range j.wallets[b] {
+		var low, high int64
+		for _, c := range r.changes {
+			switch {
+			case c.To <= s.From:
+				low, high = low+c.amount, high+c.amount
+			case c.From <= s.To:
+				low, high = low+min(0, c.amount), high+max(0, c.amount)
+			}
+		}
+		least, most = min(least, low), max(most, high)
+	}
+	return least, most
 }
 
-// checkCredits compares what has become of each grant, and the month's books, with a replay.
+// checkCredits looks for a history that explains what has become of each grant, and the month's books.
 func (j *judge) checkCredits() {
 	for _, b := range j.budgets {
 		w := j.Wallets[b]
-		if w == nil || j.Forfeit != nil {
+		if w == nil {
 			continue
 		}
-		r := w.replay(w.ReadAt.From)
-		if len(r.grants) != len(w.Grants) {
-			j.report(WrongBalance, "%v got %d credit grants, and %d have taken effect", b, len(w.Grants), len(r.grants))
-		}
-		if w.Figures == nil || len(r.changes) != len(w.replay(w.ReadAt.To).changes) {
+		all := j.replays(b, w.ReadAt.To)
+		if j.wallets[b] = all; all == nil || j.Forfeit != nil {
 			continue
 		}
-		want, books := map[string]CreditFigures{}, CreditFigures{Used: r.owed, Remaining: -r.owed}
-		for _, g := range r.grants {
-			f := g.CreditFigures
-			want[g.ID], books = f, CreditFigures{books.Used + f.Used, books.Expired + f.Expired, books.Voided + f.Voided, books.Remaining + f.Remaining}
+		j.checkWrites(b, w)
+		if changedWhileRead := all[0].passed > w.ReadAt.From; w.Figures == nil || changedWhileRead {
+			continue
 		}
-		if !maps.Equal(want, w.Figures) || books != w.Books {
-			j.report(WrongBalance, "%v has the credit grants %+v and the books %+v, want %+v and %+v", b, w.Figures, w.Books, want, books)
+		explaining := slices.DeleteFunc(slices.Clone(all), func(r *replay) bool {
+			want, books := r.figures()
+			return !maps.Equal(want, w.Figures) || books != w.Books
+		})
+		if len(explaining) > 0 {
+			j.wallets[b] = explaining
+			continue
 		}
+		want, books := all[0].figures()
+		j.report(WrongBalance, "%v has the credit grants %+v and the books %+v, want %+v and %+v, or one of %d other outcomes", b, w.Figures, w.Books, want, books, len(all)-1)
+	}
+}
+
+// checkWrites reports a grant, a void or a debit that has not taken effect exactly once.
+func (j *judge) checkWrites(b Budget, w *Wallet) {
+	once := func(action, id string) {
+		found := slices.DeleteFunc(slices.Clone(w.Steps), func(s CreditStep) bool { return s.Action != action || s.ID != id })
+		if len(found) != 1 {
+			j.report(WrongBalance, "%v has %d audit entries %s of %s", b, len(found), action, id)
+		}
+	}
+	for _, g := range w.Grants {
+		if once(granted, g.ID); g.Voided != (Span{}) && w.Figures != nil {
+			once(voided, g.ID)
+		}
+	}
+	for _, d := range w.Debits {
+		once(debited, d.ID)
 	}
 }

@@ -11,7 +11,8 @@
 //	judge.go      the entry point, and the kinds of violations
 //	ledger.go     the ledger equals the bills; lines charge the right budgets; balances equal the charges
 //	limit.go      the least and the most that a limit can have been, with raises and carry-over
-//	credits.go    credit grants, drawn at every event
+//	credits.go    credit grants and debits, and what they add to a limit
+//	wallet.go     each grant by itself, drawn at every event
 //	overspend.go  no grant passes a hard limit
 //	guarantee.go  no call without an allocation takes what allocations have left
 //	rights.go     no name loosens a limit, and no role gives what is spent or is not theirs

@@ -40,6 +40,7 @@ type judge struct {
 	faults  Faults
 	budgets []Budget
 	charges map[budgetPeriod]map[*Call]charge // as the oracle works them out
+	wallets map[Budget][]*replay              // what may have happened to each
 	found   []Violation
 }
 
@@ -61,7 +62,7 @@ type charge struct{ least, most int64 }
 
 // Judge returns the promises that the account's run has broken.
 func (a *Account) Judge(faults Faults) []Violation {
-	j := &judge{Account: a, faults: faults, budgets: a.allBudgets(), charges: map[budgetPeriod]map[*Call]charge{}}
+	j := &judge{Account: a, faults: faults, budgets: a.allBudgets(), charges: map[budgetPeriod]map[*Call]charge{}, wallets: map[Budget][]*replay{}}
 	j.checkLedger()
 	j.checkBalances()
 	j.checkCredits()

@@ -128,6 +128,9 @@ func (j *judge) add(p budgetPeriod, c *Call, more charge) {
 	if j.charges[p] == nil {
 		j.charges[p] = map[*Call]charge{}
 	}
+	if c.Refunded { // at some time, so each check takes the outcome that is harder to break
+		more.least = 0
+	}
 	sum := j.charges[p][c]
 	j.charges[p][c] = charge{sum.least + more.least, sum.most + more.most}
 }

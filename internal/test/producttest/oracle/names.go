@@ -23,6 +23,9 @@ func (v version) blocks(c *Call) bool {
 
 // chargedNames returns those of a call's entities whose budgets count it.
 func (v version) chargedNames(c *Call) []string {
+	if c.ByOwner {
+		return c.Entities[:1]
+	}
 	caller := c.Entities[0]
 	return slices.DeleteFunc(slices.Clone(c.Entities), func(named string) bool {
 		_, exists := v.Entities[named]
