@@ -192,6 +192,7 @@ export type Balance = {
   "cadence": Cadence;
   "capability": string;
   "carried"?: Integer;
+  "credit_kept"?: Integer;
   "credit_remaining"?: Integer;
   "default"?: string;
   "enforcement": string;
@@ -433,6 +434,14 @@ export type CostReportRun = {
   "unrecorded": string;
 };
 
+export type CreditDebit = {
+  "amount": Integer;
+  "created_at"?: string;
+  "grant"?: string;
+  "id"?: string;
+  "reason"?: string;
+};
+
 export type CreditEvent = {
   "amount": Integer;
   "at": string;
@@ -441,6 +450,8 @@ export type CreditEvent = {
 export type CreditGrant = {
   "amount": Integer;
   "created_at"?: string;
+  "debited"?: Integer;
+  "ends_at"?: string;
   "expired"?: Integer;
   "expires_at"?: string;
   "granted"?: Integer;
@@ -459,6 +470,7 @@ export type CreditStatement = {
   "assignment": string;
   "capability": string;
   "closing": Integer;
+  "debited"?: Integer;
   "deleted"?: boolean;
   "entity": string;
   "expired": Integer;
@@ -1097,6 +1109,11 @@ export type ListCostReport = {
 
 export type ListCostReportRun = {
   "items": Array<CostReportRun>;
+  "next": string | null;
+};
+
+export type ListCreditDebit = {
+  "items": Array<CreditDebit>;
   "next": string | null;
 };
 
@@ -2333,6 +2350,7 @@ export type TreeRow = {
   "capability": string;
   "carried"?: Integer;
   "created_at"?: string;
+  "credit_kept"?: Integer;
   "credit_remaining"?: Integer;
   "default"?: string;
   "depth": Integer;

@@ -280,6 +280,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/keys/{id}/enable", ids: { "account": account, "id": id }, once: true });
   }
 
+  /** End a credit grant's renewals; what remains of it lasts until its next boundary. */
+  endCreditGrant(account: string, id: string, grant: string): Promise<c.CreditGrant> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", ids: { "account": account, "id": id, "grant": grant }, once: true });
+  }
+
   /** Sign out of one session. */
   endMySession(id: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/me/sessions/{id}", ids: { "id": id } });
@@ -403,6 +408,11 @@ export class Operations extends ControlPlane {
   /** Get a cost report, without its admin key; for the cluster's providers. */
   getCostReport(id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.CostReport> {
     return this._json({ method: "GET", path: "/v1/cost-reports/{id}", ids: { "id": id }, query });
+  }
+
+  /** Get a debit. */
+  getCreditDebit(account: string, id: string, debit: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.CreditDebit> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids: { "account": account, "id": id, "debit": debit }, query });
   }
 
   /** Get a credit grant with what remains of it. */
@@ -690,12 +700,17 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/cost-reports", query });
   }
 
+  /** Iterates over the items of all pages. List all debits that a budget has had, newest first. */
+  iterCreditDebits(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditDebit, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-debits", ids: { "account": account, "id": id }, query });
+  }
+
   /** Iterates over the items of all pages. List all credit grants that a budget has had, newest first. */
   iterCreditGrants(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditGrant, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants", ids: { "account": account, "id": id }, query });
   }
 
-  /** Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance. */
+  /** Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance. */
   iterCreditStatements(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditStatement, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-statements", ids: { "account": account }, query });
   }
@@ -1000,12 +1015,17 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/cost-reports", query });
   }
 
+  /** List all debits that a budget has had, newest first. */
+  listCreditDebits(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListCreditDebit> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-debits", ids: { "account": account, "id": id }, query });
+  }
+
   /** List all credit grants that a budget has had, newest first. */
   listCreditGrants(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListCreditGrant> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants", ids: { "account": account, "id": id }, query });
   }
 
-  /** Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance. */
+  /** Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance. */
   listCreditStatements(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListCreditStatement> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/credit-statements", ids: { "account": account }, query });
   }
@@ -1293,6 +1313,11 @@ export class Operations extends ControlPlane {
   /** Reconcile the ledger daily with a provider's cost report, starting now; for the cluster's providers. */
   putCostReport(id: string, body: c.CostReport): Promise<c.CostReport> {
     return this._json({ method: "PUT", path: "/v1/cost-reports/{id}", ids: { "id": id }, body });
+  }
+
+  /** Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing. */
+  putCreditDebit(account: string, id: string, debit: string, body: c.CreditDebit): Promise<c.CreditDebit> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids: { "account": account, "id": id, "debit": debit }, body });
   }
 
   /** Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing. */

@@ -233,6 +233,10 @@ class Operations(ControlPlane):
         """Enable a disabled key."""
         return self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/enable", ids={"account": account, "id": id}, repeatable=False))
 
+    def end_credit_grant(self, account: str, id: str, grant: str) -> c.CreditGrant:
+        """End a credit grant's renewals; what remains of it lasts until its next boundary."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", ids={"account": account, "id": id, "grant": grant}, repeatable=False))
+
     def end_my_session(self, id: str) -> None:
         """Sign out of one session."""
         self._send(Operation("DELETE", "/v1/me/sessions/{id}", ids={"id": id}))
@@ -332,6 +336,10 @@ class Operations(ControlPlane):
     def get_cost_report(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CostReport:
         """Get a cost report, without its admin key; for the cluster's providers."""
         return self._json(Operation("GET", "/v1/cost-reports/{id}", ids={"id": id}, query={"consistency": consistency}))
+
+    def get_credit_debit(self, account: str, id: str, debit: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CreditDebit:
+        """Get a debit."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, query={"consistency": consistency}))
 
     def get_credit_grant(self, account: str, id: str, grant: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CreditGrant:
         """Get a credit grant with what remains of it."""
@@ -561,12 +569,16 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily; for the cluster's providers."""
         return self._iterate(Operation("GET", "/v1/cost-reports", query={"consistency": consistency}))
 
+    def iter_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditDebit]:
+        """Iterates over the items of all pages. List all debits that a budget has had, newest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditGrant]:
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditStatement]:
-        """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance."""
+        """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-statements", ids={"account": account}, query={"consistency": consistency, "month": month, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None, inherited: bool | None = None) -> Iterator[c.Default]:
@@ -809,12 +821,16 @@ class Operations(ControlPlane):
         """List the cost reports that are reconciled daily; for the cluster's providers."""
         return self._json(Operation("GET", "/v1/cost-reports", query={"consistency": consistency}))
 
+    def list_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditDebit:
+        """List all debits that a budget has had, newest first."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def list_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditGrant:
         """List all credit grants that a budget has had, newest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def list_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditStatement:
-        """Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance."""
+        """Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
         return self._json(Operation("GET", "/v1/accounts/{account}/credit-statements", ids={"account": account}, query={"consistency": consistency, "month": month, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def list_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None, inherited: bool | None = None) -> c.ListDefault:
@@ -1044,6 +1060,10 @@ class Operations(ControlPlane):
     def put_cost_report(self, id: str, body: c.CostReport) -> c.CostReport:
         """Reconcile the ledger daily with a provider's cost report, starting now; for the cluster's providers."""
         return self._json(Operation("PUT", "/v1/cost-reports/{id}", ids={"id": id}, body=body))
+
+    def put_credit_debit(self, account: str, id: str, debit: str, body: c.CreditDebit) -> c.CreditDebit:
+        """Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, body=body))
 
     def put_credit_grant(self, account: str, id: str, grant: str, body: c.CreditGrant) -> c.CreditGrant:
         """Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing."""
@@ -1555,6 +1575,10 @@ class AsyncOperations(AsyncControlPlane):
         """Enable a disabled key."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/enable", ids={"account": account, "id": id}, repeatable=False))
 
+    async def end_credit_grant(self, account: str, id: str, grant: str) -> c.CreditGrant:
+        """End a credit grant's renewals; what remains of it lasts until its next boundary."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}/end", ids={"account": account, "id": id, "grant": grant}, repeatable=False))
+
     async def end_my_session(self, id: str) -> None:
         """Sign out of one session."""
         await self._send(Operation("DELETE", "/v1/me/sessions/{id}", ids={"id": id}))
@@ -1654,6 +1678,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_cost_report(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CostReport:
         """Get a cost report, without its admin key; for the cluster's providers."""
         return await self._json(Operation("GET", "/v1/cost-reports/{id}", ids={"id": id}, query={"consistency": consistency}))
+
+    async def get_credit_debit(self, account: str, id: str, debit: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CreditDebit:
+        """Get a debit."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, query={"consistency": consistency}))
 
     async def get_credit_grant(self, account: str, id: str, grant: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CreditGrant:
         """Get a credit grant with what remains of it."""
@@ -1883,12 +1911,16 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily; for the cluster's providers."""
         return self._iterate(Operation("GET", "/v1/cost-reports", query={"consistency": consistency}))
 
+    def iter_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditDebit]:
+        """Iterates over the items of all pages. List all debits that a budget has had, newest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditGrant]:
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditStatement]:
-        """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance."""
+        """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-statements", ids={"account": account}, query={"consistency": consistency, "month": month, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None, inherited: bool | None = None) -> AsyncIterator[c.Default]:
@@ -2131,12 +2163,16 @@ class AsyncOperations(AsyncControlPlane):
         """List the cost reports that are reconciled daily; for the cluster's providers."""
         return await self._json(Operation("GET", "/v1/cost-reports", query={"consistency": consistency}))
 
+    async def list_credit_debits(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditDebit:
+        """List all debits that a budget has had, newest first."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-debits", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     async def list_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditGrant:
         """List all credit grants that a budget has had, newest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     async def list_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditStatement:
-        """Account for a month's credits, by budget: opening balance, granted, used, expired, voided and closing balance."""
+        """Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/credit-statements", ids={"account": account}, query={"consistency": consistency, "month": month, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     async def list_defaults(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None, inherited: bool | None = None) -> c.ListDefault:
@@ -2366,6 +2402,10 @@ class AsyncOperations(AsyncControlPlane):
     async def put_cost_report(self, id: str, body: c.CostReport) -> c.CostReport:
         """Reconcile the ledger daily with a provider's cost report, starting now; for the cluster's providers."""
         return await self._json(Operation("PUT", "/v1/cost-reports/{id}", ids={"id": id}, body=body))
+
+    async def put_credit_debit(self, account: str, id: str, debit: str, body: c.CreditDebit) -> c.CreditDebit:
+        """Take credits back, also spent ones; the balance may go below zero, and the same request again changes nothing."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/credit-debits/{debit}", ids={"account": account, "id": id, "debit": debit}, body=body))
 
     async def put_credit_grant(self, account: str, id: str, grant: str, body: c.CreditGrant) -> c.CreditGrant:
         """Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing."""

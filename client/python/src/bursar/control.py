@@ -42,6 +42,8 @@ Cadence = Literal["minute", "hour", "day", "week", "month", "quarter", "year", "
 CreditGrant = TypedDict("CreditGrant", {
     "amount": int,
     "created_at": NotRequired[str],
+    "debited": NotRequired[int],
+    "ends_at": NotRequired[str],
     "expired": NotRequired[int],
     "expires_at": NotRequired[str],
     "granted": NotRequired[int],
@@ -408,6 +410,7 @@ Balance = TypedDict("Balance", {
     "cadence": Cadence,
     "capability": str,
     "carried": NotRequired[int],
+    "credit_kept": NotRequired[int],
     "credit_remaining": NotRequired[int],
     "default": NotRequired[str],
     "enforcement": str,
@@ -682,10 +685,19 @@ CostReportRun = TypedDict("CostReportRun", {
     "unrecorded": str,
 })
 
+CreditDebit = TypedDict("CreditDebit", {
+    "amount": int,
+    "created_at": NotRequired[str],
+    "grant": NotRequired[str],
+    "id": NotRequired[str],
+    "reason": NotRequired[str],
+})
+
 CreditStatement = TypedDict("CreditStatement", {
     "assignment": str,
     "capability": str,
     "closing": int,
+    "debited": NotRequired[int],
     "deleted": NotRequired[bool],
     "entity": str,
     "expired": int,
@@ -1338,6 +1350,11 @@ ListCostReportRun = TypedDict("ListCostReportRun", {
     "next": str | None,
 })
 
+ListCreditDebit = TypedDict("ListCreditDebit", {
+    "items": list[CreditDebit],
+    "next": str | None,
+})
+
 ListCreditGrant = TypedDict("ListCreditGrant", {
     "items": list[CreditGrant],
     "next": str | None,
@@ -1896,6 +1913,7 @@ TreeRow = TypedDict("TreeRow", {
     "capability": str,
     "carried": NotRequired[int],
     "created_at": NotRequired[str],
+    "credit_kept": NotRequired[int],
     "credit_remaining": NotRequired[int],
     "default": NotRequired[str],
     "depth": int,
