@@ -45,6 +45,9 @@ type Guardrail struct {
 	Providers        []string          `json:"providers,omitempty" doc:"ids of providers: it scans only the calls that may go to one of them, and no MCP calls. Default: all calls"`
 	CreatedAt        *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt        *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
+
+	// Discarded tells a gateway that a restore has discarded the secrets, so the calls that it must scan are refused.
+	Discarded bool `json:"-" yaml:"-"`
 }
 
 // SealedMCPServer is an MCP server with its credential and headers encrypted. It is for the gateway alone.

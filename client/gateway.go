@@ -31,7 +31,7 @@ type GatewaySetup struct {
 	MCPServers []SealedMCPServer `json:"mcp_servers,omitempty"` // the account's own, then the cluster's
 	Guardrails []SealedGuardrail `json:"guardrails,omitempty"`
 
-	Drill bool `json:"drill,omitempty"` // no sink gets copies of calls, not even a gateway's own
+	Drill bool `json:"drill,omitempty"` // the cluster is a drill, so its gateways refuse every call
 }
 
 // SealedProvider is a provider with its credential and headers encrypted. It is for the gateway alone.

@@ -285,7 +285,7 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 	if errors.Is(err, errOlderNode) {
 		message = "Bursar cannot decide this call: " + errOlderNode.Error() + "."
 	}
-	if p, ok := errors.AsType[*Problem](err); ok && p.Reason == "secret_discarded" {
+	if p, ok := errors.AsType[*Problem](err); ok && p.Reason == "drill" {
 		message = "Bursar cannot make this call: " + p.Detail + "."
 	}
 	resp := Refusal(req, d, provider.NoDecision, "", message)

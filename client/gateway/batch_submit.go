@@ -159,6 +159,9 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 	if err != nil {
 		return err
 	}
+	if err := at.missingSecrets(); err != nil { // before the reservation, which a failed submission keeps
+		return err
+	}
 	draft, err := g.draftBatch(c, all, at)
 	if err != nil {
 		return err

@@ -85,7 +85,10 @@ func (g *Gateway) tryModel(c *call) (last *providerAttempt, err error) {
 	for len(routes) > 0 {
 		to := routes[0]
 		c.request = to.request
-		if err = g.reserve(c, to); err != nil {
+		if err = g.reserve(c, to); err == nil { // first, because a policy may keep the call from this provider anyway
+			err = to.missingSecrets()
+		}
+		if err != nil {
 			if last == nil && decisionOf(err).Code != client.CodeProviderBlocked {
 				return nil, err
 			}

@@ -16,6 +16,7 @@
 //     (billing.go). A refusal may name another model to try (fallback.go), or wait for a raise and start
 //     again at step 1 (approval.go).
 //     Then the policies' guardrails scan the request; a masked one is routed and reserved again (guardrails.go).
+//     What needs a secret that a restore has discarded is refused (discarded.go).
 //  5. Attempt. The journal has the call, and then the provider gets it, with its credential and only the client's
 //     headers that are on a list (attempt.go, outgoing.go, headers.go). A silent provider is given up (watchdog.go).
 //     Each attempt ends in one attempt.Outcome, which says whether the next provider is tried.

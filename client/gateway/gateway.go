@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -152,7 +153,10 @@ func (g *Gateway) resume(e client.Event, answer string) bool {
 		return false
 	}
 	go func() {
-		for g.refresh(context.Background(), e.Account) != nil { // the cluster may still be starting
+		isOfCall := func(p Provider) bool { return p.is(e.Metadata[metadataProvider], e.Metadata[metadataScope]) }
+		lacksSecrets := func(p Provider) bool { return isOfCall(p) && p.Discarded }
+		// The cluster may still be starting, or wait for the provider's credential.
+		for g.refresh(context.Background(), e.Account) != nil || slices.ContainsFunc(g.opts.Providers.Providers(e.Account), lacksSecrets) {
 			select {
 			case <-g.journal.Closed():
 				return
@@ -161,7 +165,7 @@ func (g *Gateway) resume(e client.Event, answer string) bool {
 		}
 		in := &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/responses"}}
 		for _, p := range g.opts.Providers.Providers(e.Account) {
-			if !p.is(e.Metadata[metadataProvider], e.Metadata[metadataScope]) {
+			if !isOfCall(p) {
 				continue
 			}
 			to := route{Provider: &p}

@@ -95,6 +95,12 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 		if !g.guardsAny(who.Account, known[i], to) {
 			continue
 		}
+		if known[i].Discarded {
+			if observed || known[i].Mode == guardrail.ModeObserve { // it would change nothing
+				continue
+			}
+			return nil, discardedError("guardrail", id) // also with fail_open, which is for outages of the service
+		}
 		x := g.sources.guardrail(known[i], g.outbound)
 		if observed {
 			x.Mode = guardrail.ModeObserve

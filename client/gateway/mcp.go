@@ -41,6 +41,7 @@ type MCPServer struct {
 	client.MCPServer
 	Own        bool   // it is the account's, and not the cluster's
 	SessionKey []byte // binds its sessions to API keys; all gateways must have the same
+	Discarded  bool   // a restore has discarded its secrets, so its messages are refused
 }
 
 // MCPServers is implemented by Providers that also know MCP servers.
@@ -124,6 +125,9 @@ func (x *mcpExchange) read() (err error) {
 	}
 	if x.server = findMCPServer(known.MCPServers(x.who.Account), id); x.server == nil {
 		return mcpError(http.StatusNotFound, "There is no MCP server %.64q. An administrator can add it with `bursar mcp-server set`.", id)
+	}
+	if x.server.Discarded {
+		return discardedError("MCP server", id)
 	}
 	if r.Method == http.MethodPost {
 		if err := g.receive(&x.call, maxMCPMessage); err != nil {

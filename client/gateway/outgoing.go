@@ -24,6 +24,9 @@ func outgoing(ctx context.Context, in *http.Request, to route) (*http.Request, e
 }
 
 func (h hop) outgoing(ctx context.Context) (*http.Request, error) {
+	if err := h.to.missingSecrets(); err != nil {
+		return nil, err
+	}
 	k := h.to.kind()
 	address, kept := k.address(h)
 	out, err := http.NewRequestWithContext(ctx, h.in.Method, address, nil)

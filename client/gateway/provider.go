@@ -41,6 +41,7 @@ type Provider struct {
 	Priority   int               `json:"priority" yaml:"priority"` // the lowest is asked first, after the account's own
 	OnHangup   string            `json:"on_hangup" yaml:"on_hangup"`
 	Own        bool              `json:"-" yaml:"-"` // of the account that calls, not of all
+	Discarded  bool              `json:"-" yaml:"-"` // a restore has discarded its secrets, so it refuses the calls that get to it
 
 	Headers     map[string]string `json:"headers" yaml:"headers"`           // that go out with each request; as secret as Credential
 	PricePrefix string            `json:"price_prefix" yaml:"price_prefix"` // of its models in the price book; empty: ID, then Kind

@@ -108,6 +108,9 @@ func (s *session) open(w http.ResponseWriter) bool {
 		if err = s.reserve(nil); err != nil {
 			continue
 		}
+		if err = s.to.missingSecrets(); err != nil {
+			break
+		}
 		var refusal *http.Response
 		if refusal, err = s.dial(); s.provider != nil {
 			return true

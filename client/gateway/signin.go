@@ -109,6 +109,9 @@ func (t signingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // whyUnreached returns what a caller is told of a provider that gave no response.
 func whyUnreached(to route, err error) string {
+	if missing := to.missingSecrets(); missing != nil {
+		return missing.Error()
+	}
 	if failed, ok := errors.AsType[*credential.Error](err); ok {
 		return "Bursar cannot sign in to the provider " + to.ID + ": " + failed.Reason + "."
 	}

@@ -25,17 +25,22 @@ func (r *restoring) report(made *cluster.Restored) error {
 	if r.shown.Done(); r.name != r.File {
 		fmt.Fprintf(&w, "Restored %s.\n", r.name)
 	}
-	fmt.Fprintf(&w, "%s is %s of the new cluster %s, with what %s had at index %d.\nStart it, then start the other nodes with empty data directories.\n",
-		r.DataDir, r.NodeID, made.Cluster, made.From, made.Index)
+	fmt.Fprintf(&w, "%s is %s of the new cluster %s, with what %s had at index %d.\n", r.DataDir, r.NodeID, made.Cluster, made.From, made.Index)
+	if !r.Drill {
+		fmt.Fprintln(&w, "Start it, then start the other nodes with empty data directories.")
+	}
+	if made.Version < fsm.LatestVersion {
+		fmt.Fprintf(&w, "Its cluster version is %d, and the backup's was %d. To run an earlier release, restore with that release's binary.\n", fsm.LatestVersion, made.Version)
+	}
 	if !made.DoubtUntil.IsZero() {
 		fmt.Fprintf(&w, "The old nodes' leases are in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
 			made.DoubtUntil.UTC().Format(time.RFC3339))
 	}
 	if r.Drill {
-		fmt.Fprintln(&w, "It is a drill: it only reads the archive, and sends no backup, alert, mail or log. Calls that you send to its gateway reach the real providers.")
+		fmt.Fprintln(&w, "It is a drill: it only reads the archive, and sends no backup, alert, mail or log. Its gateway refuses all calls.")
 	}
 	if r.Drill && r.Archive != "" {
-		fmt.Fprintf(&w, "Start its nodes with --archive %s.\n", r.Archive)
+		fmt.Fprintf(&w, "Start it alone, with --archive %s.\n", r.Archive)
 	}
 	r.reportSecrets(&w, made.DiscardedSecrets)
 	reportDeletions(&w, made.Deletions)
@@ -57,7 +62,7 @@ func (r *restoring) reportSecrets(w io.Writer, discarded []fsm.SecretName) {
 		fmt.Fprintln(w, "Audit checkpoints get a new signing key. Keep the old public key for earlier ones.")
 	}
 	if len(discarded) > 0 {
-		fmt.Fprintln(w, "Enter these again; what needs them is refused until then. bursar cluster status lists those that are left.")
+		fmt.Fprintln(w, "Enter these again; until then, what needs them is refused, and a sink gets no logs. bursar cluster status lists those that are left.")
 	}
 	for _, name := range discarded {
 		fmt.Fprintf(w, "  %s\n", name)

@@ -152,6 +152,9 @@ const noModel = "(aliases only)"
 
 // GatewaySetup returns the providers, sinks, MCP servers and guardrails of an account, with their secrets sealed.
 func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
+	if v.IsDrill() { // a gateway of an earlier release ignores the field, so it gets nothing to call
+		return client.GatewaySetup{Drill: true}
+	}
 	s := gateway.Of(v)
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
 		models := p.Models
@@ -168,9 +171,6 @@ func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 		out.Sinks = append(out.Sinks, client.SealedSink{Sealed: k.Sealed, Sink: client.Sink{
 			ID: k.ID, Type: k.Type, URL: k.URL, Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
 		}})
-	}
-	if out.Drill = v.IsDrill(); out.Drill {
-		out.Sinks = nil
 	}
 	addServices(&out, s, account)
 	if k := vault.Of(v); k != nil {

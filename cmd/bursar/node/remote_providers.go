@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,7 +58,9 @@ func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
 		t = last
 	} else if t.err != nil {
 		r.Log.Error("the cluster's providers cannot be read: calls are refused", "account", account, "error", t.err)
-		t.setup, t.err = r.told(account).setup, cmp.Or(t.refusal, client.ErrUnavailable) // calls under way keep theirs
+		t.setup, t.err = r.told(account).setup, client.ErrUnavailable // calls under way keep theirs
+	} else {
+		t.err = t.refusal
 	}
 	t.at = time.Now()
 	r.accounts.Store(account, t)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
@@ -20,19 +19,20 @@ type setup struct {
 	sinks      []gateway.Sink
 	mcpServers []gateway.MCPServer
 	guardrails []client.Guardrail
-	drill      bool
-	refusal    error // of the account's calls, if something could not be decrypted
+	refusal    error // of the account's calls, in a drill, or if something could not be decrypted
 }
 
-// openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it.
+// errDrillCall refuses all that a drill's gateway is asked. With the real credentials, it would spend money that no real
+// ledger has, run tools, and delete the files and cancel the batches of the cluster that it copies.
+var errDrillCall = errors.Join(client.ErrUnavailable, &client.Problem{Reason: "drill", Detail: "this cluster is a drill, which sends nothing to providers or MCP servers"})
+
+// openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it. A secret that a restore has
+// discarded is no error: its holder is marked, and the gateway refuses only the calls that need it.
 func openSetup(account string, sealed client.GatewaySetup, open func(secret []byte, account, field string) (string, error)) (s setup, failed error) {
-	var discarded []string
-	fail := func(what string, err error) {
-		failed = errors.Join(failed, fmt.Errorf("%s: %w", what, err))
-		if errors.Is(err, vault.ErrDiscarded) {
-			discarded = append(discarded, what)
-		}
+	if sealed.Drill {
+		return setup{refusal: errDrillCall}, nil
 	}
+	fail := func(what string, err error) { failed = errors.Join(failed, fmt.Errorf("%s: %w", what, err)) }
 	openHeaders := func(secret []byte, account, field string) (map[string]string, error) {
 		headers := map[string]string{}
 		text, err := open(secret, account, field)
@@ -47,13 +47,14 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 		if err == nil && len(p.SealedHeaders) > 0 {
 			headers, err = openHeaders(p.SealedHeaders, p.Account, stored.ProviderHeadersField(p.ID))
 		}
-		if err != nil {
+		discarded := errors.Is(err, vault.ErrDiscarded)
+		if err != nil && !discarded {
 			fail("provider "+p.ID, err)
 			continue
 		}
 		s.providers = append(s.providers, gateway.Provider{
 			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Credential: credential, Models: p.Models, Aliases: p.Aliases,
-			Priority: p.Priority, OnHangup: p.OnHangup, Own: p.Account != "",
+			Priority: p.Priority, OnHangup: p.OnHangup, Own: p.Account != "", Discarded: discarded,
 			Headers: headers, PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
 			Weight: p.Weight, Region: p.Region, Project: p.Project, AliasesOnly: p.AliasesOnly,
 			FirstByteTimeoutMS: p.FirstByteTimeoutMS, Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,
@@ -61,6 +62,9 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 	}
 	for _, k := range sealed.Sinks {
 		headers, err := openHeaders(k.Sealed, account, stored.HeadersField(k.ID))
+		if errors.Is(err, vault.ErrDiscarded) { // as when its receiver is down, calls go on
+			continue
+		}
 		if err != nil {
 			fail("sink "+k.ID, err)
 		} else if *k.Sample > 0 { // the gateway takes 0 for all
@@ -74,29 +78,26 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 		if m.Credential, err = open(m.Sealed, m.Account, stored.MCPCredentialField(m.ID)); err == nil {
 			m.Headers, err = openHeaders(m.SealedHeaders, m.Account, stored.MCPHeadersField(m.ID))
 		}
-		if err != nil {
+		discarded := errors.Is(err, vault.ErrDiscarded)
+		if err != nil && !discarded {
 			fail("MCP server "+m.ID, err)
 			continue
 		}
-		s.mcpServers = append(s.mcpServers, gateway.MCPServer{MCPServer: m.MCPServer, Own: m.Account != "", SessionKey: m.SessionKey})
+		s.mcpServers = append(s.mcpServers, gateway.MCPServer{MCPServer: m.MCPServer, Own: m.Account != "", SessionKey: m.SessionKey, Discarded: discarded})
 	}
 	for _, g := range sealed.Guardrails {
 		var err error
 		if g.Credential, err = open(g.Sealed, account, stored.GuardrailCredentialField(g.ID)); err == nil {
 			g.Headers, err = openHeaders(g.SealedHeaders, account, stored.GuardrailHeadersField(g.ID))
 		}
-		if err != nil {
+		g.Discarded = errors.Is(err, vault.ErrDiscarded)
+		if err != nil && !g.Discarded {
 			fail("guardrail "+g.ID, err)
 			continue
 		}
 		s.guardrails = append(s.guardrails, g.Guardrail)
 	}
-	s.drill = sealed.Drill
-	switch {
-	case len(discarded) > 0:
-		detail := "a restore has discarded the secrets of " + strings.Join(discarded, ", ") + ", which an administrator must enter again"
-		s.refusal = errors.Join(client.ErrUnavailable, &client.Problem{Reason: "secret_discarded", Detail: detail})
-	case failed != nil:
+	if failed != nil {
 		s.refusal = client.ErrUnavailable
 	}
 	return s, failed
@@ -112,7 +113,7 @@ func (s setup) providersAnd(also gateway.Providers, account string) []gateway.Pr
 
 // sinksAnd returns the setup's sinks, and after them those of the command line.
 func (s setup) sinksAnd(also gateway.Providers, account string) []gateway.Sink {
-	if more, ok := also.(gateway.Sinks); ok && !s.drill {
+	if more, ok := also.(gateway.Sinks); ok {
 		return slices.Concat(s.sinks, more.Sinks(account))
 	}
 	return s.sinks

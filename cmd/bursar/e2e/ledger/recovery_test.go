@@ -83,7 +83,7 @@ func (r *recovery) enterSecrets() {
 
 // backUp gives the cluster secrets, a key and channels, and stops it.
 func (r *recovery) backUp() (backup string) {
-	r.MustBursar(0, "account", "create", e2e.Account, "Acme")
+	r.Put(0, accountPath, map[string]any{"name": "Acme"})
 	var key struct{ Secret, Key string }
 	r.post(accountPath+"/keys", map[string]any{"name": "app", "entity": e2e.Account}, &key)
 	r.key = key.Secret + key.Key
@@ -95,12 +95,25 @@ func (r *recovery) backUp() (backup string) {
 	return backup
 }
 
-func (r *recovery) chat() (status int, body string) {
+const chatRequest = "POST /v1/chat/completions"
+
+func (r *recovery) chat() (status int, body string) { return r.ask(chatRequest, "gpt-4o-mini") }
+
+// ask sends the gateway a request, which is a method and a path.
+func (r *recovery) ask(request, model string) (status int, body string) {
 	caller := *r.Cluster
 	caller.Token = r.key
-	status, answer, err := caller.Do(r.T.Context(), http.MethodPost, "http://"+r.gateway+"/v1/chat/completions",
-		map[string]any{"model": "gpt-4o-mini", "messages": []map[string]string{{"role": "user", "content": "hi"}}})
+	method, path, _ := strings.Cut(request, " ")
+	status, answer, err := caller.Do(r.T.Context(), method, "http://"+r.gateway+path,
+		map[string]any{"model": model, "messages": []map[string]string{{"role": "user", "content": "hi"}}})
 	return status, fmt.Sprint(string(answer), err)
+}
+
+func (r *recovery) wantAnswer(request, model string, want int, text string) {
+	r.T.Helper()
+	if status, body := r.ask(request, model); status != want || !strings.Contains(body, text) {
+		r.T.Errorf("%s for %s: %d %s; want %d with %q", request, model, status, body, want, text)
+	}
 }
 
 // awaitAttempt raises an alert, and waits for an attempt of a channel that has ended with a text.
@@ -142,7 +155,7 @@ func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.
 	r.says(string(audit), `"provider":1`)
 
 	status, body := r.chat()
-	r.says(body, "a restore has discarded the secrets of provider openai, sink logs")
+	r.says(body, "a restore has discarded the secrets of provider openai, which")
 	r.awaitAttempt("hook", "discarded")
 	if status != http.StatusServiceUnavailable || r.calls.Load()+r.others.Load() != 0 {
 		t.Errorf("the call gets %d; the provider has had %d requests, and the receivers %d", status, r.calls.Load(), r.others.Load())
@@ -161,6 +174,32 @@ func TestWithoutTheMasterKeyOnlyItsSecretsAreLostAndNothingFailsOpen(t *testing.
 	}
 }
 
+func TestADiscardedSecretRefusesOnlyTheCallsThatNeedIt(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	r := newRecovery(t)
+	r.start(t, 1)
+	r.MustBursar(0, "account", "create", e2e.Account, "Acme")
+	r.Put(0, "/v1/providers/local", map[string]any{"kind": "openai", "base_url": r.url + "/v1", "models": []string{"gpt-4o"}, "priority": -1})
+	r.Put(0, "/v1/providers/spare", map[string]any{"kind": "openai", "base_url": r.url + "/v1", "priority": 1})
+	r.Put(0, "/v1/mcp-servers/tools", map[string]any{"url": r.url + "/mcp", "credential": "invented"})
+	r.Put(0, accountPath+"/guardrails/scan", map[string]any{"type": "http", "url": r.url + "/scan", "credential": "invented", "fail_open": true})
+	r.start(t, 2, "--discard-secrets", r.backUp())
+
+	r.wantAnswer(chatRequest, "gpt-4o", http.StatusOK, "hi")
+	r.wantAnswer(chatRequest, "gpt-4o-mini", http.StatusServiceUnavailable, "secrets of provider openai") // spare does not stand in
+	r.wantAnswer("POST /mcp/tools", "", http.StatusServiceUnavailable, "secrets of MCP server tools")
+
+	r.Put(0, accountPath+"/policies/scanned", map[string]any{"guardrails": []string{"scan"}})
+	var key struct{ Secret, Key string }
+	r.post(accountPath+"/keys", map[string]any{"name": "scanned", "entity": e2e.Account, "policies": []string{"scanned"}}, &key)
+	r.key = key.Secret + key.Key
+	r.wantAnswer(chatRequest, "gpt-4o", http.StatusServiceUnavailable, "secrets of guardrail scan")
+	if r.StopAll(); r.calls.Load() != 1 || r.others.Load() != 0 {
+		t.Errorf("the providers have had %d requests, and the other services %d; want 1 and 0", r.calls.Load(), r.others.Load())
+	}
+}
+
 func TestADrillSaysSoAndSendsNothing(t *testing.T) {
 	e2e.NotShort(t)
 	t.Parallel()
@@ -170,17 +209,18 @@ func TestADrillSaysSoAndSendsNothing(t *testing.T) {
 	r.says(r.MustBursar(0, "cluster", "status"), "is a DRILL")
 	doctor, _, _ := r.Bursar(0, "doctor", "--admin", r.Nodes[0].Admin)
 	r.says(doctor, "this cluster is a drill")
+	r.calls.Store(0) // its connection test has listed the provider's models
 	_, refusal, _ := r.Bursar(0, "backup", filepath.Join(t.TempDir(), "backup"))
 	r.says(refusal, "is a drill")
 
-	if status, body := r.chat(); status != http.StatusOK {
-		t.Errorf("a call: %d %s", status, body)
+	for _, request := range []string{"POST /v1/chat/completions", "DELETE /v1/files/file-1", "POST /v1/batches/batch_1/cancel", "POST /mcp/tools"} {
+		r.wantAnswer(request, "gpt-4o-mini", http.StatusServiceUnavailable, "is a drill")
 	}
 	r.Put(0, accountPath+"/channels/mail", map[string]any{"type": "email", "to": []string{"ada@acme.test"}, "events": []string{"key.*"}})
 	r.awaitAttempt("hook", "is a drill")
 	r.awaitAttempt("mail", "is a drill")
-	if r.StopAll(); r.others.Load()+r.dialed.Load() != 0 { // a gateway that stops sends what its sinks have left
-		t.Errorf("the receivers have had %d requests, and the mail server %d connections", r.others.Load(), r.dialed.Load())
+	if r.StopAll(); r.calls.Load()+r.others.Load()+r.dialed.Load() != 0 { // a gateway that stops sends what its sinks have left
+		t.Errorf("the provider has had %d requests, the receivers %d, and the mail server %d connections", r.calls.Load(), r.others.Load(), r.dialed.Load())
 	}
 }
 
