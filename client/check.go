@@ -43,6 +43,7 @@ type CheckRequest struct {
 	Entities     []string `json:"entities,omitempty"`
 	Key          string   `json:"key,omitempty"`
 	KeyID        string   `json:"-"`               // of Key, if it is known: events then name the key by it, and its secret goes no further
+	OwnKey       bool     `json:"-"`               // Key is a member's own: policies judge Entities, but none is charged, so events leave them out
 	Usage        Usage    `json:"usage,omitempty"` // empty: one request
 	Model        string   `json:"model,omitempty"`
 	Alias        string   `json:"alias,omitempty"`        // the name by which the caller has reached Model; see AliasPrefix
@@ -66,6 +67,14 @@ type CheckRequest struct {
 	// Alternatives may serve instead of Model, with the same Usage; they have none of their own.
 	// Policies judge their models, and the most expensive one counts.
 	Alternatives []Part `json:"alternatives,omitempty"`
+}
+
+// chargedEntities returns the entities that the call's events name.
+func (c *CheckRequest) chargedEntities() []string {
+	if c.OwnKey {
+		return nil
+	}
+	return c.Entities
 }
 
 // AliasPrefix begins the items of a policy's model lists that are compared with CheckRequest.Alias, as in alias:sales-chat.
@@ -103,6 +112,7 @@ type CheckResponse struct {
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
+	ListsProviders     bool `json:"lists_providers,omitempty"`     // a policy allows or blocks providers, so the call must go to the one that the check has named
 	Strict             bool `json:"strict,omitempty"`              // a strict policy applies: reserve the whole output limit, and lower it to what the budgets can pay
 	ConcurrencyLimited bool `json:"concurrency_limited,omitempty"` // the rate limit that has refused is a concurrency limit
 	Foreign            bool `json:"foreign,omitempty"`             // what has refused is outside the key's own part of the tree: show its holder nothing of it

@@ -83,6 +83,8 @@ type StoredObjects struct {
 	Foreign []string         `json:"foreign,omitempty"` // ids that another account has at a provider of the cluster
 	More    bool             `json:"more,omitempty"`    // there is another page
 	Hidden  []string         `json:"hidden,omitempty"`  // ids of the account's objects that a policy hides from the key
+
+	Confined bool `json:"confined,omitempty"` // of a page: a policy may hide objects from the key, so a provider's own list would show too much
 }
 
 // Objects looks stored objects up, as far as the answering node knows them. It is for the gateway alone.

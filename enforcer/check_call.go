@@ -146,6 +146,7 @@ type Decision struct {
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`
 	RefuseUnpricedTools bool `msgpack:",omitempty"`
+	ListsProviders      bool `msgpack:",omitempty"` // an enforced policy allows or blocks providers
 
 	Derived []Derived `msgpack:",omitempty"` // that have a budget for the call
 

@@ -144,6 +144,7 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 		if r := b.rules; !r.Observe {
 			d.FullHold = d.FullHold || r.FullHold
 			d.RefuseUnpricedTools = d.RefuseUnpricedTools || r.RefuseUnpricedTools
+			d.ListsProviders = d.ListsProviders || r.compiled().Parts&policy.Providers != 0
 		}
 		if r := b.rules; r.ForbidChildKeys && sc.path[0].isChild() && sc.path[0].key().Login == "" {
 			const why = "child keys are forbidden"

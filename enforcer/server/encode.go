@@ -216,6 +216,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	if d.AllowUnpriced {
 		w.boolField("allow_unpriced", true)
 	}
+	if d.ListsProviders {
+		w.boolField("lists_providers", true)
+	}
 	if d.RefuseUnpricedTools {
 		w.boolField("refuse_unpriced_tools", true)
 	}

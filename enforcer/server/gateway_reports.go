@@ -54,6 +54,7 @@ func (s *server) objects(r *request) *problem {
 		}
 		if len(q.IDs) == 0 {
 			found, out.More = gateway.Of(v).Page(q.Account, q.Kind, q.After, q.OldestFirst, maxQueryIDs, visible)
+			out.Confined = q.Key != "" && gateway.HidesFrom(v, q.Account, q.Key)
 		}
 		for _, id := range q.IDs {
 			own, foreign := gateway.Of(v).Objects(q.Account, id)

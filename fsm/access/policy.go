@@ -166,6 +166,24 @@ func (s *State) Default(account string) *Policy {
 	return s.Policy(account, s.defaults[account])
 }
 
+// ConfinesEntities reports whether an enforced policy that confines objects is bound to an entity of the account other than a key.
+func (s *State) ConfinesEntities(account string) bool {
+	if s == nil || s.policyCount[account] == 0 {
+		return false
+	}
+	for id, p := range s.policies {
+		if id.Account != account || !p.ConfineObjects || p.Observe {
+			continue
+		}
+		for entity := range s.bindings[id] {
+			if s.keys[fsm.EntityID{Account: account, ID: entity}] == nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Bindings returns the entities that a policy is bound to, in ascending order.
 func (s *State) Bindings(account, policy string) []string {
 	return slices.Sorted(maps.Keys(s.bindings[fsm.EntityID{Account: account, ID: policy}]))

@@ -39,25 +39,32 @@ func projectOf(v fsm.ModuleView, account, key string) string {
 // another project's, and a policy of the key or of that project confines objects. An object without a project, which
 // is older than cluster version 5, belongs to the whole account. The function is valid as long as v.
 func VisibleTo(v fsm.ModuleView, account, key string) func(*Response) bool {
-	confines := func(entity string) bool {
-		if v.Entity(account, entity) == nil {
-			entity = account
-		}
-		for p := range access.Of(v).Enforced(v, account, entity) {
-			if p.ConfineObjects {
-				return true
-			}
-		}
-		return false
-	}
-	keyConfined := confines(key)
+	keyConfined := isConfined(v, account, key)
 	visible := map[string]bool{"": true, projectOf(v, account, key): true} // by project
 	return func(r *Response) bool {
 		is, known := visible[r.Project]
 		if !known {
-			is = !keyConfined && !confines(r.Project)
+			is = !keyConfined && !isConfined(v, account, r.Project)
 			visible[r.Project] = is
 		}
 		return is
 	}
+}
+
+// HidesFrom reports whether a policy may hide some of an account's objects from a key, now or once they are made.
+func HidesFrom(v fsm.ModuleView, account, key string) bool {
+	return isConfined(v, account, key) || access.Of(v).ConfinesEntities(account)
+}
+
+// isConfined reports whether a policy of an entity confines objects.
+func isConfined(v fsm.ModuleView, account, entity string) bool {
+	if v.Entity(account, entity) == nil {
+		entity = account
+	}
+	for p := range access.Of(v).Enforced(v, account, entity) {
+		if p.ConfineObjects {
+			return true
+		}
+	}
+	return false
 }
