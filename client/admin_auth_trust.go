@@ -94,7 +94,7 @@ func (c *Client) IdentifyToken(ctx context.Context, token string) (out TokenIden
 func (c CheckRequest) underWay() CheckRequest {
 	const maxEntities = 16 // of a check
 	if c.KeyID != "" && c.Account != "" && len(c.Entities) < maxEntities {
-		c.Key, c.Entities = "", append([]string{c.KeyID}, c.Entities...)
+		c.Key, c.Entities = "", append([]string{c.KeyID}, c.chargedEntities()...)
 	}
 	return c
 }

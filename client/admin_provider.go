@@ -25,7 +25,7 @@ type Provider struct {
 	FirstByteTimeoutMS int64             `json:"first_byte_timeout_ms,omitempty" doc:"after this long without a response the attempt has failed, and the next provider is tried; at most 7,200,000. Default: 15 minutes"`
 	Translate          bool              `json:"translate,omitempty" doc:"it also serves clients of Chat Completions, Responses and Messages whose API it does not speak"`
 	APIs               []string          `json:"apis,omitempty" doc:"openai and azure: which of chat and responses the server speaks. Default: both"`
-	Quirks             map[string]string `json:"quirks,omitempty" doc:"what the server needs of a translated call, such as {\"family\":\"kimi-k2\"} or {\"supports_user_after_tool\":\"false\"}. They win over what Bursar knows of a model. Needs translate"`
+	Quirks             map[string]string `json:"quirks,omitempty" doc:"what the server needs of a translated call, such as {\"family\":\"kimi-k2\"} or {\"supports_user_after_tool\":\"false\"}. They win over what Bursar knows of a model. All but output_limit_field need translate"`
 	WebSockets         []string          `json:"websockets,omitempty" doc:"openai and azure: which of responses and realtime it also serves over a WebSocket. Default: none"`
 	PricePrefix        string            `json:"price_prefix,omitempty" doc:"PREFIX/MODEL is looked up in the price book before MODEL. Default: the provider's id, then its kind"`
 	PriceAs            map[string]string `json:"price_as,omitempty" doc:"the price book's entry for a model, such as {\"prod-chat\":\"azure/eu/gpt-4o\"}"`

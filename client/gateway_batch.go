@@ -71,7 +71,7 @@ type BatchDraft struct {
 
 // NewBatch begins a batch. who.KeyID must be set if who.Key is. It is for the gateway alone.
 func (t *Transport) NewBatch(who CheckRequest) *BatchDraft {
-	caller := CheckRequest{Account: who.Account, Entities: who.Entities, Key: who.KeyID, Member: who.Member}
+	caller := CheckRequest{Account: who.Account, Entities: who.chargedEntities(), Key: who.KeyID, Member: who.Member}
 	return &BatchDraft{
 		Batch: Batch{ID: NewEventID(), Caller: caller, Requests: map[string]batchRequest{}},
 		t:     t, who: who, kinds: map[string]int{}, needsOf: map[string]int{},

@@ -29,7 +29,7 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 	id := NewEventID()
 	who.Tool, who.Model, who.Usage = tool, toolPrefix+tool, Usage{"requests": 1, "usd": *cmp.Or(price, new(int64))}
 	g := &Governed{t: t, began: time.Now(), once: true, turn: make(chan struct{}, 1), event: Event{
-		ID: id, Account: who.Account, Entities: who.Entities, Key: cmp.Or(who.KeyID, who.Key), Member: who.Member, Subjects: who.Subjects,
+		ID: id, Account: who.Account, Entities: who.chargedEntities(), Key: cmp.Or(who.KeyID, who.Key), Member: who.Member, Subjects: who.Subjects,
 		Model: who.Model, Usage: who.Usage, Metadata: metadata, At: time.Now().UTC().Truncate(time.Millisecond),
 	}}
 	if price == nil {

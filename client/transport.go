@@ -67,7 +67,6 @@ type Transport struct {
 	prefixes    memo[prefixKey, meter.Prefix]
 	cacheBets   cacheBets
 	facts       memo[string, knownFacts]
-	strict      memo[string, bool]       // servers that reject stream_options, by address and model
 	ample       memo[ampleKey, struct{}] // callers whose last stream had ample budgets
 	ahead       aheadStreams
 	quotes      quoteQueue
@@ -75,6 +74,10 @@ type Transport struct {
 	interrupted interruption
 	waiting     fair.Quota   // calls that wait until other calls' holds end
 	voids       atomic.Int64 // see maxVoids
+
+	// See transport_send_edits.go.
+	noStreamOptions memo[serverKey, struct{}]
+	limitFits       memo[serverKey, meter.LimitFit]
 }
 
 // Journal hears of every call, so that each is recorded once even if the process crashes. Its

@@ -197,7 +197,7 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 		}
 		g.meter.Reserved = o.Amount
 		reservation, err = g.t.reserve(reserving, g.tenant(), g.checkToReserve(event), func(d *CheckResponse) bool {
-			return onlyHeld(d) && !d.Strict && (i > 0 || !g.cacheMayHelp(d))
+			return g.waitsAfter(d) && !d.Strict && (i > 0 || !g.cacheMayHelp(d))
 		})
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok || kindOf(denied.Decision.Code) != provider.NoBudget {
@@ -230,7 +230,7 @@ func (g *Governed) checkToReserve(event string) CheckRequest {
 func (g *Governed) held(id string) Event {
 	c := g.check(hold{g.meter.WithoutAhead(), g.parts})
 	return g.servedAs(Event{
-		ID: id, Account: c.Account, Entities: c.Entities, Key: cmp.Or(c.KeyID, c.Key), Member: c.Member, Subjects: c.Subjects,
+		ID: id, Account: c.Account, Entities: c.chargedEntities(), Key: cmp.Or(c.KeyID, c.Key), Member: c.Member, Subjects: c.Subjects,
 		Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts,
 		At: g.at.UTC().Truncate(time.Millisecond), Uncertain: g.marks(), Reservation: g.event.Reservation, Metadata: g.event.Metadata,
 	}, g.usual)
@@ -351,6 +351,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 		return nil
 	} else if edited && g.meter.Mode == meter.Strict {
 		return g.holdStrictly(ctx, nil)
+	} else if edited && r.Tentative {
+		return g.cover(ctx, g.meter.WantedInput(), nil)
 	} else if edited && !g.meter.Reserved.OnCache() {
 		return g.cover(ctx, want.Amount, nil)
 	}

@@ -99,3 +99,7 @@ func onlyHeld(d *CheckResponse) bool {
 	by := d.DeniedBy
 	return d.Code == CodeBudgetExhausted && by != nil && by.Used+by.Requested <= by.Limit
 }
+
+// waitsAfter reports whether the call waits for other calls after a refusal. A tentative one never does: its own session's
+// reservations may be in the way, and those do not end. Its caller knows what is worth waiting for.
+func (g *Governed) waitsAfter(d *CheckResponse) bool { return onlyHeld(d) && !g.request.Tentative }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/meter"
@@ -29,7 +28,6 @@ const (
 	addedToolCalls = 10
 	maxRaises      = 4 // tries for a fair part: each may meet another budget
 	maxDescents    = 64
-	maxResends     = 4 // of a call whose provider rejects an added limit
 
 	// metadataLimitReached marks the line of a response that has reached a limit which the gateway has set.
 	metadataLimitReached = "bursar.output_limit_reached"
@@ -56,18 +54,43 @@ func (g *Governed) askLimit(ctx context.Context) error {
 	g.meter.Mode = meter.Strict
 	r.LimitTools(addedToolCalls)
 	if stated := meter.StatedLimit(r); stated > 0 && !r.Endpoint.Media() && !r.Endpoint.InputOnly() {
-		g.meter.AskLimit(stated/r.Choices, r.LimitAdded)
-		if g.meter.AskedLimit() > meter.MaxTokens { // no budget could be asked for it
-			g.meter.AskLimit(meter.MaxTokens, true)
+		limit := stated / r.Choices
+		if g.meter.AskLimit(limit, false); r.LimitAdded || limit > meter.MaxTokens { // no budget could be asked for more
+			g.askAddedLimit(min(limit, meter.MaxTokens))
 		}
+		return nil
+	}
+	statesZero, noOutput := r.ZeroLimit()
+	if noOutput {
+		g.meter.AskLimit(1, false) // to the meter, 0 stands for no limit
 		return nil
 	}
 	facts, _ := g.t.FactsAt(ctx, g.asked.Account, g.route, g.said) // a token that is not a gateway's gets none
 	limit, err := r.LimitToAdd(cmp.Or(facts.MaxOutputTokens, unknownModelLimit))
-	if g.meter.AskLimit(limit, true); limit > 0 && g.mayBeServedBy(g.meter.MayPassLimit) {
+	if g.meter.AskLimit(limit, false); !statesZero { // a zero stays, and the server may take it for no limit
+		g.askAddedLimit(limit)
+	}
+	if limit > 0 && g.mayBeServedBy(g.meter.MayPassLimit) {
 		g.meter.DistrustLimit()
 	}
 	return err
+}
+
+// askAddedLimit has the call want an output limit that its client has not set, as far as its provider is known to take it.
+func (g *Governed) askAddedLimit(limit int64) {
+	g.meter.AskLimit(limit, true)
+	if fit, known := g.t.limitFits.get(g.tenant(), g.serverKey("")); known {
+		g.meter.FitLimit(fit)
+	}
+}
+
+// leastLimit returns the lowest output limit that the call can be sent with. A stated 0 is never edited, so all that it may
+// stand for must be reserved.
+func (g *Governed) leastLimit() int64 {
+	if statesZero, _ := g.request.ZeroLimit(); statesZero {
+		return g.meter.AskedLimit()
+	}
+	return min(g.request.LeastLimit(), g.meter.AskedLimit())
 }
 
 // holdStrictly has the call's reservation cover an output limit. as, if given, prices it from now on.
@@ -82,7 +105,7 @@ func (g *Governed) holdStrictly(ctx context.Context, as *Part) error {
 	if !lacksMoney(err) && !lacksLease(err) {
 		return err
 	}
-	if fair := g.meter.FairLimit(g.request.LeastLimit()); fair < g.meter.AskedLimit() {
+	if fair := g.meter.FairLimit(g.leastLimit()); fair < g.meter.AskedLimit() {
 		g.meter.SetLimit(fair)
 		if err = g.cover(ctx, g.meter.Wanted(), as); err == nil {
 			return g.raiseLimit(ctx)
@@ -125,13 +148,13 @@ func (g *Governed) grantStrictly(ctx context.Context, event string) (*Reservatio
 	defer cancel()
 	defer context.AfterFunc(g.t.interrupted.context(), cancel)()
 
-	descent := meter.Descent{Least: min(g.request.LeastLimit(), g.meter.AskedLimit())}
+	descent := meter.Descent{Least: g.leastLimit()}
 	limit, until := g.meter.FairLimit(descent.Least), time.Now().Add(strictWait)
 	for try := 0; ; try++ {
 		g.meter.SetLimit(limit)
 		wanted := g.wanted()
 		g.meter.Reserved, g.parts = wanted.Amount, wanted.parts
-		reservation, err := g.t.reserveUntil(ctx, until, g.tenant(), g.checkToReserve(event), onlyHeld)
+		reservation, err := g.t.reserveUntil(ctx, until, g.tenant(), g.checkToReserve(event), g.waitsAfter)
 		if !lacksMoney(err) {
 			return reservation, err
 		}
@@ -156,28 +179,6 @@ func (g *Governed) hasBetterWay(ctx context.Context, refusal *CheckResponse) boo
 	}
 	state, err := g.t.Client.AwaitedApproval(ctx, ApprovalQuery{Account: g.asked.Account, Key: g.asked.KeyID, Refusal: *refusal.DeniedBy, Model: g.request.Model})
 	return err == nil && state.WaitMS > 0 && (state.State == "" || state.State == "pending")
-}
-
-// exchangeWithinContext is exchange, with a lower limit while the provider rejects one that the client has not asked for.
-// For many models, the price book's maximum is the context window, which the prompt shares.
-func (g *Governed) exchangeWithinContext(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
-	for try := 0; ; try++ {
-		resp, err := g.exchange(base, out, model)
-		if err != nil || resp.StatusCode/100 != 4 || !g.meter.AddedLimit() || try == maxResends {
-			return resp, err
-		}
-		why, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek) // what has come is enough
-		if !provider.RejectsLimit(resp.StatusCode, why, g.OutputLimit()) {
-			return resp, nil
-		}
-		g.lock()
-		lowered := g.meter.MakeRoomForPrompt(g.request.LeastLimit(), try == 0)
-		g.unlock()
-		if !lowered {
-			return resp, nil
-		}
-		resp.Body.Close()
-	}
 }
 
 // lacksMoney reports whether a budget has refused, with its numbers.

@@ -26,6 +26,8 @@ type Route struct {
 	Drains bool
 	// LimitField is the provider's name for a chat's output limit, for one that a strict policy adds. Empty: the model's name decides.
 	LimitField string `json:"-"`
+	// SendsOnce: a proxy carries the request, and cannot send it again.
+	SendsOnce bool `json:"-"`
 
 	PriceAs     map[string]string // the price book's entry for a model
 	PricePrefix string            // PREFIX/MODEL is looked up before MODEL

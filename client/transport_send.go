@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/meter"
@@ -19,8 +18,7 @@ import (
 )
 
 const (
-	maxErrorPeek = 64 << 10  // bytes of an error response that are read for its cause
-	strictFor    = time.Hour // how long a server that rejected stream_options is sent none
+	maxErrorPeek = 64 << 10 // bytes of an error response that are read for its cause
 
 	markBilledError = "response.error"
 )
@@ -56,7 +54,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 		g.start()
 	}
 	g.heedInterrupt(ctx, hangUp)
-	resp, err := g.exchangeWithinContext(base, out, model)
+	resp, err := g.exchange(base, out, model)
 	if err != nil {
 		defer hangUp()
 		err = g.failed(ctx, err)
@@ -80,11 +78,11 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 		g.finish(meter.Unanswered)
 		return resp, nil
 	}
-	if billed && g.billsError(resp) {
+	if ending, isBilled := g.billedError(resp); billed && isBilled {
 		resp.Header.Set(HeaderEvent, g.event.ID)
 		g.lock()
 		defer g.unlock()
-		g.stop(meter.PromptRefused)
+		g.stop(ending)
 		g.book(&provider.Answer{Ended: true, Uncertain: []string{markBilledError}})
 		return resp, nil
 	}
@@ -104,9 +102,27 @@ func gaveUpWaiting(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout || status == cloudflareTimeout
 }
 
-// billsError reports whether the provider bills the prompt of an error response. Azure OpenAI does if its content
+// billedError reports whether an error response is charged, and as what.
+func (g *Governed) billedError(resp *http.Response) (meter.Ending, bool) {
+	if g.billsPrompt(resp) {
+		return meter.PromptRefused, true
+	}
+	if g.meter.Mode != meter.Strict || !g.meter.Budgeted || resp.StatusCode != http.StatusBadRequest {
+		return 0, false
+	}
+	// A model that has run up to its limit may be billed. If that were free, a strict budget could be spent again and again.
+	return meter.ProviderFailed, meter.HasReachedLimit(resp.StatusCode, errorHead(resp))
+}
+
+// errorHead returns the start of an error's body, and leaves it to be read.
+func errorHead(resp *http.Response) []byte {
+	head, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek) // what has come is enough
+	return head
+}
+
+// billsPrompt reports whether the provider bills the prompt of an error response. Azure OpenAI does if its content
 // filter has refused the prompt, and after a 408.
-func (g *Governed) billsError(resp *http.Response) bool {
+func (g *Governed) billsPrompt(resp *http.Response) bool {
 	if g.route.Cloud != provider.CloudAzure || g.request.Endpoint.Dialect != provider.OpenAI || g.request.Endpoint.Media() {
 		return false
 	}
@@ -114,8 +130,7 @@ func (g *Governed) billsError(resp *http.Response) bool {
 		return resp.StatusCode == http.StatusRequestTimeout
 	}
 	var refusal struct{ Error struct{ Code any } }
-	head, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek) // what has come is enough
-	return json.Unmarshal(head, &refusal) == nil && refusal.Error.Code == "content_filter"
+	return json.Unmarshal(errorHead(resp), &refusal) == nil && refusal.Error.Code == "content_filter"
 }
 
 // body is the body of a response, part of which may have been read ahead.
@@ -140,34 +155,6 @@ func readAhead(resp *http.Response, size int) *bufio.Reader {
 	ahead := bufio.NewReaderSize(resp.Body, size)
 	resp.Body = &body{ahead, resp.Body, func() {}}
 	return ahead
-}
-
-// exchange sends the request. A strict server rejects the stream_options that the client did not send, and
-// gets the request again without them.
-func (g *Governed) exchange(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
-	r := g.request
-	if limit := g.OutputLimit(); limit > 0 {
-		r = r.Limited(limit, g.route.LimitField)
-	}
-	if !r.HideUsage {
-		return g.deliver(base, out, r.Body(model))
-	}
-	server := out.URL.Host + out.URL.Path + " " + model
-	if _, strict := g.t.strict.get(g.tenant(), server); strict {
-		return g.deliver(base, out, r.PlainBody(model))
-	}
-	resp, err := g.deliver(base, out, r.Body(model))
-	if err != nil || resp.StatusCode/100 != 4 {
-		return resp, err
-	}
-	if why, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek); !r.RejectsStreamOptions(resp.StatusCode, why) {
-		return resp, nil
-	}
-	resp.Body.Close()
-	if resp, err = g.deliver(base, out, r.PlainBody(model)); err == nil && resp.StatusCode/100 == 2 {
-		g.t.strict.put(g.tenant(), server, true, strictFor)
-	}
-	return resp, err
 }
 
 // failed records a call that got no response, unless it never reached the provider. It returns the error for

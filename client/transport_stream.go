@@ -166,7 +166,7 @@ func (s *governedStream) fill(more []byte, err error) {
 // observe has the call observed, and takes in what has come while that waited for the cluster.
 func (s *governedStream) observe() (malformed error) {
 	b := &s.g.backlog
-	b.from = s.from
+	b.from, b.memory = s.from, s.g.memory
 	s.g.observe()
 	if b.from = nil; b.spool != nil {
 		s.ready, malformed = s.stream.Feed(s.ready, b.spool.take())

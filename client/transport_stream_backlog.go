@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 )
 
@@ -15,8 +16,9 @@ type backlog struct {
 	readBy  time.Time // when the bytes of the latest long wait will have been read
 	reading bool      // the call is stopped, and its connection is still open for that
 
-	from  io.Reader // the response, while its reader is the one who may wait
-	spool *spool    // nil: it has not waited for long
+	from   io.Reader     // the response, while its reader is the one who may wait
+	memory *bodies.Lease // of the response; a spool has another like it
+	spool  *spool        // nil: it has not waited for long
 }
 
 // await waits for the cluster. If that takes long, the response is read meanwhile: a client that leaves ends the
@@ -26,7 +28,7 @@ func (b *backlog) await(decided <-chan struct{}) {
 		select {
 		case <-decided:
 		case <-time.After(meter.NoticeTime):
-			b.spool = &spool{last: make(chan readResult, 1)}
+			b.spool = &spool{last: make(chan readResult, 1), memory: b.memory.Another()}
 			go b.spool.read(b.from)
 		}
 	}
@@ -38,7 +40,8 @@ const maxSpooled = 1 << 20
 
 // spool reads a response until its bytes are taken.
 type spool struct {
-	last chan readResult // of the read that follows those bytes
+	last   chan readResult // of the read that follows those bytes
+	memory *bodies.Lease
 
 	mu    sync.Mutex
 	bytes []byte
@@ -62,7 +65,7 @@ func (s *spool) read(from io.Reader) {
 func (s *spool) keep(piece []byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.taken || len(s.bytes) >= maxSpooled {
+	if s.taken || len(s.bytes) >= maxSpooled || s.memory.Grow(int64(len(piece))) != nil {
 		return false
 	}
 	s.bytes = append(s.bytes, piece...)
@@ -73,6 +76,7 @@ func (s *spool) take() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.taken = true
+	s.memory.Release() // the stream counts them from now on
 	return s.bytes
 }
 

@@ -1,5 +1,5 @@
 # Envoy keeps its routes and the provider's credential, and Bursar reserves, cuts and records each call, by the ext_proc filter.
-# docs/envoy.md explains it. Tested with Envoy 1.40.
+# docs/envoy.md explains it. It needs Envoy 1.38 or later, and was tested with 1.40.
 #
 #   envoy -c deploy/envoy-ext-proc.yaml
 #
@@ -18,6 +18,7 @@ static_resources:
           use_remote_address: true
           normalize_path: true  # so that Bursar and the provider read the same path
           merge_slashes: true
+          upgrade_configs: [{upgrade_type: websocket}]  # Bursar answers 426, at which Codex goes on over HTTP; Envoy would answer 403
           route_config:
             virtual_hosts:
             - name: models
@@ -38,6 +39,7 @@ static_resources:
                 - {key: authorization, value: "Bearer SERVICE_TOKEN"}  # bursar token create envoy --role service
                 # - {key: bursar-provider, value: azure-eu}  # whose prices and on_hangup apply
               failure_mode_allow: false  # with true, calls would pass unchecked while Bursar is away
+              allow_content_length_header: true  # otherwise every request goes out in chunks
               request_attributes: [source.address]  # for policies that list addresses
               processing_mode:
                 request_header_mode: SEND
@@ -57,7 +59,9 @@ static_resources:
     typed_extension_protocol_options:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
-        explicit_http_config: {http2_protocol_options: {}}
+        explicit_http_config:
+          http2_protocol_options:
+            connection_keepalive: {interval: 10s, timeout: 10s}  # nothing else ends the calls of a gateway that hangs
     circuit_breakers: {thresholds: [{max_requests: 100000, max_pending_requests: 100000}]}  # each running call is a request; the default is 1,024
     load_assignment:
       cluster_name: bursar

@@ -24,9 +24,9 @@ const (
 // billing returns how the provider names and bills the model.
 func (r route) billing() client.Route {
 	to := client.Route{
-		Provider: r.scope() + "/" + r.ID, ProviderID: r.ID, Own: r.Own, Model: r.model, Alias: r.alias, LimitField: r.Quirks["output_limit_field"],
+		Provider: r.scope() + "/" + r.ID, ProviderID: r.ID, Own: r.Own, Model: r.model, Alias: r.alias, LimitField: r.Quirks[quirkLimitField],
 		Finishes: r.Hangup() == OnHangupFinish, Drains: r.Hangup() == OnHangupDrain,
-		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
+		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor, SendsOnce: r.external,
 	}
 	if r.PricePrefix == "" && r.ID == r.Kind { // the kind knows where its name stands
 		to.PricePrefix = ""

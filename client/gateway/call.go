@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"time"
@@ -28,6 +29,7 @@ type call struct {
 	who     client.CheckRequest
 	request *provider.Request // that the next provider gets
 	said    string            // the request's model, before a provider's alias replaces it
+	to      route             // for which it was last reserved
 
 	bodyBytes int64
 	copied    bool // memory covers a rewritten body, too
@@ -40,23 +42,25 @@ type call struct {
 	recorded bool             // record has been begun, if a sink wants one
 }
 
-// serveCall is the path of every call that can be billed: identify, read, route, reserve, scan, attempt. It returns
-// the attempt whose response the client gets, or the refusal. The call is settled when that response ends (outcome.go).
+// serveCall admits and sends a call that its client has asked for. It returns the attempt whose response the client gets,
+// or the refusal. The call is settled when that response ends (outcome.go).
 func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (a *providerAttempt, err error) {
 	defer func() { c.memory.Release() }()
 	err = g.withApproval(c, maxModelWait, func() (err error) {
-		a, err = g.tryCall(c, e)
+		a, err = g.admit(c, func() (*provider.Request, error) { return g.readRequest(c, e) })
 		return err
 	})
 	return a, err
 }
 
-// tryCall takes a call from its start: the requested model, and then each fallback that a policy names.
-func (g *Gateway) tryCall(c *call, e *provider.Endpoint) (_ *providerAttempt, err error) {
+// admit is the one path of every call of a model, on every transport: identify, read, route, reserve, scan, attempt. It tries
+// the requested model, and then each fallback that a policy names. A call that its provider begins is left reserved, without
+// an attempt.
+func (g *Gateway) admit(c *call, read func() (*provider.Request, error)) (_ *providerAttempt, err error) {
 	if c.who, err = g.identify(c.r); err != nil {
 		return nil, err
 	}
-	if c.request, err = g.readRequest(c, e); err != nil {
+	if c.request, err = read(); err != nil {
 		return nil, err
 	}
 	if c.who.Subjects, err = g.subjectsWith(c.r, c.request, &c.who); err != nil {
@@ -101,6 +105,12 @@ func (g *Gateway) tryModel(c *call) (last *providerAttempt, err error) {
 		if failed != nil {
 			g.failOver(failed)
 			failed, refusal = nil, nil
+		}
+		if err := g.refuseUnhonored(c, to); err != nil {
+			return last, err
+		}
+		if c.to = to; c.request.Tentative {
+			return nil, c.givenUp()
 		}
 		if !c.screened {
 			var masked bool
@@ -182,10 +192,16 @@ func (g *Gateway) reserve(c *call, to route) error {
 	if g.journal.Err() != nil && !c.request.Endpoint.Free {
 		return errJournal
 	}
+	ctx := c.r.Context()
+	if c.request.Tentative {
+		// Clients often leave just as the next response is being reserved. A check that is given up may leave a reservation,
+		// and needs a void line in the ledger, so the node's answer is awaited.
+		ctx = context.WithoutCancel(ctx)
+	}
 	c.request.Model = c.said
-	governed, err := g.transport.AdmitTo(c.r.Context(), c.request, c.who, to.billing())
+	governed, err := g.transport.AdmitTo(ctx, c.request, c.who, to.billing())
 	if err != nil && g.identifiedAnew(c, err) {
-		governed, err = g.transport.AdmitTo(c.r.Context(), c.request, c.who, to.billing())
+		governed, err = g.transport.AdmitTo(ctx, c.request, c.who, to.billing())
 	}
 	if err != nil {
 		return err
@@ -215,6 +231,9 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 	g.reportUnseen(&c.who, c.said, why)
 	if c.governed == nil {
 		return
+	}
+	if c.request.Tentative { // the session's next reservation may need its place
+		c.governed.ReleaseNow()
 	}
 	if c.governed.Release(); last != nil {
 		o := last.Outcome

@@ -6,11 +6,13 @@ import (
 	"net/http"
 	"runtime/debug"
 
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // carrier takes a call to its provider in another way than by the gateway's own HTTP request. It decides nothing about
-// money: its call takes every step of serveCall.
+// money: its call takes every step of admit.
 type carrier interface {
 	// transport returns the value of metadataTransport.
 	transport() string
@@ -18,6 +20,52 @@ type carrier interface {
 	routes(c *call) ([]route, error)
 	// base is Gateway.base.
 	base(to route) http.RoundTripper
+	// gaps declares the controls that it cannot honor.
+	gaps() gaps
+}
+
+// gaps are controls that a carrier cannot honor. A call to which one applies is refused, so that none is ignored. The zero
+// value has none.
+type gaps struct {
+	strict        error  // the refusal under a strict policy
+	providerLists error  // and under one that allows or blocks providers
+	guardrails    string // why nothing can be scanned
+	fallbacks     bool   // the model is fixed, so the budget's refusal stands
+}
+
+// unhonoredError refuses a request with 403, because its carrier cannot honor one of its policies.
+type unhonoredError struct {
+	code    client.Code // empty: that policy has none
+	message string
+}
+
+func (e *unhonoredError) Error() string { return e.message }
+
+func (c *received) gaps() gaps {
+	if c.via == nil {
+		return gaps{}
+	}
+	return c.via.gaps()
+}
+
+// refuseUnhonored returns the refusal of a reserved call whose policies have a control that its carrier cannot honor, or nil.
+func (g *Gateway) refuseUnhonored(c *call, to route) error {
+	lacks, d := c.gaps(), c.governed.Decision()
+	switch {
+	case d.Strict && lacks.strict != nil:
+		return lacks.strict
+	case d.ListsProviders && lacks.providerLists != nil:
+		return lacks.providerLists
+	case lacks.guardrails == "":
+		return nil
+	}
+	screen, err := g.screenFor(d, c.who, c.said, c.governed.EventID(), to)
+	for _, direction := range []guardrail.Direction{guardrail.Request, guardrail.Response} {
+		if err == nil {
+			err = screen.Unsupported(direction, lacks.guardrails)
+		}
+	}
+	return err
 }
 
 // metadataTransport says on a ledger line how a call was carried, unless by plain HTTP.

@@ -146,3 +146,14 @@ func overwrite(events []byte, secrets []string) {
 		events = events[size:]
 	}
 }
+
+// withoutSecrets returns the reason of a WebSocket's close without secrets. A reason has at most 123 bytes, so it may have
+// only the start of one.
+func withoutSecrets(reason string, secrets []string) string {
+	for _, secret := range secrets {
+		for n := min(len(secret), len(reason)); n >= minSecret; n-- {
+			reason = strings.ReplaceAll(reason, secret[:n], "***")
+		}
+	}
+	return reason
+}

@@ -5,7 +5,7 @@
 //
 // # One call
 //
-// serveCall in call.go is the whole path:
+// admit in call.go is the whole path, on every transport:
 //
 //  1. Identify. The key, or a trusted token, tells who calls (identity.go, token.go).
 //  2. Read. The request is read whole, into its account's share of memory, and must be one that can be priced
@@ -58,10 +58,10 @@
 //
 // # WebSockets and Envoy
 //
-// A carrier (carrier.go) replaces only how a call reaches its provider. socket.go opens a client's WebSocket. On one for the
+// A carrier (carrier.go) replaces only how a call reaches its provider, and declares the controls that it cannot honor. socket.go opens a client's WebSocket. On one for the
 // Responses API, each turn is a call (socket_turns.go), whose events and refusals become messages (socket_errors.go). A Realtime session
-// (realtime.go) keeps its next response reserved (realtime_reserve.go), and meters each as a call (realtime_call.go).
-// ext_proc.go governs the calls that Envoy carries. The protocols are in the packages socket, realtime and extproc below client/internal.
+// (realtime.go) keeps its next response reserved (realtime_reserve.go, realtime_wait.go), and meters each as a call (realtime_call.go).
+// ext_proc.go governs the calls that Envoy carries, and ext_proc_objects.go their stored objects. The protocols are in the packages socket, realtime and extproc below client/internal.
 //
 // # When the cluster is away
 //

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -19,7 +20,7 @@ import (
 )
 
 // Envoy keeps its routes and credentials, and shows each request and response to the gateway. A call takes every step
-// of serveCall, with one route, whose transport is Envoy.
+// of admit, with one route, whose transport is Envoy.
 //
 // Whoever runs Envoy says what a provider has responded, so it needs a service token for the caller's account. Its
 // provider counts as that account's own: nothing that it says gives access to objects at a shared one, or changes what the gateway
@@ -60,6 +61,7 @@ type envoyCall struct {
 	token, providerID string
 	r                 *http.Request
 	model             string // that the path names, if any
+	misconfigured     error  // that has shown only after the request went out
 }
 
 // serve returns nil if the request has been responded to in full.
@@ -103,7 +105,7 @@ func (e *envoyCall) serve() (err error) {
 			return errBrokenOff
 		}
 	}
-	return nil
+	return e.misconfigured
 }
 
 // A prefix is for Envoy's routes, as in /openai/v1/responses. Envoy forwards the whole path, so nothing in the prefix may
@@ -157,6 +159,9 @@ func (e *envoyCall) pass(who client.CheckRequest, dialect provider.Dialect) erro
 	if n, _ := e.r.Body.Read(make([]byte, 1)); err == nil && n > 0 {
 		err = badBody("A GET request has no body.")
 	}
+	if err == nil {
+		err = e.refuseRead(who, d)
+	}
 	if err != nil {
 		e.g.deny(e.stream, e.r, dialect, err)
 		return nil
@@ -181,6 +186,9 @@ func (e *envoyCall) forward(ctx context.Context, body []byte, contentType string
 	if contentType != "" {
 		header.Set("Content-Type", contentType)
 	}
+	if len(body) > 0 { // Envoy would send it in chunks, which some providers refuse
+		header.Set("Content-Length", strconv.Itoa(len(body)))
+	}
 	target := *e.r.URL
 	if query := target.Query(); target.RawQuery != "" {
 		for name, values := range query {
@@ -195,11 +203,20 @@ func (e *envoyCall) forward(ctx context.Context, body []byte, contentType string
 
 func (e *envoyCall) transport() string { return transportExtProc }
 
+var errUnnamedProvider = &unhonoredError{client.CodeProviderBlocked,
+	"A policy allows or blocks providers, and Bursar cannot tell where Envoy sends this call. Envoy's operator must name the provider in the metadata bursar-provider."}
+
+// gaps: Envoy routes a call by the model in its path, and only its operator knows where to.
+func (e *envoyCall) gaps() gaps {
+	lacks := gaps{fallbacks: e.model != ""}
+	if e.providerID == "" {
+		lacks.providerLists = errUnnamedProvider
+	}
+	return lacks
+}
+
 func (e *envoyCall) routes(c *call) ([]route, error) {
 	request := c.request
-	if e.model != "" && e.model != request.Model {
-		return nil, &noProviderError{"model", "Envoy routes this call by the model in its path, so it cannot fall back to another."}
-	}
 	if request.Background {
 		return nil, &provider.BodyError{Param: "background", Message: "Bursar cannot follow a background response through Envoy. Leave background out."}
 	}
@@ -207,15 +224,8 @@ func (e *envoyCall) routes(c *call) ([]route, error) {
 	if err != nil {
 		return nil, err
 	}
-	if request.Previous != "" { // its tokens are billed again, if the account has made it
-		ref := provider.Reference{ID: request.Previous}
-		if request.PreviousParam == "conversation" {
-			ref.Kind = provider.ObjectConversation
-		}
-		if known, err := e.g.responses.look(c.r.Context(), ownerOf(c.who), []provider.Reference{ref}); err == nil {
-			before, _ := known.find(c.who.Account, ref)
-			request.Past = before.Tokens
-		}
+	if err := e.lookUpObjects(c); err != nil {
+		return nil, err
 	}
 	to := route{Provider: p, model: p.plainName(request.Model), endpoint: request.Endpoint, request: request, external: true, billScope: p.scope()}
 	p.Own = true
@@ -249,7 +259,17 @@ func (e *envoyCall) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body.Close(); err != nil {
 		return nil, err
 	}
-	return e.forward(r.Context(), body, r.Header.Get("Content-Type"))
+	resp, err := e.forward(r.Context(), body, r.Header.Get("Content-Type"))
+	if _, misconfigured := errors.AsType[*extproc.Error](err); misconfigured {
+		e.misconfigured = err
+	}
+	if err == nil {
+		err = e.stream.Lost() // as at the gateway, a request that the provider may have read is charged
+	}
+	if err != nil {
+		return nil, err
+	}
+	return resp, nil
 }
 
 // proxyTokenTTL is how long a revoked token may still be accepted.

@@ -31,7 +31,7 @@ func (c *call) fallBack(refusal error) bool {
 	}
 	c.tried, c.refusal = append(c.tried, c.said), refusal
 	next := decisionOf(refusal).Fallback
-	if next == "" || slices.Contains(c.tried, next) || len(c.tried) > maxFallbacks {
+	if next == "" || slices.Contains(c.tried, next) || len(c.tried) > maxFallbacks || c.gaps().fallbacks {
 		return false
 	}
 	other, unread := c.asked.For(next)

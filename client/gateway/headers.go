@@ -3,7 +3,7 @@ package gateway
 // forwarded has the client's headers that a provider gets, in canonical form. All others stay here. They may contain a
 // secret, or choose another account at the provider than the one that pays.
 var forwarded = []string{
-	"Accept", "Anthropic-Beta", "Anthropic-Version", "Openai-Beta", "Traceparent", "Tracestate", "User-Agent", "X-Client-Request-Id",
+	"Accept", "Anthropic-Beta", "Anthropic-Version", "Openai-Beta", headerSafetyIdentifier, "Traceparent", "Tracestate", "User-Agent", "X-Client-Request-Id",
 
 	// What keeps a session at one of the provider's servers. Codex sends back the turn state that it was given.
 	"Session-Id", "Thread-Id", "X-Claude-Code-Session-Id", "X-Codex-Turn-State", "X-Session-Affinity",

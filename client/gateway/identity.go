@@ -70,7 +70,7 @@ func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
 	}
 	who.Account, who.KeyID = id.account, id.key
 	if id.owner != "" { // as the nodes have it, so that the caller chooses neither the sinks nor what they are told
-		who.Member, who.Entities = id.owner, nil
+		who.Member, who.OwnKey = id.owner, true
 	}
 	if who.Member == "" {
 		settings, err := g.userHeaders(r, who.Account)

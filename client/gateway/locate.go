@@ -49,10 +49,7 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, who owner, t
 	routing.Spread(to, route.rank, account, sessionOf(r))
 	routing.PausedLast(g.health, to, route.target, account)
 	if request.Previous != "" {
-		ref := provider.Reference{Kind: provider.ObjectResponse, ID: request.Previous, Param: request.PreviousParam}
-		if ref.Param == "conversation" {
-			ref.Kind = provider.ObjectConversation
-		}
+		ref := previousOf(request)
 		before, err := g.responses.of(r.Context(), who, ref)
 		if err != nil {
 			return nil, err
@@ -66,6 +63,19 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, who owner, t
 		request.Past = before.Tokens
 	}
 	return g.locate(r.Context(), who, refs, to)
+}
+
+// previousOf returns the response or the conversation that a request continues.
+func previousOf(request *provider.Request) provider.Reference {
+	ref := provider.Reference{Kind: provider.ObjectResponse, ID: request.Previous, Param: request.PreviousParam}
+	if ref.Param == "conversation" {
+		ref.Kind = provider.ObjectConversation
+	}
+	return ref
+}
+
+func onlyReplayed(refs []provider.Reference) bool {
+	return !slices.ContainsFunc(refs, func(ref provider.Reference) bool { return !ref.Replayed })
 }
 
 func (r route) rank() routing.Rank {
@@ -89,7 +99,7 @@ func (g *Gateway) locate(ctx context.Context, who owner, refs []provider.Referen
 		left, refusal = g.narrow(k, who.account, refs, to)
 		return refusal == nil
 	})
-	if errors.Is(err, client.ErrUnavailable) && !slices.ContainsFunc(refs, func(ref provider.Reference) bool { return !ref.Replayed }) {
+	if errors.Is(err, client.ErrUnavailable) && onlyReplayed(refs) {
 		return to, nil // a transcript needs no stored object, so the call's check decides whether it goes on
 	}
 	if err != nil {

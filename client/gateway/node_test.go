@@ -194,6 +194,8 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		var q client.ObjectQuery
 		read.Decode(&q)
 		answer = n.objects(q)
+	case r.URL.Path == "/v1/gateway/chain":
+		answer = client.List[string]{Items: []string{"team-a"}}
 	case r.URL.Path == "/v1/gateway/exposed":
 		var x client.ExposedKey
 		read.Decode(&x)

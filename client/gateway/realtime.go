@@ -15,7 +15,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/realtime"
-	"github.com/bursar-dev/bursar/client/internal/routing"
 	"github.com/bursar-dev/bursar/client/internal/socket"
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -27,6 +26,8 @@ import (
 //   - Every call that the provider begins is metered, also one without a reservation, which is canceled at once (realtime_call.go).
 //   - The provider's socket is read until all that it was sent has been answered, and its calls have reported their usage.
 //     The client cannot delay that reading.
+//   - The client's socket is read while its messages are held, so that its pings are answered (realtime_wait.go).
+//   - A session goes on only with settings that the client has sent, or has been told of.
 
 const (
 	// usageWait is how long the provider has to report a canceled response, or to answer the last message of a session.
@@ -34,18 +35,24 @@ const (
 
 	// ownEvent begins the event_id of the gateway's own messages. The client hears nothing of them.
 	ownEvent = "bursar_own_"
+
+	// paramDeployment names the model at Azure's path /openai/realtime.
+	paramDeployment = "deployment"
 )
 
 // session is a Realtime session.
 type session struct {
 	*clientSocket
-	model    string // as the client names it
-	to       route
+	model    string  // as the client names it, or the fallback that has replaced that; fixed once provider is set
+	to       route   // at which the socket is open; each call is routed anew, and must come to the same provider
+	failed   []route // whose handshake has failed
 	provider *socket.Conn
 	secrets  []string       // of the provider, which its errors may quote
 	toClient *socket.Events // keeps the gateway's messages in order with the provider's
 	metering sync.WaitGroup
 	standing standing
+	inbox    *socket.Inbox[clientMessage]
+	patience context.Context // ends when the client has sent its last message: nothing waits for a budget after that
 
 	mu       sync.Mutex
 	state    realtime.Session
@@ -64,8 +71,12 @@ type session struct {
 }
 
 func (g *Gateway) serveRealtime(c *clientSocket, w http.ResponseWriter, r *http.Request) {
+	patience, lastMessage := context.WithCancel(c.calls.Context())
+	defer lastMessage()
+	query := r.URL.Query()
 	s := &session{
-		clientSocket: c, model: r.URL.Query().Get("model"), state: realtime.New(), standing: newStanding(),
+		clientSocket: c, model: cmp.Or(query.Get("model"), query.Get(paramDeployment)), state: realtime.New(), standing: newStanding(),
+		inbox: socket.NewInbox[clientMessage](c.lease()), patience: patience,
 		toClient: socket.NewEvents(c.lease()), running: map[string]*sessionCall{}, changed: make(chan struct{}),
 	}
 	defer s.standing.release()
@@ -74,7 +85,7 @@ func (g *Gateway) serveRealtime(c *clientSocket, w http.ResponseWriter, r *http.
 	}
 	defer s.provider.Close(socket.Normal, "")
 	var err error
-	if s.conn, err = socket.Accept(w, r, realtimeProtocol); err != nil {
+	if s.conn, err = accept(w, r); err != nil {
 		return
 	}
 	s.activity = socket.Watch(g.sockets.draining, func(why error) { s.end(socket.GoingAway, why) })
@@ -82,8 +93,17 @@ func (g *Gateway) serveRealtime(c *clientSocket, w http.ResponseWriter, r *http.
 	parts.Go(s.writeClient)
 	parts.Go(s.readProvider)
 	parts.Go(s.keepReserved)
-	if err := s.read(s.take, s.refuse); err != nil {
-		s.end(socket.TooLarge, err)
+	parts.Go(func() {
+		defer s.inbox.Close()
+		defer lastMessage()
+		defer g.survive()
+		if err := s.read(s.receive, s.reject); err != nil {
+			s.end(socket.TooLarge, err)
+		}
+	})
+	for next, ok := s.inbox.Take(); ok; next, ok = s.inbox.Take() {
+		s.take(next.Message, next.frame)
+		next.memory.Release()
 	}
 	s.end(socket.Normal, nil)
 	s.activity.Stop()
@@ -95,33 +115,47 @@ func (g *Gateway) serveRealtime(c *clientSocket, w http.ResponseWriter, r *http.
 
 // open reserves the first response and connects to a provider. Otherwise it refuses the handshake.
 func (s *session) open(w http.ResponseWriter) bool {
-	var to []route
-	err := error(&provider.BodyError{Param: "model", Message: "Missing required parameter: 'model'. Connect to /v1/realtime?model=NAME."})
-	if s.model != "" {
-		to, err = s.g.socketRoutes(s.account, s.endpoint, s.model)
-		routing.Spread(to, route.rank, s.account, sessionOf(s.calls))
-		routing.PausedLast(s.g.health, to, route.target, s.account)
-	}
-	for i := range to {
-		s.standing.release()
-		s.to = cancelable(to[i])
-		if err = s.reserve(nil); err != nil {
-			continue
-		}
-		if err = s.to.missingSecrets(); err != nil {
+	var refusal *http.Response // of the latest provider
+	var unreached error
+	err := s.checkURL()
+	for err == nil {
+		if err = s.reserveWhenFree(nil); err != nil {
 			break
 		}
-		var refusal *http.Response
-		if refusal, err = s.dial(); s.provider != nil {
+		first := s.standing.response.take()
+		s.standing.response <- first
+		s.to = first.to
+		if refusal, unreached = s.dial(); s.provider != nil {
+			if first.said != s.model {
+				w.Header().Set(client.HeaderFallback, first.said)
+			}
+			s.model = first.said
 			return true
 		}
-		if refusal != nil && (i == len(to)-1 || !statusError(refusal.StatusCode).isProviders()) {
-			relay(w, refusal)
-			return false
+		s.standing.release()
+		if s.failed = append(s.failed, s.to); refusal != nil && !statusError(refusal.StatusCode).isProviders() {
+			err = errNoOtherProvider
 		}
 	}
-	s.g.deny(w, s.calls, s.endpoint.Dialect, s.requestMore(err))
+	switch noneLeft := len(s.failed) > 0 && (err == errNoOtherProvider || isBlocked(err)); {
+	case noneLeft && refusal != nil:
+		relay(w, refusal)
+	case noneLeft:
+		s.g.deny(w, s.calls, s.endpoint.Dialect, unreached)
+	default:
+		s.g.deny(w, s.calls, s.endpoint.Dialect, s.requestMore(err))
+	}
 	return false
+}
+
+func (s *session) checkURL() error {
+	switch {
+	case s.calls.URL.Query().Get("intent") == "transcription":
+		return &provider.BodyError{Param: "intent", Message: "Bursar's gateway serves no sessions for transcription alone. Use /v1/audio/transcriptions, or a session with a model."}
+	case s.model == "":
+		return &provider.BodyError{Param: "model", Message: "Missing required parameter: 'model'. Connect to /v1/realtime?model=NAME."}
+	}
+	return nil
 }
 
 // cancelable returns a route whose calls are cut at a limit and when their client leaves. on_hangup says what a disconnect
@@ -136,7 +170,12 @@ func cancelable(to route) route {
 func (s *session) dial() (refusal *http.Response, err error) {
 	out, err := outgoing(s.calls.Context(), s.calls, s.to)
 	if err == nil {
-		out.URL.RawQuery = url.Values{"model": {s.to.model}}.Encode()
+		query, param := url.Values{}, "model"
+		if strings.HasSuffix(out.URL.Path, "/openai/realtime") && s.to.Kind == KindAzure {
+			query, param = out.URL.Query(), paramDeployment // with its api-version
+		}
+		query.Set(param, s.to.model)
+		out.URL.RawQuery = query.Encode()
 		refusal, err = s.g.sources.signing(s.to.Provider, transportFunc(func(signed *http.Request) (resp *http.Response, err error) {
 			s.secrets = secretsIn(signed.Header)
 			s.provider, resp, err = socket.Dial(s.g.network(s.to), signed)
@@ -158,7 +197,10 @@ type transportFunc func(*http.Request) (*http.Response, error)
 func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // end ends the session for its client, who is told why unless that is nil. Its running calls end as after a disconnect.
-func (s *session) end(status socket.Status, why error) {
+func (s *session) end(status socket.Status, why error) { s.endAfter(provider.Message{}, status, why) }
+
+// endAfter is end because of a client's message, which the error names.
+func (s *session) endAfter(m provider.Message, status socket.Status, why error) {
 	s.mu.Lock()
 	first := s.status == 0
 	s.status = cmp.Or(s.status, status)
@@ -166,8 +208,8 @@ func (s *session) end(status socket.Status, why error) {
 	if !first {
 		return
 	}
-	if why != nil {
-		s.refuse(provider.Message{}, s.requestMore(why))
+	if hasLeft := s.patience.Err() != nil && errors.Is(why, context.Canceled); why != nil && !hasLeft {
+		s.refuse(m, s.requestMore(why))
 	}
 	s.left()
 	s.toClient.End(io.EOF)
@@ -175,7 +217,14 @@ func (s *session) end(status socket.Status, why error) {
 
 // refuse tells the client why a message has not gone out.
 func (s *session) refuse(m provider.Message, why error) {
+	ofTranscriber, isTranscriber := errors.AsType[transcriberError](why)
+	if isTranscriber {
+		why = ofTranscriber.error
+	}
 	refusal := s.refusal(why)
+	if isTranscriber {
+		refusal.Error["param"] = "session.audio.input.transcription.model"
+	}
 	if refusal.EventID = ownEvent + client.NewEventID(); m.Text("event_id") != "" {
 		refusal.Error["event_id"] = m.Text("event_id")
 	}
@@ -201,9 +250,41 @@ func (s *session) writeClient() {
 	s.conn.Close(status, reason)
 }
 
+// clientMessage is one that waits in the inbox.
+type clientMessage struct {
+	provider.Message
+	frame  []byte
+	memory *bodies.Lease
+}
+
+var errTooMuchHeld = &gatewayError{message: "This session has sent too much while it waited for its budget. Open another."}
+
+// receive queues a client's message.
+func (s *session) receive(m provider.Message, frame []byte, memory *bodies.Lease) {
+	if s.calls.Context().Err() != nil {
+		memory.Release()
+	} else if !s.inbox.Put(clientMessage{m, frame, memory}, len(frame)) {
+		memory.Release()
+		s.end(socket.Refused, errTooMuchHeld)
+	}
+}
+
+// reject answers a message that does not go out. If that may have had settings, the session ends: an agent would otherwise go
+// on, and be billed, without its instructions and tools.
+func (s *session) reject(m provider.Message, why error) {
+	mayHaveSettings := m.Type == typeUpdate || errors.Is(why, bodies.ErrFull)
+	if mayHaveSettings || !isAboutMessage(why) {
+		s.endAfter(m, socket.Refused, why)
+		return
+	}
+	s.refuse(m, why)
+	s.standing.wake() // the attempt may have given the reservation up
+}
+
+const typeUpdate = "session.update"
+
 // take passes a client's message on, once what it adds is reserved.
-func (s *session) take(m provider.Message, frame []byte, memory *bodies.Lease) {
-	defer memory.Release()
+func (s *session) take(m provider.Message, frame []byte) {
 	if s.calls.Context().Err() != nil {
 		return
 	}
@@ -212,7 +293,8 @@ func (s *session) take(m provider.Message, frame []byte, memory *bodies.Lease) {
 		s.g.maskOwnKey(s.calls, frame)
 	}
 	s.messages++
-	in, err := realtime.ReadInput(m, frame, realtime.Names{Client: s.model, Provider: s.to.model}, fmt.Sprint("event_bursar_", s.messages))
+	names := realtime.Names{Client: s.model, Provider: s.to.model}
+	in, err := realtime.ReadInput(m, frame, names, fmt.Sprint("event_bursar_", s.messages))
 	if errors.Is(err, realtime.ErrUnknown) {
 		err = unknownMessage(m)
 	}
@@ -222,14 +304,20 @@ func (s *session) take(m provider.Message, frame []byte, memory *bodies.Lease) {
 	if err == nil {
 		err = s.admit(in)
 	}
+	if refused, ok := errors.AsType[transcriberError](err); ok && m.Type == typeUpdate && in.Transcribes() {
+		// SDKs name a transcriber by default, and an agent works without one. So the client is told, and the rest applies.
+		s.refuse(m, refused)
+		if in, err = in.WithoutTranscription(names); err == nil {
+			err = s.admit(in)
+		}
+	}
 	switch {
 	case err == nil:
 		_ = s.provider.Send(in.Frame) // readProvider sees that the socket has ended
-	case isAboutMessage(err):
-		s.refuse(m, err)
-		s.standing.wake() // the attempt may have given the reservation up
-	default:
+	case in != nil && in.IsAudio():
 		s.end(socket.Refused, err)
+	default:
+		s.reject(m, err)
 	}
 }
 
@@ -257,7 +345,7 @@ func (s *session) readProvider() {
 			return
 		}
 		e := provider.ReadEvent(frame)
-		if e.Type == "error" {
+		if e.Type == "error" || strings.HasSuffix(e.Type, ".failed") || e.Type == "response.done" && e.Text("response", "status") == "failed" {
 			overwrite(frame, s.secrets)
 		}
 		if isForClient(e) {
@@ -289,7 +377,7 @@ func (s *session) providerGone(err error) {
 		s.dropAsked(s.asked[0])
 	}
 	if s.status == 0 {
-		s.reason = reason
+		s.reason = withoutSecrets(reason, s.secrets)
 	}
 	s.signal()
 	s.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -161,7 +162,7 @@ var errUnreserved = &gatewayError{message: "The provider began a response that B
 
 // run meters the call to its end. It returns why the gateway has canceled it, or nil.
 func (c *sessionCall) run(r *reserved) (canceled error) {
-	s, to := c.session, c.session.routeOf(c.want)
+	s := c.session
 	if r != nil {
 		canceled = s.change(r, c.want)
 	} else {
@@ -183,7 +184,7 @@ func (c *sessionCall) run(r *reserved) (canceled error) {
 	}
 	r.via = c
 	r.governed.BeforeCut(s.makeWay)
-	a := s.g.attempt(r.call, to, false)
+	a := s.g.attempt(r.call, r.to, false)
 	if a.response == nil && !a.charged { // it could not be journaled
 		c.cancel()
 		canceled = a.refusal
@@ -196,17 +197,20 @@ func (c *sessionCall) run(r *reserved) (canceled error) {
 }
 
 // unreserved returns a call that can only be recorded.
-func (s *session) unreserved(want realtime.Want) (*reserved, error) {
-	c, err := s.callFor(want)
-	if err != nil {
+func (s *session) unreserved(want realtime.Want) (_ *reserved, err error) {
+	c := s.callFor(want)
+	if c.request, err = want.Request(s.model); err != nil {
 		return nil, err
 	}
 	noted, err := c.metadata()
 	if err != nil {
 		return nil, err
 	}
-	c.who = s.caller()
-	c.governed = s.g.transport.Unreserved(c.request, c.who, s.routeOf(want).billing())
+	c.who, c.said, c.to = s.caller(), c.request.Model, s.to
+	if want.Model != "" {
+		c.to = route{Provider: s.to.Provider, model: want.Model}
+	}
+	c.governed = s.g.transport.Unreserved(c.request, c.who, c.to.billing())
 	c.governed.Note(noted)
 	return &reserved{c, want}, nil
 }
@@ -221,8 +225,50 @@ func (c *sessionCall) cancel() {
 
 func (c *sessionCall) transport() string { return transportWebSocket }
 
-func (c *sessionCall) routes(*call) ([]route, error) {
-	return []route{c.session.routeOf(c.want)}, nil
+var errStrictSession = &provider.BodyError{Message: "A strict policy applies, and it cannot bound a Realtime session, whose responses the provider begins by itself. Use a key without one."}
+
+func (c *sessionCall) gaps() gaps {
+	return gaps{strict: errStrictSession, guardrails: "Realtime sessions are not scanned", fallbacks: c.session.provider != nil}
+}
+
+// errNoOtherProvider ends a handshake whose providers have all failed. The client gets the last failure instead.
+var errNoOtherProvider = errors.New("no other provider serves the model")
+
+// routes returns the providers that have not failed the handshake. Once the socket is open, there is only its provider, as that
+// is configured now.
+func (c *sessionCall) routes(of *call) ([]route, error) {
+	s := c.session
+	model := of.request.Model
+	if c.want.Model != "" { // a transcription is made by the session's provider
+		model = s.model
+	}
+	to, err := s.g.socketRoutes(s.account, s.endpoint, model)
+	if s.provider != nil {
+		to = slices.DeleteFunc(to, func(r route) bool {
+			return !r.is(s.to.ID, s.to.scope()) || r.BaseURL != s.to.BaseURL || r.model != s.to.model
+		})
+		if len(to) == 0 {
+			return nil, &noProviderError{"model", fmt.Sprintf("The provider %s no longer serves this session's model. Open a new session.", s.to.ID)}
+		}
+	} else if err != nil {
+		return nil, err
+	}
+	to = slices.DeleteFunc(to, func(r route) bool {
+		return slices.ContainsFunc(s.failed, func(f route) bool { return f.is(r.ID, r.scope()) })
+	})
+	if len(to) == 0 {
+		return nil, errNoOtherProvider
+	}
+	for i := range to {
+		to[i] = cancelable(to[i])
+	}
+	if model := c.want.Model; model != "" {
+		if own, match := to[0].resolve(model); match == noMatch || own != model { // a session can name only the provider's own names
+			return nil, &noProviderError{"model", fmt.Sprintf("The provider %s, which has this session, is not configured for the transcription model %s.", s.to.ID, oneLine(model, maxModelBytes))}
+		}
+		return []route{{Provider: to[0].Provider, model: model, request: of.request}}, nil
+	}
+	return s.g.placeNative(of, to)
 }
 
 func (c *sessionCall) base(route) http.RoundTripper { return c }

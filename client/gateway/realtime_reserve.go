@@ -1,14 +1,9 @@
 package gateway
 
 import (
-	"cmp"
-	"context"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/internal/realtime"
 	"github.com/bursar-dev/bursar/client/internal/socket"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -27,8 +22,6 @@ const (
 	// maxSessionCalls bounds the calls that a client can have at once.
 	maxSessionCalls = 16
 )
-
-var errStrictSession = &provider.BodyError{Message: "A strict policy applies, and it cannot bound a Realtime session, whose responses the provider begins by itself. Use a key without one."}
 
 // reserved is a call that has its reservation, and has not begun.
 type reserved struct {
@@ -93,7 +86,7 @@ func (s *session) keepReserved() {
 			return
 		case <-s.standing.needed:
 		}
-		if err := s.reserveAfterOwn(nil); err != nil {
+		if err := s.reserveWhenFree(nil); err != nil {
 			s.end(socket.Refused, err)
 		}
 	}
@@ -102,7 +95,7 @@ func (s *session) keepReserved() {
 // admit takes in a client's message, or returns why it must not go out.
 func (s *session) admit(in *realtime.Input) error {
 	if in.Adds {
-		return s.reserveAfterOwn(in)
+		return s.reserveWhenFree(in)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,27 +103,6 @@ func (s *session) admit(in *realtime.Input) error {
 		s.clears++
 	}
 	return nil
-}
-
-// reserveAfterOwn is reserve, but takes a refusal that would end the session only once the session's own calls have ended. They
-// were admitted, so they may finish. And they may be what is in the way: they have reserved more than they will use, and have
-// the session's place under a concurrency limit.
-func (s *session) reserveAfterOwn(in *realtime.Input) error {
-	for {
-		var finished int64
-		if !s.await(s.calls.Context(), func() bool { finished = s.finished; return !s.madeWay }) {
-			return context.Canceled
-		}
-		err := s.reserve(in)
-		if err == nil || in != nil && isAboutMessage(err) {
-			return err
-		}
-		var oneHasEnded bool
-		s.await(s.calls.Context(), func() bool { oneHasEnded = s.finished > finished; return oneHasEnded || s.busy == 0 })
-		if !oneHasEnded {
-			return err
-		}
-	}
 }
 
 // makeWay gives the next response's reservation up for a running one, which would otherwise be cut while money is left. The
@@ -166,6 +138,25 @@ func (s *session) reserve(in *realtime.Input) error {
 		next.release()
 		next.renewed = time.Now()
 	}
+	mayBeAhead := !transcription.None() && len(next.transcription)+len(next.response) > 0
+	err := s.reserveFor(in, response, transcription)
+	if mayBeAhead && onlyReserved(err) { // a reservation that is ahead of the audio may have what the other one lacks
+		next.release()
+		if err = s.reserveFor(in, response, transcription); err == nil {
+			next.wake() // a response.create has not filled the transcription's slot again
+		}
+	}
+	return err
+}
+
+// transcriberError says that the model for a session's transcriptions cannot be used at all.
+type transcriberError struct{ error }
+
+func (e transcriberError) Unwrap() error { return e.error }
+
+// reserveFor is reserve once the calls are known. The caller has the turn.
+func (s *session) reserveFor(in *realtime.Input, response, transcription realtime.Want) error {
+	next := &s.standing
 	if in != nil && in.Creates { // no other response may take its reservation in between
 		r, err := s.cover(next.response.take(), response)
 		if err == nil {
@@ -173,7 +164,9 @@ func (s *session) reserve(in *realtime.Input) error {
 		}
 		return err
 	}
-	if err := s.fill(next.transcription, transcription); err != nil {
+	if err := s.fill(next.transcription, transcription); isAboutModel(err) {
+		return transcriberError{err}
+	} else if err != nil {
 		return err
 	}
 	err := s.fill(next.response, response)
@@ -195,10 +188,10 @@ func (s *session) fill(next slot, want realtime.Want) error {
 
 // cover returns a call that is reserved for want: r, grown if need be, or a new one in its place. r may be nil.
 func (s *session) cover(r *reserved, want realtime.Want) (*reserved, error) {
-	if r != nil && (r.want.Covers(want) || r.want.Alike(want) && s.change(r, want.Ahead()) == nil) {
+	if r != nil && (r.want.Covers(want) || r.want.Alike(want) && s.grow(r, want)) {
 		return r, nil
 	}
-	if r != nil { // a new one waits for what others have reserved, and may be smaller
+	if r != nil { // a new one may have less output
 		r.governed.ReleaseNow()
 	}
 	if want.None() {
@@ -207,11 +200,21 @@ func (s *session) cover(r *reserved, want realtime.Want) (*reserved, error) {
 	return s.newCall(want)
 }
 
+// grow reports whether a reservation has grown to cover want.
+func (s *session) grow(r *reserved, want realtime.Want) bool {
+	for _, size := range want.Growths() {
+		if err := s.change(r, size); decisionOf(err).DeniedBy == nil {
+			return err == nil
+		}
+	}
+	return false
+}
+
 // change makes a reserved call that of want. Its reservation only grows.
 func (s *session) change(r *reserved, want realtime.Want) error {
 	request, err := want.Request(s.model)
 	if err == nil {
-		err = r.governed.RerouteWith(s.lasting(), request, s.routeOf(want).billing())
+		err = r.governed.RerouteWith(s.lasting(), request, r.to.billing())
 	}
 	if err == nil {
 		r.want, r.request = want, request
@@ -219,89 +222,32 @@ func (s *session) change(r *reserved, want realtime.Want) error {
 	return err
 }
 
-// routeOf returns the route of a call. A transcription is made by the session's provider, with the model that was named.
-func (s *session) routeOf(want realtime.Want) route {
-	if want.Model == "" {
-		return s.to
-	}
-	return route{Provider: s.to.Provider, model: want.Model}
+// callFor returns a call of the session that has taken no step yet.
+func (s *session) callFor(want realtime.Want) *call {
+	return &call{received: received{w: newRefusalRecorder(), r: s.calls, via: &sessionCall{session: s, want: want}}}
 }
 
-func (s *session) callFor(want realtime.Want) (c *call, err error) {
-	c = &call{received: received{w: newRefusalRecorder(), r: s.calls, via: &sessionCall{}}}
-	if c.request, err = want.Request(s.model); err == nil {
-		c.said = c.request.Model
-	}
-	return c, err
-}
-
-// newCall takes the steps of tryCall up to the attempt.
+// newCall admits a call that the provider may begin.
 func (s *session) newCall(want realtime.Want) (*reserved, error) {
-	c, err := s.callFor(want)
-	if err != nil {
+	if err := s.calls.Context().Err(); err != nil {
 		return nil, err
 	}
-	if want.Model != "" && !s.to.transcribesWith(want.Model) {
-		return nil, &noProviderError{"model", fmt.Sprintf("The provider %s, which has this session, is not configured for the transcription model %s.", s.to.ID, oneLine(want.Model, maxModelBytes))}
-	}
-	if c.who, err = s.g.identify(c.r); err != nil {
-		return nil, err
-	}
-	if c.who.Subjects, err = s.g.subjectsWith(c.r, c.request, &c.who); err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	s.who = c.who
-	s.mu.Unlock()
-	if err = s.check(c, want); err == nil {
-		err = s.unbounded(c)
+	c := s.callFor(want)
+	_, err := s.g.admit(c, func() (*provider.Request, error) { return want.Request(s.model) })
+	if c.request != nil { // so the caller is known
+		s.mu.Lock()
+		s.who = c.who
+		s.mu.Unlock()
 	}
 	if err != nil {
-		s.g.giveUp(c, nil, err)
 		return nil, err
 	}
 	return &reserved{c, want}, nil
 }
 
-// check reserves a call while the client is there. Clients often leave just as the next response is being reserved, so the
-// node's answer is awaited: a check that is given up may leave a reservation, and needs a void line in the ledger.
-func (s *session) check(c *call, want realtime.Want) error {
-	if err := s.calls.Context().Err(); err != nil {
-		return err
-	}
-	c.r = s.calls.WithContext(s.lasting())
-	err := s.g.reserve(c, s.routeOf(want))
-	c.r = s.calls
-	return cmp.Or(err, s.calls.Context().Err())
-}
-
-// transcribesWith reports whether the provider serves a model under the provider's own name, which is all that a session can name.
-func (p *Provider) transcribesWith(model string) bool {
-	own, match := p.resolve(model)
-	return match != noMatch && own == model
-}
-
-// unbounded returns why a policy's promise cannot be kept in a session, or nil.
-func (s *session) unbounded(c *call) error {
-	d := c.governed.Decision()
-	if d.Strict {
-		return errStrictSession
-	}
-	screen, err := s.g.screenFor(d, c.who, c.said, c.governed.EventID(), s.to)
-	for _, direction := range []guardrail.Direction{guardrail.Request, guardrail.Response} {
-		if err == nil {
-			err = screen.Unsupported(direction, "Realtime sessions are not scanned")
-		}
-	}
-	return err
-}
-
 // requestMore files a request for more if a budget has refused and a policy has such requests. A session cannot wait for it.
 func (s *session) requestMore(refusal error) error {
-	c := &call{received: received{r: s.calls}, who: s.caller()}
-	if decisionOf(refusal).Code != client.CodeBudgetExhausted {
-		return refusal
-	}
+	c := &call{received: received{r: s.calls}, who: s.caller(), request: &provider.Request{Model: s.model}}
 	return s.g.withApproval(c, 0, func() error { return refusal })
 }
 

@@ -119,22 +119,50 @@ func TestSilenceDoesNotUseUpABudget(t *testing.T) {
 	})
 }
 
-func TestASessionsSettingsAreJudged(t *testing.T) {
-	withSockets(t, 100_000, func(t *testing.T, r *socketRig) {
-		r.node.blocks = "scribe"
-		p := r.dial(voicePath)
-		for members, want := range map[string]string{
-			`"model":"opus"`: "open a new session",
-			`"audio":{"input":{"transcription":{"model":"scribe"}}}`:   "blocked",
-			`"audio":{"input":{"transcription":{"model":"unknown"}}}`:  "not configured",
-			`"input_audio_transcription":{"model":"scribe"}`:           "blocked",
-			`"model":"voice","prompt":{"id":"pmpt_of_another_tenant"}`: "was not found",
-		} {
-			p.update(members)
-			if e := p.expect("error"); !strings.Contains(e.Error.Message, want) || e.Error.EventID != "mine" {
-				t.Errorf("%s: %+v", members, e)
+func TestASessionHasTheSettingsThatItsClientKnowsOf(t *testing.T) {
+	const rules = `"instructions":"Only our shop.",`
+	for _, c := range []struct {
+		members, refusal string
+		ends             bool
+	}{
+		{members: `"model":"opus"`},
+		{members: `"audio":{"input":{"transcription":{"model":"scribe"}}}`, refusal: "blocked"},
+		{members: `"audio":{"input":{"transcription":{"model":"unknown"}}}`, refusal: "not configured"},
+		{members: `"input_audio_transcription":{"model":"scribe"}`, refusal: "blocked"},
+		{members: `"prompt":{"id":"pmpt_of_another_tenant"}`, refusal: "was not found", ends: true},
+		{members: `"tools":[]},"Session":{"tools":[]`, refusal: "parsers differ", ends: true},
+	} {
+		withSockets(t, 100_000, func(t *testing.T, r *socketRig) {
+			r.node.blocks = "scribe"
+			p := r.dial(voicePath)
+			if p.update(rules + c.members); c.refusal != "" {
+				if e := p.expect("error"); !strings.Contains(e.Error.Message, c.refusal) || e.Error.EventID != "mine" {
+					t.Errorf("%s: %+v", c.members, e)
+				}
 			}
-		}
+			if c.ends {
+				if e := p.expect("closed"); e.closed != socket.Refused || len(r.equalsBooks()) > 0 {
+					t.Errorf("%s: %+v", c.members, e)
+				}
+				return
+			}
+			p.expect("session.updated")
+			p.say(1)
+			p.expect("response.done")
+			p.conn.CloseNow()
+			got := r.mock.Received()[0]
+			if lines := r.equalsBooks(); len(lines) != 1 || !strings.Contains(got, "Only our shop.") || strings.Contains(got, "opus") || strings.Contains(got, "transcription") {
+				t.Errorf("%s: the provider has got %s, and there are %d lines", c.members, got, len(lines))
+			}
+		})
+	}
+}
+
+func TestASessionsMessagesAreJudged(t *testing.T) {
+	withSockets(t, 100_000, func(t *testing.T, r *socketRig) {
+		p := r.dial(voicePath)
+		p.send(`{"type":"response.create","response":{"model":"opus"}}`)
+		p.expectError(400, "open a new session")
 		p.send(`{"type":"transcription_session.update"}`)
 		p.expectError(400, "cannot tell what they cost")
 		if got := r.mock.Received(); len(got) > 0 {

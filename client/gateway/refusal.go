@@ -84,6 +84,12 @@ func refusalOf(r *http.Request, d provider.Dialect, err error) *http.Response {
 		return client.Refusal(r, d, provider.NotFound, e.param, e.message)
 	case *noProviderError:
 		return client.Refusal(r, d, provider.NotFound, e.param, e.message)
+	case *unhonoredError:
+		resp := client.Refusal(r, d, provider.NotAllowed, "", e.message)
+		if e.code != "" {
+			resp.Header.Set(client.HeaderCode, string(e.code))
+		}
+		return resp
 	case *gatewayError:
 		return unavailable(r, d, e.message)
 	case *guardrail.Error:

@@ -118,12 +118,23 @@ func asCalls(ctx context.Context, handshake *http.Request) *http.Request {
 	r := handshake.Clone(ctx)
 	r.Method, r.Body = http.MethodPost, http.NoBody
 	r.Header.Del("Content-Encoding")
-	for _, offered := range list(strings.Join(r.Header.Values("Sec-Websocket-Protocol"), ",")) {
+	for _, offered := range subprotocols(r) {
 		if key, ok := strings.CutPrefix(offered, keyProtocol); ok && keyOf(r) == "" {
 			r.Header.Set("Authorization", "Bearer "+key)
 		}
 	}
 	return r
+}
+
+// accept upgrades a handshake. A browser fails one in which the server chooses none of its subprotocols, so the key's is
+// chosen if there is no other.
+func accept(w http.ResponseWriter, r *http.Request) (*socket.Conn, error) {
+	keys := slices.DeleteFunc(subprotocols(r), func(offered string) bool { return !strings.HasPrefix(offered, keyProtocol) })
+	return socket.Accept(w, r, append([]string{realtimeProtocol}, keys...)...)
+}
+
+func subprotocols(r *http.Request) []string {
+	return list(strings.Join(r.Header.Values("Sec-Websocket-Protocol"), ","))
 }
 
 // clientSocket is a client's WebSocket.

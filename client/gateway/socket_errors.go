@@ -93,9 +93,10 @@ var cutKinds = map[string]provider.Kind{
 }
 
 // withStatus returns the error event of a stream in the form of a socket, which has a status. Codex would retry without one.
-func (s *clientSocket) withStatus(event provider.Message, header http.Header) (m errorMessage, ok bool) {
+// A provider has the same codes, and its spent credit must not pass for the caller's budget, so cut says who has ended the stream.
+func (s *clientSocket) withStatus(event provider.Message, header http.Header, cut bool) (m errorMessage, ok bool) {
 	kind, ok := cutKinds[event.Text("code")]
-	if !ok || event.Value("status") != nil {
+	if own := cut || kind == provider.BadProvider; !ok || !own || event.Value("status") != nil {
 		return m, false
 	}
 	resp := client.Refusal(s.calls, s.endpoint.Dialect, kind, "", event.Text("message"))

@@ -57,7 +57,7 @@ type turn struct {
 
 func (g *Gateway) serveTurns(client *clientSocket, w http.ResponseWriter, r *http.Request) {
 	var err error
-	if client.conn, err = socket.Accept(w, r); err != nil {
+	if client.conn, err = accept(w, r); err != nil {
 		return
 	}
 	s := &turns{clientSocket: client, lanes: map[string]*lane{}}
@@ -212,6 +212,7 @@ func (l *lane) run(t turn) {
 	var parentLost bool
 	whole := l.g.respondCarried(w, r, l.endpoint, func() (*providerAttempt, error) {
 		a, err := l.g.serveCall(c, l.endpoint)
+		w.attempt = a
 		if parentLost = l.losesParent(c, a, err); err == nil && a.Succeeded() {
 			if l.warmed = 0; c.request.WarmsUp() {
 				l.warmed = c.request.Input + c.request.Past
@@ -255,6 +256,8 @@ func (l *lane) losesParent(c *call, a *providerAttempt, err error) bool {
 
 func (l *lane) transport() string { return transportWebSocket }
 
+func (l *lane) gaps() gaps { return gaps{} }
+
 func (l *lane) routes(c *call) ([]route, error) {
 	to, err := l.g.socketRoutes(c.who.Account, l.endpoint, c.request.Model)
 	if err == nil {
@@ -274,8 +277,9 @@ func (l *lane) base(to route) http.RoundTripper {
 // turnWriter sends the events of a turn as messages, and keeps a refusal.
 type turnWriter struct {
 	*refusalRecorder
-	lane   *lane
-	events socket.Messages
+	lane    *lane
+	events  socket.Messages
+	attempt *providerAttempt // whose response it streams
 }
 
 func (w *turnWriter) streams() bool { return w.status == http.StatusOK }
@@ -296,7 +300,8 @@ func (w *turnWriter) edit(message []byte) []byte {
 	if event.Type != "error" {
 		return message
 	}
-	m, own := w.lane.withStatus(event, w.header)
+	a := w.attempt
+	m, own := w.lane.withStatus(event, w.header, a.endedByGateway() || a.scanned != nil && a.scanned.Refusal() != nil)
 	if !own {
 		return message
 	}

@@ -185,7 +185,8 @@ func TestAnAddedLimitLeavesRoomForThePrompt(t *testing.T) {
 	}{
 		{"the model's maximum is its context window", ``, 64_000, 200, 2},
 		{"the server has a smaller window", ``, 20_000, 200, 4},
-		{"no limit fits", ``, 5, 400, 5},
+		{"only a small limit fits", ``, 300, 200, 8},
+		{"no limit fits", ``, 5, 400, 10},
 		{"the client's own limit", `"max_tokens":64000,`, 64_000, 400, 1},
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
@@ -221,4 +222,146 @@ func TestACallerCannotClaimAnOverrunAndIsNotRefusedForTrying(t *testing.T) {
 	if m, err := metadata(r); err != nil || len(m) != 1 || m["bursar_overrun"] != "mine" {
 		t.Error(m, err)
 	}
+}
+
+// picky makes the provider reject what rejects has a status for, and returns the limits that it gets, each with its name.
+func (r *limited) picky(rejects func(name string, limit, prompt int64) (int, string)) *[]string {
+	var got []string
+	r.follow(func(w http.ResponseWriter, _ *http.Request, body string) {
+		var fields map[string]json.RawMessage
+		json.Unmarshal([]byte(body), &fields)
+		name := "max_tokens"
+		if fields[name] == nil {
+			name = "max_completion_tokens"
+		}
+		limit, _ := strconv.ParseInt(string(fields[name]), 10, 64)
+		got = append(got, fmt.Sprint(name, "=", limit))
+		if status, message := rejects(name, limit, int64(len(fields["messages"])/5)); status != 0 {
+			w.WriteHeader(status)
+			fmt.Fprintf(w, `{"error":{"message":%q}}`, message)
+			return
+		}
+		fmt.Fprintf(w, chatReply, "m", "")
+	})
+	return &got
+}
+
+func TestAnAddedLimitIsFittedToItsProviderAndRemembered(t *testing.T) {
+	when := func(rejected bool, status int, format string, a ...any) (int, string) {
+		if !rejected {
+			return 0, ""
+		}
+		return status, fmt.Sprintf(format, a...)
+	}
+	for name, c := range map[string]struct {
+		rejects       func(name string, limit, prompt int64) (int, string)
+		first, second string // what the provider gets of two calls
+	}{
+		"Groq's tokens a minute": {func(_ string, limit, prompt int64) (int, string) {
+			return when(limit+prompt > 8000, 413, "Request too large on tokens per minute (TPM): Limit 8000, Requested %d, please reduce your message size", limit+prompt)
+		}, "max_tokens=64000 max_tokens=7993", "max_tokens=79"},
+		"the rest of this minute": {func(_ string, limit, prompt int64) (int, string) {
+			return when(limit+prompt > 30_000, 429, "Rate limit reached on tokens per minute (TPM): Limit 70000, Used 40000, Requested ~%d.", limit+prompt)
+		}, "max_tokens=64000 max_tokens=29993", "max_tokens=64000 max_tokens=29993"},
+		"OpenRouter's credit": {func(_ string, limit, _ int64) (int, string) {
+			return when(limit > 900, 402, "This request requires more credits, or fewer max_tokens. You requested up to %d tokens, but can only afford 900.", limit)
+		}, "max_tokens=64000 max_tokens=900", "max_tokens=64000 max_tokens=900"},
+		"OpenAI's maximum": {func(_ string, limit, _ int64) (int, string) {
+			return when(limit > 4096, 400, "max_tokens is too large: %d. This model supports at most 4096 completion tokens, whereas you provided %[1]d.", limit)
+		}, "max_tokens=64000 max_tokens=4096", "max_tokens=4096"},
+		"Groq's maximum": {func(name string, limit, _ int64) (int, string) {
+			return when(limit > 16_384, 400, "`%s` must be less than or equal to `16384`", name)
+		}, "max_tokens=64000 max_tokens=16384", "max_tokens=16384"},
+		"vLLM's window": {func(_ string, limit, prompt int64) (int, string) {
+			return when(limit+prompt > 4096, 400, "'max_tokens' or 'max_completion_tokens' is too large: %d. This model's maximum context length is 4096 tokens", limit)
+		}, "max_tokens=64000 max_tokens=40", "max_tokens=40"},
+		"the other name": {func(name string, _, _ int64) (int, string) {
+			return when(name == "max_tokens", 400, "Unsupported parameter: 'max_tokens' is not supported with this model. Use 'max_completion_tokens' instead.")
+		}, "max_tokens=64000 max_completion_tokens=64000", "max_completion_tokens=64000"},
+		"neither name": {func(name string, _, _ int64) (int, string) {
+			return 400, "Unrecognized request argument supplied: " + name
+		}, "max_tokens=64000 max_completion_tokens=64000", "max_tokens=64000 max_completion_tokens=64000"},
+		"a model that has run": {func(name string, _, _ int64) (int, string) {
+			return 400, "Could not finish the message because max_tokens or model output limit was reached. Please try again with higher max_tokens."
+		}, "max_tokens=64000", "max_tokens=64000"},
+		"a body that is too large": {func(string, int64, int64) (int, string) { return 413, "Request Entity Too Large" }, "max_tokens=64000", "max_tokens=64000"},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newLimited(t, on, 1_000_000, 0, 0)
+			got := r.picky(c.rejects)
+			for _, want := range []string{c.first, c.second} {
+				r.post(chatPath, `{"model":"m",`+hello+`}`)
+				// A limit beside an estimated prompt is given by its first digits.
+				if sent := strings.Join(*got, " "); !strings.HasPrefix(sent, want) || len(sent) > len(want)+2 {
+					t.Errorf("%s: the provider got %s, want %s", name, sent, want)
+				}
+				*got = nil
+			}
+		})
+	}
+}
+
+func TestALongPromptDoesNotShortenLaterResponses(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		const window = 20_000
+		r := newLimited(t, on, 1_000_000, 0, 0)
+		r.picky(func(_ string, limit, prompt int64) (int, string) {
+			if limit+prompt > window {
+				return 400, "max_tokens is too large"
+			}
+			return 0, ""
+		})
+		r.post(chatPath, `{"model":"m","messages":[{"role":"user","content":"`+strings.Repeat("word ", window-600)+`"}]}`)
+		status, h, _ := r.post(chatPath, `{"model":"m",`+hello+`}`)
+		if limit, _ := strconv.Atoi(h.Get(client.HeaderOutputLimit)); status != 200 || limit < window/2 {
+			t.Errorf("a short prompt gets %d, with the limit %d", status, limit)
+		}
+	})
+}
+
+func TestAStrictCallThatHasRunToItsLimitIsCharged(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newLimited(t, on, 5000, 0, 0)
+		r.picky(func(string, int64, int64) (int, string) {
+			return 400, "max completion tokens reached before generating a valid document"
+		})
+		status, h, _ := r.post(chatPath, `{"model":"m","max_tokens":3000,`+hello+`}`)
+		if e := r.node.lines(t, 1)[0]; status != 400 || h.Get(client.HeaderEvent) != e.ID || e.Usage["output_tokens"] != 3000 || len(e.Uncertain) == 0 {
+			t.Errorf("%d: %+v", status, e)
+		}
+	})
+}
+
+func TestAStrictPolicyNeverRaisesALimitOfZero(t *testing.T) {
+	for _, c := range []struct {
+		path   string
+		budget int64
+		status int
+	}{
+		{messagesPath, 100, 200},
+		{chatPath, 100_000, 200},
+		{chatPath, 5000, 429}, // the server may take 0 for no limit
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newLimited(t, on, c.budget, 0, 0)
+			status, h, body := r.post(c.path, `{"model":"m","max_tokens":0,`+hello+`}`)
+			if status != c.status || h.Get(client.HeaderOutputLimit) != "" || status == 200 && r.limits[0] != 0 {
+				t.Errorf("%+v: %d %s; the provider got %v", c, status, body, r.limits)
+			}
+		})
+	}
+}
+
+func TestTheLimitsNameNeedsNoTranslation(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newLimited(t, on, 100_000, 0, 0, func(p *Provider) {
+			if p.Quirks = map[string]string{"output_limit_field": "max_completion_tokens"}; p.Validate() != nil {
+				t.Error(p.Validate())
+			}
+		})
+		got := r.picky(func(string, int64, int64) (int, string) { return 0, "" })
+		if r.post(chatPath, `{"model":"m",`+hello+`}`); fmt.Sprint(*got) != "[max_completion_tokens=64000]" {
+			t.Errorf("the provider got %v", *got)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -140,6 +141,9 @@ func detectSubjects(r *http.Request, request *provider.Request) (subjects client
 	return subjects
 }
 
+// headerSafetyIdentifier is where OpenAI's Realtime API takes the end user, because a session has no safety_identifier.
+const headerSafetyIdentifier = "Openai-Safety-Identifier"
+
 // customerHeaders are where callers of a LiteLLM proxy name the end user.
 var customerHeaders = []string{"X-Litellm-Customer-Id", "X-Litellm-End-User-Id"}
 
@@ -151,9 +155,9 @@ func endUserOf(r *http.Request, request *provider.Request) string {
 		}
 	}
 	if mayBeImported(keyOf(r)) {
-		return request.LiteLLMCustomer()
+		return cmp.Or(request.LiteLLMCustomer(), r.Header.Get(headerSafetyIdentifier))
 	}
-	return request.EndUser()
+	return cmp.Or(request.EndUser(), r.Header.Get(headerSafetyIdentifier))
 }
 
 // asSubjectValue returns s, or its digest if the ledger cannot take s. The caller did not write s for Bursar,

@@ -63,7 +63,7 @@ func (g *Gateway) identifyToken(r *http.Request, who client.CheckRequest) (clien
 	}
 	who.Key, who.Account, who.KeyID, who.Subjects = who.Key+"~"+id.Key, id.Account, id.Key, id.Subjects
 	if id.Owner != "" {
-		who.Member, who.Entities = id.Owner, nil
+		who.Member, who.OwnKey = id.Owner, true
 	}
 	return who, g.refresh(r.Context(), who.Account)
 }

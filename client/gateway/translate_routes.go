@@ -48,8 +48,9 @@ func (p *Provider) validateAPIs(bad func(field, format string, a ...any)) {
 }
 
 func (p *Provider) validateQuirks(bad func(field, format string, a ...any)) {
-	if len(p.Quirks) > 0 && !p.Translate {
-		bad("quirks", "apply only to a provider that translates; set translate, or leave them out")
+	_, namesLimit := p.Quirks[quirkLimitField]
+	if onlyLimitField := namesLimit && len(p.Quirks) == 1; len(p.Quirks) > 0 && !onlyLimitField && !p.Translate {
+		bad("quirks", "all but %s apply only to a provider that translates; set translate, or leave them out", quirkLimitField)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Quirks)) {
 		if err := translate.CheckQuirk(name, p.Quirks[name]); err != nil {
@@ -206,3 +207,6 @@ func anyTranslates(all []Provider) bool {
 	}
 	return false
 }
+
+// quirkLimitField also names the output limit that a strict policy adds to a native call.
+const quirkLimitField = "output_limit_field"

@@ -28,6 +28,9 @@ func (r *Request) For(model string) (*Request, error) {
 		return nil, refuse("model", "The model of this request cannot be replaced by %s.", model)
 	}
 	other.Stream, other.Tier, other.Speed, other.marks = r.Stream, r.Tier, r.Speed, r.marks // a path or a header may have set them
+	if e.kind == realtime {
+		other.inSession(r.session)
+	}
 	return other, nil
 }
 

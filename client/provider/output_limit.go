@@ -44,6 +44,47 @@ func RejectsLimit(status int, body []byte, limit int64) bool {
 	return (status == badRequest || status == unprocessable) && (names(strconv.FormatInt(limit, 10)) || names(limitOfChats) || names(limitOfOpenAIChat))
 }
 
+// LimitField returns the name under which Limited adds an output limit to a chat, or "" if the request has a limit
+// already or its API has only one name for it.
+func (r *Request) LimitField(field string) string {
+	if r.Endpoint.kind != chat || r.Endpoint.format != nil || r.Limit > 0 {
+		return ""
+	}
+	return r.limitPaths(field)[0][0]
+}
+
+// ZeroLimit reports whether the request's only output limit is 0, and whether its API takes that for no output. At
+// Anthropic, such a call warms the cache; a completion then scores its prompt. Other servers may take 0 for no limit.
+func (r *Request) ZeroLimit() (stated, noOutput bool) {
+	stated = r.Limit == 0 && r.boundary == "" && slices.ContainsFunc(r.limitPaths(""), func(path []string) bool { return hasZero(r.body, path) })
+	return stated, stated && len(r.Others) == 0 && (r.Endpoint.kind == messages || r.Endpoint.kind == completions)
+}
+
+func hasZero(value []byte, path []string) (found bool) {
+	if len(path) == 0 {
+		return isZeroLimit(value)
+	}
+	_ = members(value, func(name, below []byte) bool { // what is no object has no members
+		found = isLimitName(name, path[0]) && hasZero(below, path[1:])
+		return !found
+	})
+	return found
+}
+
+func isZeroLimit(value []byte) bool {
+	if text := inner(value); text != nil { // Gemini takes a number in a string
+		value = text
+	}
+	n, exact, ok := scaled(value, 0)
+	return ok && exact && n == 0
+}
+
+// isLimitName also takes the spelling with underscores, as Gemini does.
+func isLimitName(raw []byte, name string) bool {
+	text := string(unescaped(raw))
+	return text == name || camelCase(text) == name
+}
+
 // LeastLimit returns the lowest output limit that the provider takes. It must be above the budget for thinking, which
 // is never edited: Claude would lose its cache.
 func (r *Request) LeastLimit() int64 {
@@ -118,7 +159,7 @@ func withLimit(value []byte, path []string, limit int64, add bool) []byte {
 	case isNull(value) && !add:
 		return value
 	case len(path) == 0:
-		if n := protoInteger(value); 0 < n && n <= limit {
+		if n := protoInteger(value); 0 < n && n <= limit || isZeroLimit(value) {
 			return value
 		}
 		return strconv.AppendInt(nil, limit, 10) // some servers take -1 for no limit
@@ -135,7 +176,7 @@ func withLimit(value []byte, path []string, limit int64, add bool) []byte {
 	}
 	_ = elements(value, func(one []byte) bool { edit(one, path); return true }) // what is no list has no elements
 	err := members(value, func(name, old []byte) bool {
-		if text := string(unescaped(name)); text == path[0] || camelCase(text) == path[0] { // Gemini takes both spellings
+		if isLimitName(name, path[0]) {
 			found = true
 			edit(old, path[1:])
 		}

@@ -17,6 +17,7 @@ var limitCases = []struct {
 	{"/v1/chat/completions", `{"model":"m","max_\u0074okens":900,"n":2}`, `{"model":"m","max_\u0074okens":50,"n":2}`, limitOfOpenAIChat},
 	{"/v1/chat/completions", `{"model":"m"}`, `{"max_tokens":50,"model":"m"}`, ""},
 	{"/v1/chat/completions", `{"model":"m","max_tokens":-1}`, `{"model":"m","max_tokens":50}`, ""},
+	{"/v1/chat/completions", `{"model":"m","max_tokens":0,"max_completion_tokens":900}`, `{"model":"m","max_tokens":0,"max_completion_tokens":50}`, ""},
 	{"/v1/chat/completions", `{"model":"gpt-oss-20b"}`, `{"max_tokens":50,"model":"gpt-oss-20b"}`, ""},
 	{"/v1/chat/completions", `{"model":"m","max_tokens":null}`, `{"max_completion_tokens":50,"model":"m","max_tokens":null}`, limitOfOpenAIChat},
 	{"/v1/chat/completions", `{"model":"openai/gpt-5"}`, `{"max_completion_tokens":50,"model":"openai/gpt-5"}`, ""},
@@ -63,6 +64,31 @@ func TestTheLeastLimitIsAboveTheBudgetForThinking(t *testing.T) {
 	}
 }
 
+func TestALimitOfZeroIsFoundInEveryAPI(t *testing.T) {
+	for _, c := range []struct {
+		path, body       string
+		stated, noOutput bool
+	}{
+		{"/v1/messages", `{"model":"m","max_tokens":0}`, true, true},
+		{"/v1/messages", `{"model":"m","max_tokens":0,"fallbacks":[{"model":"a","max_tokens":70}]}`, true, false},
+		{"/v1/completions", `{"model":"m","max_tokens":0.0}`, true, true},
+		{"/v1/chat/completions", `{"model":"m","max_completion_tokens":0}`, true, false},
+		{"/v1/chat/completions", `{"model":"m","max_tokens":null}`, false, false},
+		{"/v1/chat/completions", `{"model":"m","max_tokens":-1}`, false, false},
+		{"/v1/responses", `{"model":"m","max_output_tokens":0}`, true, false},
+		{geminiPath, `{"generation_config":{"max_output_tokens":"0"}}`, true, false},
+		{conversePath, `{"inferenceConfig":{"maxTokens":0}}`, true, false},
+	} {
+		r, err := readAt(c.path, c.body)
+		if err != nil {
+			t.Fatal(c.body, err)
+		}
+		if stated, noOutput := r.ZeroLimit(); stated != c.stated || noOutput != c.noOutput {
+			t.Errorf("%s at %s: %t %t", c.body, c.path, stated, noOutput)
+		}
+	}
+}
+
 // Whatever limit the gateway reads in a request, it reads at most the lowered one in what it sends.
 func FuzzLimited(f *testing.F) {
 	for i, c := range limitCases {
@@ -76,6 +102,9 @@ func FuzzLimited(f *testing.F) {
 		}
 		if _, err := r.LimitToAdd(50); err != nil && r.Limit == 0 {
 			return
+		}
+		if stated, _ := r.ZeroLimit(); stated && r.Limit > 0 {
+			t.Fatalf("%s has the limits 0 and %d", body, r.Limit)
 		}
 		sent := r.Limited(50, c.field).Body(r.Model)
 		after, err := readAt(c.path, string(sent))

@@ -22,8 +22,12 @@ func ReadRealtime(settings []byte, s Session) (*Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Past, r.session, r.makes.audio, r.Tentative = s.Text+s.Audio, s, s.SpeechBytes > 0, true
+	r.inSession(s)
 	return r, nil
+}
+
+func (r *Request) inSession(s Session) {
+	r.Past, r.session, r.makes.audio, r.Tentative = s.Text+s.Audio, s, s.SpeechBytes > 0, true
 }
 
 // RealtimeTranscription returns the call by which a Realtime session transcribes so many milliseconds of audio. It has no body.

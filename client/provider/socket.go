@@ -1,6 +1,9 @@
 package provider
 
-import "bytes"
+import (
+	"bytes"
+	"strings"
+)
 
 // The endpoints that a WebSocket opens. Each response on one is a call.
 var (
@@ -8,12 +11,15 @@ var (
 	realtimeSocket  = &Endpoint{Path: "/v1/realtime", kind: realtime, socket: true}
 )
 
-// MatchSocket returns the endpoint that a WebSocket at exactly this path is for, or nil. The body of its call is the
+// MatchSocket returns the endpoint that a WebSocket at this path of OpenAI's or Azure's is for, or nil. The body of its call is the
 // client's response.create message, and the response is always a stream.
 func MatchSocket(path string) *Endpoint {
 	for _, e := range []*Endpoint{responsesSocket, realtimeSocket} {
-		if e.Path == path {
+		switch path {
+		case e.Path:
 			return e
+		case "/openai" + e.Path, "/openai" + strings.TrimPrefix(e.Path, "/v1"):
+			return e.in(CloudAzure, "")
 		}
 	}
 	return nil

@@ -10,4 +10,5 @@
 //	wire.go     gRPC's framing, and the messages' fields
 //	stream.go   Stream, the request and the way to the upstream
 //	respond.go  the response
+//	lost.go     Envoy's own errors, for a request that may have arrived
 package extproc

@@ -129,3 +129,24 @@ func FuzzReadMessage(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyEnvoysOwnErrorAfterSendingIsALostRequest(t *testing.T) {
+	const reset = "upstream connect error or disconnect/reset before headers. "
+	for body, lost := range map[string]bool{
+		reset + "reset reason: connection termination":                                                     true,
+		reset + "retried and the latest reset reason: remote reset":                                        true,
+		reset + "reset reason: protocol error":                                                             true,
+		reset + "reset reason: overflow":                                                                   false,
+		reset + "reset reason: connection timeout":                                                         false,
+		reset + "reset reason: remote refused stream reset":                                                false,
+		reset + "reset reason: remote connection failure, transport failure reason: delayed connect error": false,
+		"upstream request timeout":                                                                         true,
+		"no healthy upstream":                                                                              false,
+	} {
+		own := &Stream{failure: &http.Response{}, failureBody: []byte(body)}
+		providers := &Stream{failure: &http.Response{Header: http.Header{headerUpstreamTime: {"3"}}}, failureBody: []byte(body)}
+		if (own.Lost() != nil) != lost || providers.Lost() != nil {
+			t.Errorf("%s: %v from Envoy, and %v from the provider", body, own.Lost(), providers.Lost())
+		}
+	}
+}

@@ -128,7 +128,7 @@ func ignoresLimit(made, limit int64) bool { return made > limit+limit/4+minNotic
 // next returns how many more tokens the amount needs after made tokens, at rate tokens a second. It adds step
 // tokens, or the least that makes sense. inTime reports whether they can be asked for while the stream goes on.
 func (m *Amount) next(made int64, rate float64, step int64) (add int64, inTime bool) {
-	notice := max(minNotice, int64(rate*NoticeTime.Seconds()))
+	notice := noticeTokens(rate)
 	left, limit := m.output-made, m.limit
 	if ignoresLimit(made, limit) {
 		limit = 0
@@ -136,9 +136,17 @@ func (m *Amount) next(made int64, rate float64, step int64) (add int64, inTime b
 	if m.media != nil || left >= max(2*notice, step/8) || limit > 0 && m.output >= limit {
 		return 0, true
 	}
-	add = max(minGrowth, 2*notice, step) + max(0, notice-left)
+	add = max(minGrowth, 2*notice, step) + m.shortfall(made, rate)
 	if limit > 0 {
 		add = min(add, limit-m.output)
 	}
 	return add, left >= notice
+}
+
+// noticeTokens returns what a provider makes at rate tokens a second before it stops.
+func noticeTokens(rate float64) int64 { return max(minNotice, int64(rate*NoticeTime.Seconds())) }
+
+// shortfall returns what the amount lacks to cover a response that is told to stop after made tokens.
+func (m *Amount) shortfall(made int64, rate float64) int64 {
+	return max(0, made+noticeTokens(rate)-m.output)
 }

@@ -39,6 +39,16 @@ func (c *Call) Wanted() Amount {
 	return m
 }
 
+// WantedInput is Wanted with the output that is reserved already. A call that has started with little output must not be
+// refused more input for lack of its usual output.
+func (c *Call) WantedInput() Amount {
+	m := c.Wanted()
+	if !c.Full() {
+		m.output = min(m.output, max(c.Reserved.output, minGrowth))
+	}
+	return m
+}
+
 // tokens returns the input and the output that a call reserves at first. all: the most that the response can be.
 func (c *Call) tokens(all bool) Amount {
 	r, g := c.Request, &c.Guess

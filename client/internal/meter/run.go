@@ -118,7 +118,12 @@ func (c *Call) Needs(a *provider.Answer, pending bool) Growth {
 	if add == 0 {
 		return Growth{}
 	}
-	g := Growth{Kind: Output, Add: Usage{"output_tokens": add}, Urgent: !inTime, Optional: c.steps.size > 0, tokens: add}
+	if c.steps.smallest {
+		add = min(add, m.shortfall(c.output, c.rate)+minNotice)
+	}
+	// A cut ends a whole Realtime session, so its response gets what is left of the budget in the smallest steps.
+	smallerFollows := c.steps.size > 0 || c.Request.Tentative && !c.steps.smallest
+	g := Growth{Kind: Output, Add: Usage{"output_tokens": add}, Urgent: !inTime, Optional: smallerFollows, tokens: add}
 	if m.audio {
 		g.Add["output_audio_tokens"] = add
 	} else if m.reasons {
@@ -169,6 +174,7 @@ func (c *Call) Refused(g Growth) {
 	case Reasoning:
 		c.lessReasoning = true
 	default:
+		c.steps.smallest = c.Request.Tentative && c.steps.size == 0
 		c.steps.refused()
 	}
 }

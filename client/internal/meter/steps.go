@@ -18,6 +18,7 @@ type growthSteps struct {
 	tokens      int64 // of all steps so far
 	first, last Usage // what the budgets had left after the admission, and after the last grant
 	tight       bool  // a large step was refused
+	smallest    bool  // so was a small one, and the call takes only what it cannot go on without
 }
 
 // growthStepsFrom returns the steps of a call whose admission has left so much of its budgets.

@@ -40,21 +40,6 @@ func (c *Call) ChangedLimit() int64 {
 // AddedLimit reports whether the call is sent with a limit although its client has set none.
 func (c *Call) AddedLimit() bool { return c.limit.added && c.ChangedLimit() > 0 }
 
-// MakeRoomForPrompt lowers a limit that the provider has rejected: at first by the prompt, and then by half. It reports
-// false if that would be below the least that the provider takes.
-func (c *Call) MakeRoomForPrompt(least int64, first bool) bool {
-	lower := c.limit.sent / 2
-	if first {
-		lower = max(lower, c.limit.sent-c.input())
-	}
-	if lower < least {
-		return false
-	}
-	c.limit.sent = lower
-	c.Reserved.limit = c.trustedLimit() // a call without usage is charged no more
-	return true
-}
-
 // FairLimit returns the limit below which the call goes only if the money is spent. least is the provider's.
 func (c *Call) FairLimit(least int64) int64 { return min(c.limit.asked, max(fairLimit, least)) }
 

@@ -62,10 +62,9 @@ func audioBytes(base64 int) int64 { return int64(max(0, base64)) / 4 * 3 }
 
 // readWhole reads a message that names models, tools or content. It is written anew, so that the provider cannot read
 // another of two members with one name.
-func (in *Input) readWhole(model Names, id string) (err error) {
-	var whole map[string]any
-	d := json.NewDecoder(bytes.NewReader(in.Frame))
-	if d.UseNumber(); d.Decode(&whole) != nil {
+func (in *Input) readWhole(model Names, id string) error {
+	whole, err := decode(in.Frame)
+	if err != nil {
 		return &provider.BodyError{Message: "The message is not valid JSON."}
 	}
 	name := map[string]string{"session.update": "session", "response.create": "response", "conversation.item.create": "item"}[in.kind]
@@ -74,7 +73,8 @@ func (in *Input) readWhole(model Names, id string) (err error) {
 		return &provider.BodyError{Param: name, Message: fmt.Sprintf("%s needs %s as an object.", in.kind, name)}
 	}
 	if named, ok := part["model"]; ok && named != nil {
-		if named != model.Client && named != model.Provider {
+		// OpenAI ignores the model of a session.update, and its Agents SDK always names its own default there.
+		if name != "session" && named != model.Client && named != model.Provider {
 			return &provider.BodyError{Param: name + ".model", Message: fmt.Sprintf("This session's model is %s. For another, open a new session.", model.Client)}
 		}
 		part["model"] = model.Provider
@@ -103,6 +103,32 @@ func (in *Input) readWhole(model Names, id string) (err error) {
 		}
 	}
 	return err
+}
+
+// IsAudio reports whether the message is about the audio buffer, and so names nothing that a policy could refuse.
+func (in *Input) IsAudio() bool { return strings.HasPrefix(in.kind, "input_audio_buffer.") }
+
+// Transcribes reports whether the message names a model for transcriptions.
+func (in *Input) Transcribes() bool { return in.transcriber != "" }
+
+// WithoutTranscription returns the rest of a session.update, which leaves the session's transcription as it is.
+func (in *Input) WithoutTranscription(model Names) (*Input, error) {
+	whole, _ := decode(in.Frame) // readWhole has written it
+	session, _ := whole["session"].(map[string]any)
+	audio, _ := session["audio"].(map[string]any)
+	input, _ := audio["input"].(map[string]any)
+	delete(input, "transcription")
+	delete(session, "input_audio_transcription")
+	rest := &Input{kind: in.kind}
+	rest.Frame, _ = json.Marshal(whole) // it was read from JSON
+	return rest, rest.readWhole(model, in.EventID)
+}
+
+func decode(frame []byte) (whole map[string]any, err error) {
+	d := json.NewDecoder(bytes.NewReader(frame))
+	d.UseNumber()
+	err = d.Decode(&whole)
+	return whole, err
 }
 
 // count adds up the content of items.

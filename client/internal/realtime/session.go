@@ -11,7 +11,8 @@ const (
 	// OpenAI's guide to the costs of the Realtime API: a token is 100 ms of the user's audio.
 	millisAToken = 100
 	// stepMillis is how far a reservation is ahead of the audio, so that it need not grow with each piece.
-	stepMillis = 10_000
+	stepMillis      = 10_000
+	smallStepMillis = 1_000
 )
 
 // Session is what is known of a session. It is a value: a copy can try a message out.
@@ -68,12 +69,15 @@ func (w Want) Covers(o Want) bool {
 	return w.Alike(o) && w.prompt == o.prompt && w.text >= o.text && w.millis >= o.millis
 }
 
-// Ahead returns w with room for more audio.
-func (w Want) Ahead() Want {
-	if w.millis > 0 {
-		w.millis += stepMillis
+// Growths returns what a reservation may grow to for w, in the order in which it asks: with room for more audio, with little
+// room for the end of a budget, and w itself.
+func (w Want) Growths() []Want {
+	if w.millis == 0 {
+		return []Want{w}
 	}
-	return w
+	ahead, near := w, w
+	ahead.millis, near.millis = w.millis+stepMillis, w.millis+smallStepMillis
+	return []Want{ahead, near, w}
 }
 
 // Request returns the call. model is the session's. The error is a *provider.BodyError.

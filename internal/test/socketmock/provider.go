@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -126,6 +127,9 @@ type socket struct {
 	*Provider
 	ctx  context.Context
 	conn *websocket.Conn
+
+	realtime bool // each of its events has an id
+	events   atomic.Int64
 }
 
 // message has the members of all of a client's messages.
@@ -135,6 +139,7 @@ type message struct {
 	Lane               string `json:"stream_id"`
 	Parent             string `json:"previous_response_id"`
 	ResponseID         string `json:"response_id"`
+	ItemID             string `json:"item_id"`
 	Limit              int64  `json:"max_output_tokens"`
 	Store, Generate    *bool
 	Background         bool
@@ -153,7 +158,7 @@ func (p *Provider) serveSocket(w http.ResponseWriter, r *http.Request, begin fun
 	defer p.with(func() { p.sockets-- })
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	s := &socket{p, ctx, conn}
+	s := &socket{Provider: p, ctx: ctx, conn: conn, realtime: r.URL.Path == "/v1/realtime"}
 	for take := begin(s); ; {
 		kind, frame, err := conn.Read(context.Background())
 		if err != nil {
@@ -172,6 +177,9 @@ func (p *Provider) serveSocket(w http.ResponseWriter, r *http.Request, begin fun
 }
 
 func (s *socket) send(event object) {
+	if s.realtime {
+		event["event_id"] = fmt.Sprint("event_", s.events.Add(1))
+	}
 	frame, _ := json.Marshal(event)                                      // it has only plain values
 	_ = s.conn.Write(context.Background(), websocket.MessageText, frame) // the reader sees that the client has left
 }

@@ -45,7 +45,7 @@ type session struct {
 
 func newSession(on *socket, model string) *session {
 	s := &session{socket: on, model: model, turn: make(chan struct{}, 1), instructions: "Be helpful.", speaks: true, detection: object{"type": "server_vad"}}
-	s.send(object{"type": "session.created", "event_id": "event_0", "session": s.json()})
+	s.send(object{"type": "session.created", "session": s.json()})
 	return s
 }
 
@@ -107,6 +107,9 @@ func (s *session) take(m message) {
 			return
 		}
 		s.respond(with)
+	case "conversation.item.retrieve":
+		s.send(object{"type": "conversation.item.retrieved", "item": messageItem(m.ItemID, "user", "completed", object{"type": "input_audio"})})
+	case "conversation.item.truncate": // the books keep all of the item
 	case "response.cancel":
 		if m.ResponseID == "" {
 			m.ResponseID = s.current
@@ -156,9 +159,9 @@ func (s *session) hear(m message) {
 	case s.detection == nil:
 	case !silent && !s.speaking:
 		s.speaking, s.buffered = true, 0
-		s.send(object{"type": "input_audio_buffer.speech_started", "audio_start_ms": millis})
+		s.send(object{"type": "input_audio_buffer.speech_started", "audio_start_ms": millis, "item_id": fmt.Sprint("item_", s.items+1)})
 	case silent && s.speaking:
-		s.send(object{"type": "input_audio_buffer.speech_stopped", "audio_end_ms": millis})
+		s.send(object{"type": "input_audio_buffer.speech_stopped", "audio_end_ms": millis, "item_id": fmt.Sprint("item_", s.items+1)})
 		if s.commit(); s.current == "" {
 			s.respond(settings{})
 		}
@@ -172,6 +175,7 @@ func (s *session) commit() {
 	s.audio, s.buffered, s.speaking, s.items = s.audio+heard, 0, false, s.items+1
 	item := fmt.Sprint("item_", s.items)
 	s.send(object{"type": "input_audio_buffer.committed", "item_id": item})
+	s.send(object{"type": "conversation.item.added", "item": messageItem(item, "user", "completed", object{"type": "input_audio"})})
 	if s.transcriber == "" {
 		return
 	}
@@ -186,6 +190,10 @@ func (s *session) commit() {
 		s.with(func() { b.Ended = true })
 		s.send(object{"type": "conversation.item.input_audio_transcription.completed", "item_id": item, "content_index": 0, "transcript": "Hello there.", "usage": usage})
 	}()
+}
+
+func messageItem(id, role, status string, content ...object) object {
+	return object{"id": id, "type": "message", "role": role, "status": status, "content": append([]object{}, content...)}
 }
 
 func (s *session) respond(with settings) {
@@ -213,7 +221,10 @@ func (s *session) respond(with settings) {
 
 func (s *session) speak(ctx context.Context, b *Bill, response object, speaks bool, order string) {
 	want, made := s.output(order), int64(0)
-	piece := object{"type": "response.output_text.delta", "response_id": b.ID, "delta": " the"}
+	id := "item_" + b.ID
+	s.send(object{"type": "response.output_item.added", "response_id": b.ID, "output_index": 0, "item": messageItem(id, "assistant", "in_progress")})
+	s.send(object{"type": "conversation.item.added", "item": messageItem(id, "assistant", "in_progress")})
+	piece := object{"type": "response.output_text.delta", "response_id": b.ID, "item_id": id, "output_index": 0, "content_index": 0, "delta": " the"}
 	if speaks {
 		piece["type"], piece["delta"] = "response.output_audio.delta", base64.StdEncoding.EncodeToString(make([]byte, spokenBytesAToken))
 	}
@@ -229,6 +240,7 @@ func (s *session) speak(ctx context.Context, b *Bill, response object, speaks bo
 			break
 		}
 	}
+	s.send(object{"type": "response.output_item.done", "response_id": b.ID, "output_index": 0, "item": messageItem(id, "assistant", "completed")})
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
 	s.cancels.Delete(b.ID)

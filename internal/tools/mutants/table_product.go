@@ -266,8 +266,8 @@ var productBugs = []bug{
 	{
 		name:   "product: a strict call is sent with its own output limit",
 		breaks: "the provider bills more than was reserved",
-		file:   "client/transport_send.go",
-		old:    "r = r.Limited(limit, g.route.LimitField)",
+		file:   "client/transport_send_edits.go",
+		old:    "r = r.Limited(limit, cmp.Or(e.fit.Field, g.route.LimitField))",
 		new:    "",
 		test:   "TestAProviderThatReasonsUpToItsLimitCannotPassAStrictBudget",
 		in:     "internal/test/producttest",

@@ -2,8 +2,10 @@ package gateway
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -48,7 +50,12 @@ func newEnvoyRig(t *testing.T) *envoyRig {
 			fmt.Fprint(w, `{"data":[]}`)
 			return
 		}
-		r.company.ServeHTTP(w, q)
+		if q.ContentLength < 0 {
+			r.leaked.Store("a request in chunks")
+		}
+		if !misbehaves(w, q) {
+			r.company.ServeHTTP(w, q)
+		}
 	}))
 	t.Cleanup(server.Close)
 	r.provider = server.Listener.Addr().String()
@@ -61,6 +68,30 @@ func newEnvoyRig(t *testing.T) *envoyRig {
 	r.startGateway()
 	r.MustBursar(0, "prices", "set", "m", "--in", "1", "--out", "10")
 	return r
+}
+
+// misbehaves plays the provider that a request's header X-Fault names, and reports whether it has dealt with the request.
+func misbehaves(w http.ResponseWriter, q *http.Request) bool {
+	body, _ := io.ReadAll(q.Body)
+	q.Body = io.NopCloser(bytes.NewReader(body))
+	var asked struct {
+		Limit   int `json:"max_tokens"`
+		Options any `json:"stream_options"`
+	}
+	json.Unmarshal(body, &asked)
+	switch fault := q.Header.Get("X-Fault"); {
+	case fault == "reset":
+		panic(http.ErrAbortHandler)
+	case fault == "overloaded": // behind an Envoy of its own
+		http.Error(w, "upstream connect error or disconnect/reset before headers. reset reason: connection termination", http.StatusServiceUnavailable)
+	case fault == "no options" && asked.Options != nil:
+		http.Error(w, "Unrecognized request argument supplied: stream_options", http.StatusBadRequest)
+	case fault == "small window" && asked.Limit > 4000:
+		http.Error(w, "max_tokens is too large. This model's maximum context length is 4000 tokens.", http.StatusBadRequest)
+	default:
+		return false
+	}
+	return true
 }
 
 func (r *envoyRig) token(account string) string {
@@ -232,6 +263,30 @@ func TestEnvoyKeepsAHardBudget(t *testing.T) {
 	if line, billed := r.lineOf(resp); billed.End != "hangup" || line.Usage["output_tokens"] < 19 || line.Usage["output_tokens"] > billed.Usage.Output || len(r.lines()) != lines+1 {
 		t.Errorf("after a disconnect, the line has %v, and the provider %+v; there are %d new lines", line.Usage, billed, len(r.lines())-lines)
 	}
+
+	r.expect(r.open(http.MethodGet, url+"/v1/responses", key, "", "Connection", "Upgrade", "Upgrade", "websocket"), 426, "Use HTTP")
+	r.MustBursar(0, "policy", "set", "acme", "models", "--default", "--strict")
+	r.expectRetryToPass(chats, key, "no options", true)
+	r.expectRetryToPass(chats, key, "small window", false)
+	r.expectRetryToPass(chats, r.keyWith("usd=1000/never"), "no options", true) // one key's rejections teach nothing about another's
+	r.expect(r.open(http.MethodPost, chats, key, chatWith("x", false), "X-Fault", "overloaded", "Bursar-Metadata", "chat=overloaded"), 503, "upstream connect error")
+	r.expect(r.open(http.MethodPost, chats, key, chatWith("x", false), "X-Fault", "reset", "Bursar-Metadata", "chat=reset"), 502, "")
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		if all := r.lines(); all["reset"].Basis != client.BasisHeld || all["overloaded"].EventID != "" {
+			return fmt.Errorf("a reset is charged %+v, and a provider's own error %+v", all["reset"], all["overloaded"])
+		}
+		return nil
+	})
+}
+
+// expectRetryToPass makes a call whose provider rejects what the gateway has added, and repeats it as an SDK would.
+func (r *envoyRig) expectRetryToPass(url, key, fault string, stream bool) {
+	r.T.Helper()
+	resp := r.open(http.MethodPost, url, key, chatWith("x", stream), "X-Fault", fault)
+	if r.expect(resp, 400, ""); resp.Header.Get("X-Should-Retry") != "true" {
+		r.T.Errorf("%s: the client is not told to retry: %v", fault, resp.Header)
+	}
+	r.expect(r.open(http.MethodPost, url, key, chatWith("x", stream), "X-Fault", fault), 200, "choices")
 }
 
 func TestNothingPassesEnvoyUnchecked(t *testing.T) {

@@ -65,7 +65,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
 
   const pairs = aliases.map(aliasOf);
   const isAlias = ([name, real]: [string, string?]) => !!name && (aliasesOnly ? real !== undefined : !!real); // an empty model refuses the name
-  const quirkPairs = translate ? quirks.map((text) => pair(text, "=")) : [];
+  const quirkPairs = quirks.map((text) => pair(text, "=")).filter(([name]) => translate || name === "output_limit_field"); // that one also names the limit that a strict policy adds
   const body: Schemas["Provider"] = {
     kind, base_url: url.trim() || undefined, project: place.project.trim() || undefined, region: place.region.trim() || undefined, credential: credential.value,
     models: aliasesOnly ? [] : models, aliases: Object.fromEntries(pairs.filter(isAlias)) as Record<string, string>, aliases_only: aliasesOnly || undefined,

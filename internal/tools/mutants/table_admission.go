@@ -1,0 +1,67 @@
+package main
+
+// admissionBugs are planted in what all transports share, in a session's waiting, and in the edits of a strict call.
+var admissionBugs = []bug{
+	{
+		name:   "admission: a carrier's gaps are not asked",
+		breaks: "a strict policy or a guardrail is ignored in a Realtime session",
+		file:   "client/gateway/carrier.go",
+		old:    "	return c.via.gaps()\n",
+		new:    "	return gaps{}\n",
+		test:   "TestEachControlHoldsOrRefusesOnEveryTransport",
+		in:     "internal/test/producttest",
+	},
+	{
+		name:   "admission: a member's key drops its names before the check",
+		breaks: "a call that names a foreign entity passes under named_entities",
+		file:   "client/gateway/identity.go",
+		old:    "who.Member, who.OwnKey = id.owner, true",
+		new:    "who.Member, who.Entities = id.owner, nil",
+		test:   "TestEachControlHoldsOrRefusesOnEveryTransport",
+		in:     "internal/test/producttest",
+	},
+	{
+		name:   "ext_proc: a list passes although objects are confined",
+		breaks: "one project lists another's files",
+		file:   "client/gateway/ext_proc_objects.go",
+		old:    "err == nil && page.Confined {",
+		new:    "err == nil && page.Confined && page.More {",
+		test:   "TestEachControlHoldsOrRefusesOnEveryTransport",
+		in:     "internal/test/producttest",
+	},
+	{
+		name:   "realtime: a session waits like any call",
+		breaks: "it freezes for an idle session's reservation",
+		file:   "client/transport_reserve.go",
+		old:    "onlyHeld(d) && !g.request.Tentative",
+		new:    "onlyHeld(d)",
+		test:   "TestASessionWaitsOnlyForReservationsThatEnd",
+		in:     "client/gateway",
+	},
+	{
+		name:   "realtime: a session does not wait for this gateway's running calls",
+		breaks: "it ends although its budget has money a moment later",
+		file:   "client/gateway/realtime_wait.go",
+		old:    "return slices.Contains(chain, entity)",
+		new:    "return slices.Contains(chain, entity) && len(chain) == 0",
+		test:   "TestASessionWaitsOnlyForReservationsThatEnd",
+	},
+	{
+		name:   "strict: a limit of zero is taken for none",
+		breaks: "a call that only warms the cache is billed a whole response",
+		file:   "client/provider/output_limit.go",
+		old:    "return ok && exact && n == 0",
+		new:    "return ok && exact && n < 0",
+		test:   "TestAStrictPolicyNeverRaisesALimitOfZero",
+		in:     "client/gateway",
+	},
+	{
+		name:   "strict: a model that has run to its limit is not charged",
+		breaks: "the same money is spent again and again",
+		file:   "client/transport_send.go",
+		old:    "g.meter.Mode != meter.Strict || !g.meter.Budgeted",
+		new:    "g.meter.Mode == meter.Strict || !g.meter.Budgeted",
+		test:   "TestAStrictCallThatHasRunToItsLimitIsCharged",
+		in:     "client/gateway",
+	},
+}
