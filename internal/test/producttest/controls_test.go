@@ -366,7 +366,7 @@ func (c *cell) judge() {
 	}
 	for _, line := range list[ledgerLine](c.tenant, "/ledger") {
 		booked += line.Usage["input_tokens"] + line.Usage["output_tokens"]
-		if line.Basis == client.BasisCounted { // a stream that was cut is estimated, with what a provider makes before it stops
+		if line.Basis == client.BasisCounted { // Envoy cannot ask for the usage of a stream that was cut
 			margin += 16
 		}
 	}
