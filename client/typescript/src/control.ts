@@ -350,6 +350,7 @@ export type CheckResponse = {
   "holds"?: string;
   "index"?: Integer;
   "key"?: string;
+  "lists_providers"?: boolean;
   "observed_guardrails"?: Array<string> | null;
   "owner"?: string;
   "policy"?: string;

@@ -594,6 +594,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "holds": NotRequired[str],
     "index": NotRequired[int],
     "key": NotRequired[str],
+    "lists_providers": NotRequired[bool],
     "observed_guardrails": NotRequired[list[str] | None],
     "owner": NotRequired[str],
     "policy": NotRequired[str],
