@@ -134,7 +134,7 @@ func (t *tenant) addRefusal(refusal oracle.Refusal) {
 func newCall(name string, s step) *oracle.Call {
 	c := &oracle.Call{Name: name, Entities: []string{s.args[1]}, Bills: map[string]oracle.Bill{}}
 	c.ByOwner = s.has(byOwner)
-	if gatewayDropsNames := c.ByOwner && s.verb != "reserve" && s.verb != "record"; s.has("also") && !gatewayDropsNames {
+	if s.has("also") {
 		c.Entities = append(c.Entities, s.text("also", ""))
 	}
 	for _, subject := range []string{"end_user", "member"} {
