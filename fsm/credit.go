@@ -269,6 +269,8 @@ type creditChange struct {
 	ended  []CreditGrant     // that are not in Grants: the retired ones, and those that the change has ended or read
 	closed []CreditMonth     // that are no longer the latest
 	repaid []creditRepayment // of the overdraft
+
+	solePayer *creditPeriod // of the line that the change pays; nil: the next in order is stored as the payer
 }
 
 // change returns a copy. A reader's copy tracks if an entry has named a payer.

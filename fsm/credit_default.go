@@ -83,7 +83,7 @@ func (d *Default) gaveAlready(next *Default, b *Assignment) bool {
 	return slices.ContainsFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) && o.Leased() && (o.Limit == 0 || b.Limit > 0) })
 }
 
-// strands reports whether b, a new hard budget of d that never resets, would take the place of r or stand in its way.
+// strands reports whether b, a new hard budget of d, would take the place of r or stand in its way.
 func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
 	gives := tn.gives(d, r)
 	if r.terms.Capability != b.Capability || gives && r.measures(b) {
@@ -101,11 +101,13 @@ func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
 }
 
 // checkStrandsNoCredits refuses a default that would lock out those who have a credit balance. It looks at the account's
-// spenders only if the write adds a hard budget that never resets.
+// spenders only if the write adds a hard budget that never resets, or one that permits nothing.
 func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 	for i := range d.Budgets {
 		b := &d.Budgets[i]
-		if t.s.version() < Version7 || b.Cadence.Every != EveryNever || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
+		// One that resets is a cap beside the credits, unless it refuses every call.
+		mayLockOut := b.Cadence.Every == EveryNever || b.Limit == 0 && len(b.Models)+len(b.Scope) == 0
+		if t.s.version() < Version7 || !mayLockOut || !b.Leased() || tn.defaults.byID[d.ID].gaveAlready(d, b) {
 			continue
 		}
 		var oldest *record
@@ -117,7 +119,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		if oldest != nil {
 			a := t.s.assignment(oldest)
 			return conflict("this would give a new budget of %s to those who have credits or an overdraft in another, such as budget %q at %q. Their balance would stay behind, and the new budget would refuse their calls; "+
-				"keep that budget's under, subject or type, and models. A further cap needs a default of its own, with a limit above 0", b.Capability, a.ID, a.Entity)
+				"keep that budget's cadence, under, subject or type, and models. A further cap needs a default of its own, with a limit above 0", b.Capability, a.ID, a.Entity)
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 // line. Nearly all lines are paid by the same grant as the line before, and write nothing. There are three kinds of rows:
 //
 //	payer       from this line on, all are paid by one period of one grant. Without such a row: by the overdraft
-//	payments    of one line that was paid otherwise, or has been corrected
+//	payments    of one line that has several payers, or has been corrected
 //	repayment   what grants have paid of the overdraft after this line, and whether that has cleared it
 //
 // Events only write these rows. Corrections read them, and nothing of them is in memory but the present payer.
@@ -163,6 +163,11 @@ func (t *txn) payCredits(r *record, b *cachedBudget, e *Event, l *Charge, s sett
 		first = amongPayers(t.paymentsOf(a, s.replaces, 0))
 	}
 	paid := x.spend(min(l.Amount, math.MaxInt64-x.used), line, first)
+	// A batch's results may be thousands of lines that one leftover pays, and they share one row. While anything is
+	// overdrawn the overdraft stays the payer, because draw notes repayments only then.
+	if overdrawn := x.used > x.Drawn; len(paid) == 1 && paid[0].By.Grant > 0 && !overdrawn {
+		x.solePayer = &paid[0].By
+	}
 	t.keepCredits(r, b, x)
 	if len(paid) != 1 || !x.isStoredPayer(paid[0].By) {
 		t.put(paymentKey(a, rowsOfPayments, line), paid)
@@ -175,6 +180,9 @@ func (t *txn) nextLine(r *record) uint64 { return t.s.accounts[r.account()].ledg
 // putPayer writes who has paid the overdraft in a change, and who pays from the next line on.
 func (t *txn) putPayer(a *Assignment, x *creditChange, line uint64) {
 	p, _ := x.payer(x.used)
+	if x.solePayer != nil {
+		p = *x.solePayer
+	}
 	if x.Payer == paidByOverdraft && p.Grant != paidByOverdraft && x.used > 0 {
 		x.clearOverdraft() // also if there was none: lines from before Version7 must not take a later one for theirs
 	}

@@ -103,6 +103,42 @@ func TestLinesWithTheSamePayerWriteNothingOfCredits(t *testing.T) {
 	}
 }
 
+func TestTheResultsOfABatchAcrossARenewalShareOneRow(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "plan", Amount: 1000, Renews: monthly})
+	w.reserve("batch", 800)
+	w.nextMonth()
+	rows := func() (n int) {
+		lower, upper := prefixRange(creditPrefix("acme", w.a.ID, creditPayments))
+		if err := scan(committed(t, w.m), lower, upper, false, func(_, _ []byte) (bool, error) { n++; return true, nil }); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	result := func() string {
+		e := w.eventAdmitted("batch/part", w.row("batch").Admitted, 10)
+		w.must(settle(1, e))
+		return e.ID
+	}
+	before, first, had := w.pay(1), result(), rows()
+	for range 48 {
+		result()
+	}
+	last := result()
+	if n := rows(); n != had {
+		t.Errorf("49 more results have made %d rows of %d", n, had)
+	}
+	after := w.pay(2)
+	w.must(ends(1, w.index, "batch"))
+	w.holds(997, "plan active 503/500/0/997")
+	w.refund(first)
+	w.refund(last)
+	w.holds(997, "plan active 483/520/0/997")
+	w.refund(before)
+	w.refund(after)
+	w.holds(1000, "plan active 480/520/0/1000")
+}
+
 func TestARefundOfUsageFromBeforeTheUpgrade(t *testing.T) {
 	w := newRigAt(t, Version6).wallet(0)
 	w.grant(CreditTerms{ID: "old", Amount: 10})
@@ -228,12 +264,19 @@ func TestNoEditOfADefaultStrandsCreditsOrADebt(t *testing.T) {
 			func(d *Default) { d.Budgets[0].Models = Models{"gpt-*"} },
 			func(d *Default) { d.Budgets[0].Cadence.Timezone = "Europe/Berlin" },
 			func(d *Default) { d.ID, d.Under = "second", "alice" },
+			func(d *Default) { d.Budgets = requestsPer(EveryMonth, 0) },
+			func(d *Default) { d.ID, d.Budgets = "second", requestsPer(EveryDay, 0) },
 		} {
 			if err := r.refused(CodeConflict, prepaid(edit)); !strings.Contains(err.Message, w.a.ID) {
 				t.Errorf("%v does not name the budget", err)
 			}
 		}
 		r.must(prepaid(func(d *Default) { d.ID, d.Under, d.Budgets[0].Limit = "cap", "alice", 500 }))
+		r.must(prepaid(func(d *Default) {
+			d.ID, d.Budgets = "one-model", requestsPer(EveryDay, 0)
+			d.Budgets[0].Models = Models{"o1-pro"}
+		}))
+		r.must(DeleteDefault{Account: "acme", ID: "one-model"})
 		r.must(prepaid(func(d *Default) { d.Budgets[0].Limit, d.Budgets[0].LowBalance = 1, 5 }))
 		r.must(prepaid(func(d *Default) { d.Budgets = requestsPer(EveryDay, 9) }))
 		r.tidy()
