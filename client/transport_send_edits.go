@@ -21,13 +21,15 @@ const editsLast = time.Hour
 type serverKey struct {
 	provider, address, path, model string
 
+	stream bool // Fireworks takes a much higher limit for a stream
+
 	// key is set on a route that sends once. No success confirms what its rejections teach, and a caller can provoke one,
 	// so that must not change other callers' requests.
 	key string
 }
 
 func (g *Governed) serverKey(address string) serverKey {
-	k := serverKey{provider: g.route.Provider, address: address, path: g.request.Endpoint.Path, model: g.route.Model}
+	k := serverKey{provider: g.route.Provider, address: address, path: g.request.Endpoint.Path, model: g.route.Model, stream: g.request.Stream}
 	if g.route.SendsOnce {
 		k.key = g.asked.KeyID
 	}

@@ -57,7 +57,8 @@ func (e *envoyCall) refuseHidden(ctx context.Context, who client.CheckRequest, r
 	return known, nil
 }
 
-var modelsPath = regexp.MustCompile(`^/v1(beta)?/models(/[A-Za-z0-9][-A-Za-z0-9_.:@]*)*$`)
+// modelsPath also has the paths of servers whose base URL has no version, and of Gemini's API for OpenAI's clients.
+var modelsPath = regexp.MustCompile(`^(/v1|/v1beta|/v1beta/openai)?/models(/[A-Za-z0-9][-A-Za-z0-9_.:@]*)*$`)
 
 // refuseRead returns the refusal of a GET that could show what the caller's policies keep from it, or nil: an object that is
 // hidden, or a stored response that a guardrail has blocked.

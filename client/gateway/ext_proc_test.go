@@ -47,3 +47,14 @@ func TestAResponseThatEnvoyNamesIsNoObjectOfASharedProvider(t *testing.T) {
 		}
 	}
 }
+
+func TestAListOfModelsPassesEnvoyWhateverIsConfined(t *testing.T) {
+	for path, want := range map[string]bool{
+		"/v1/models": true, "/models": true, "/v1beta/openai/models": true, "/v1beta/models/gemini-2.5-pro": true,
+		"/v1/files": false, "/models/../v1/files": false, "/v1/files/models": false,
+	} {
+		if modelsPath.MatchString(path) != want {
+			t.Errorf("%s passes: %v", path, !want)
+		}
+	}
+}

@@ -284,6 +284,12 @@ func TestAnAddedLimitIsFittedToItsProviderAndRemembered(t *testing.T) {
 		"a model that has run": {func(name string, _, _ int64) (int, string) {
 			return 400, "Could not finish the message because max_tokens or model output limit was reached. Please try again with higher max_tokens."
 		}, "max_tokens=64000", "max_tokens=64000"},
+		"another fault, with a copy of the request": {func(name string, limit, _ int64) (int, string) {
+			return 400, fmt.Sprintf("[{'type': 'value_error', 'loc': ('body',), 'msg': 'Value error, `tools` must be set.', 'input': {'model': 'm', '%s': %d}}]", name, limit)
+		}, "max_tokens=64000", "max_tokens=64000"},
+		"another fault, with a copy in JSON": {func(name string, limit, _ int64) (int, string) {
+			return 422, fmt.Sprintf(`[{"type":"missing","loc":["body","tools"],"input":{"%s":%d}}]`, name, limit)
+		}, "max_tokens=64000", "max_tokens=64000"},
 		"a body that is too large": {func(string, int64, int64) (int, string) { return 413, "Request Entity Too Large" }, "max_tokens=64000", "max_tokens=64000"},
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
@@ -315,6 +321,25 @@ func TestALongPromptDoesNotShortenLaterResponses(t *testing.T) {
 		status, h, _ := r.post(chatPath, `{"model":"m",`+hello+`}`)
 		if limit, _ := strconv.Atoi(h.Get(client.HeaderOutputLimit)); status != 200 || limit < window/2 {
 			t.Errorf("a short prompt gets %d, with the limit %d", status, limit)
+		}
+	})
+}
+
+func TestTheLimitOfAWholeResponseDoesNotShortenStreams(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newLimited(t, on, 1_000_000, 0, 0)
+		r.picky(func(_ string, limit, _ int64) (int, string) {
+			if limit > 4096 {
+				return 400, "Requests with max_tokens > 4096 must have stream=true"
+			}
+			return 0, ""
+		})
+		if status, _, body := r.post(chatPath, `{"model":"m",`+hello+`}`); status != 200 {
+			t.Fatal(status, body)
+		}
+		got := r.picky(func(string, int64, int64) (int, string) { return 0, "" })
+		if r.post(chatPath, `{"model":"m","stream":true,`+hello+`}`); fmt.Sprint(*got) != "[max_tokens=64000]" {
+			t.Errorf("the provider got %v", *got)
 		}
 	})
 }

@@ -44,14 +44,25 @@ var (
 	mostWords      = regexp.MustCompile("supports at most (\\d+) completion|less than or equal to `?(\\d+)")            // OpenAI, Groq
 )
 
+// echoWords begin the copy of the request in an error of Pydantic's, as vLLM sends it.
+var echoWords = regexp.MustCompile(`['"]input\\?['"]: ?\{`)
+
+// withoutEcho returns an error up to its copy of the request. That names the limit whatever was wrong, and has the caller's words.
+func withoutEcho(body []byte) []byte {
+	if at := echoWords.FindIndex(body); at != nil {
+		return body[:at[0]]
+	}
+	return body
+}
+
 // HasReachedLimit reports whether an error response says that the model has run up to its output limit.
 func HasReachedLimit(status int, body []byte) bool {
-	return status == http.StatusBadRequest && reachedWords.Match(body)
+	return status == http.StatusBadRequest && reachedWords.Match(withoutEcho(body))
 }
 
 // ReadRejection reads the error response to a request with an output limit. field is the limit's name, if it could have another.
 func ReadRejection(status int, body []byte, limit int64, field string) Rejection {
-	if HasReachedLimit(status, body) {
+	if body = withoutEcho(body); HasReachedLimit(status, body) {
 		return Rejection{Cause: LimitReached}
 	}
 	if n := numbers(perMinuteWords, body); n != nil {
