@@ -105,6 +105,9 @@ func (l *commandLine) credentials(ctx context.Context, endpoints []string, t *To
 	if token, err = t.Secret(); err != nil {
 		if t.Token == "" && t.TokenFile == "" {
 			err = fmt.Errorf("%w; or run bursar login URL", err)
+			if other, _ := l.chosen(); c == nil && other != nil && other.Login != nil {
+				err = fmt.Errorf("%w\nYour login is for %s. To use it, unset BURSAR_ADMIN and leave out --admin", err, other.Admin)
+			}
 		}
 		return nil, "", nil, UsageError{err}
 	}
