@@ -93,12 +93,12 @@ func troubleText(c *client.Cluster) (s string) {
 	return s
 }
 
-// shortText warns of segments that are short of copies, which matters before a node is stopped or removed.
+// shortText warns of segments that are under-replicated, which matters before a node is stopped or removed.
 func shortText(s *client.SegmentCopies) string {
 	if s == nil || s.Short == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nLedger segments that are short of copies: %d of %d. Without any copy within reach: %d.\n", s.Short, s.Total, s.Unavailable)
+	return fmt.Sprintf("\nLedger segments that are under-replicated: %d of %d. Without any copy within reach: %d.\n", s.Short, s.Total, s.Unavailable)
 }
 
 // restoreText says that the cluster is a drill, and what a restore has left to do.

@@ -60,10 +60,10 @@ func checkCopies(c Check, nodes []*nodeState, now time.Time) {
 	if known && !math.IsNaN(checked) {
 		when = fmt.Sprintf("all were checked in the last %v", max(age, 0).Truncate(time.Minute)+time.Minute)
 	}
-	found := fmt.Sprintf("%.0f of %s short of copies; %s", short, count(int(segments), "segment"), when)
+	found := fmt.Sprintf("%.0f of %s under-replicated; %s", short, count(int(segments), "segment"), when)
 	switch {
 	case !known:
-		c.Warn("it is unknown how many segments are short of copies", "wait until the nodes are ready; those of release 0.4.0 cannot tell")
+		c.Warn("it is unknown how many segments are under-replicated", "wait until the nodes are ready; those of release 0.4.0 cannot tell")
 	case unavailable > 0:
 		c.Fail(fmt.Sprintf("%s; no sound copy of %.0f is within reach", found, unavailable), "start the nodes that are down; otherwise recover the files that the log names from a backup")
 	case short > 0:

@@ -69,8 +69,8 @@ function History({ of: s }: { of: Schemas["SegmentCopies"] | undefined }) {
   const [total, short, unavailable] = [Number(s?.total), Number(s?.short), Number(s?.unavailable)];
   const checked = s?.checked_at ? `Oldest check ${fromNow(s.checked_at)}` : "Last full check unknown";
   return (
-    <section className="tile" aria-label="Short of copies">
-      <h2>Short of copies</h2>
+    <section className="tile" aria-label="Under-replicated">
+      <h2>Under-replicated</h2>
       <strong className={unavailable ? "full" : short ? "warm" : undefined}>{s ? `${short.toLocaleString("en")} of ${total.toLocaleString("en")}` : "Unknown"}</strong>
       <span className="note">{!s ? "Until the ledger’s segments are counted" : total ? `ledger segments${unavailable ? `; ${unavailable.toLocaleString("en")} without any copy` : ""}` : "No ledger segments yet"}</span>
       {total > 0 && <span className="note">{checked}</span>}
