@@ -99,7 +99,7 @@ func TestBudgetsThatWereToldStay(t *testing.T) {
 	}
 }
 
-// An event costs few allocations, however many budgets it charges: see docs/performance.md.
+// An event costs few allocations, however many budgets it charges: see bench/README.md.
 func TestApplyingAnEventAllocatesLittle(t *testing.T) {
 	notShort(t) // the race detector allocates, too
 	const events, perEvent = 300, 4

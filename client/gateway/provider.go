@@ -63,7 +63,7 @@ type Provider struct {
 	// APIs has those of APIChat and APIResponses that an OpenAI-compatible server speaks; empty: both.
 	APIs []string `json:"apis" yaml:"apis"`
 	// Quirks says what the server needs of a translated call, such as "call_ids": "nine_characters". They win over what
-	// the gateway knows of a model. docs/translation.md lists them.
+	// the gateway knows of a model. docs/reference/quirks.md lists them.
 	Quirks map[string]string `json:"quirks" yaml:"quirks"`
 
 	// WebSockets has those of APIResponses and APIRealtime that it also serves over a WebSocket.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"flag"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,14 +23,22 @@ func referencePages(t *testing.T) map[string]string {
 	parser, err := newParser(t.Context(), &cli{})
 	data, dataErr := reference.DataAPI(server.Document())
 	control, controlErr := reference.ControlAPI(admin.Document())
-	metrics, metricsErr := reference.Metrics(os.DirFS("../.."))
-	if err := errors.Join(err, dataErr, controlErr, metricsErr); err != nil {
+	if err := errors.Join(err, dataErr, controlErr); err != nil {
 		t.Fatal(err)
 	}
-	return map[string]string{
-		"data-api.md": data, "control-api.md": control, "metrics.md": metrics,
+	pages := map[string]string{
+		"data-api.md": data, "control-api.md": control,
 		"cli.md": reference.CLI(parser.Model), "settings.md": reference.Settings(parser.Model),
 	}
+	for name, fromSource := range map[string]func(fs.FS) (string, error){
+		"metrics.md": reference.Metrics, "gateway.md": reference.Gateway, "limits.md": reference.Limits,
+		"alert-events.md": reference.AlertEvents, "quirks.md": reference.Quirks,
+	} {
+		if pages[name], err = fromSource(os.DirFS("../..")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return pages
 }
 
 func TestReferenceIsCurrent(t *testing.T) {

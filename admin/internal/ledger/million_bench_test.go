@@ -24,7 +24,7 @@ import (
 // exportHeapMax is how much the heap may grow by while a ledger of any length is exported, bytes.
 const exportHeapMax = 200 << 20
 
-// longSizes are the lengths of ledgers that are compared: BURSAR_LONG=1 for those of docs/performance.md.
+// longSizes are the lengths of ledgers that are compared: BURSAR_LONG=1 for those of bench/README.md.
 func longSizes() []int {
 	if os.Getenv("BURSAR_LONG") != "" {
 		return []int{100_000, 1_000_000}

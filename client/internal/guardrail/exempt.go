@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// docs/guardrails.md lists these exemptions. None applies within a tool's arguments or another free-form object.
+// docs/reference/guardrails.md lists these exemptions. None applies within a tool's arguments or another free-form object.
 
 func setOf(names string) map[string]bool {
 	set := map[string]bool{}

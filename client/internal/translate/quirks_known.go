@@ -28,10 +28,11 @@ func ClientOf(userAgent string) Client {
 	return EchoingClient
 }
 
-func atOpenAI(t *Target) bool   { return t.OpenAI }
-func atVertex(t *Target) bool   { return t.Vertex }
-func atCloud(t *Target) bool    { return t.Vertex || t.Bedrock }
-func atDeepSeek(t *Target) bool { return t.Host == "api.deepseek.com" }
+func atOpenAI(t *Target) bool      { return t.OpenAI }
+func atVertex(t *Target) bool      { return t.Vertex }
+func outsideVertex(t *Target) bool { return !t.Vertex }
+func atCloud(t *Target) bool       { return t.Vertex || t.Bedrock }
+func atDeepSeek(t *Target) bool    { return t.Host == "api.deepseek.com" }
 
 // OpenAI serves some models only in the Responses API: those with the mode responses in LiteLLM's price map. From GPT-5.4
 // on, Chat Completions refuses tools together with reasoning, which is the default from GPT-5.6 on:
@@ -55,7 +56,7 @@ func NeedsResponses(model string, chat *provider.Request) bool {
 }
 
 // knownQuirks is the one place that knows models and servers by name. A later row wins over an earlier one.
-// docs/translation.md lists the rows for users.
+// docs/reference/quirks.md is generated from it.
 var knownQuirks = []quirkRow{
 	// What holds for a whole API.
 	{apis: []API{Responses}, quirks: quirks{quirkLateSystem: "true", quirkStops: "0"}, source: "OpenAI's OpenAPI document"},
@@ -85,7 +86,7 @@ var knownQuirks = []quirkRow{
 	{apis: []API{Gemini}, models: []string{"gemini-2"}, quirks: quirks{quirkReasoningControl: "budget", quirkResultMedia: "false"}, source: "LiteLLM's transformation for Gemini, and its price map"},
 	{apis: []API{Gemini}, models: []string{"gemini-2.5-pro"}, quirks: quirks{quirkAlwaysThinks: "true"}, source: "LiteLLM's transformation for Gemini"},
 	{apis: []API{Gemini}, models: []string{"gemini-2"}, quirks: quirks{quirkJSONWithTools: "false"}, source: "https://github.com/googleapis/python-genai/issues/867"},
-	{apis: []API{Gemini}, where: func(t *Target) bool { return !t.Vertex }, quirks: quirks{quirkEmbeddingInputs: "100"}, source: "https://github.com/lancedb/lancedb/pull/3618"},
+	{apis: []API{Gemini}, where: outsideVertex, quirks: quirks{quirkEmbeddingInputs: "100"}, source: "https://github.com/lancedb/lancedb/pull/3618"},
 	{apis: []API{Gemini}, models: []string{"gemini-embedding-2"}, where: atVertex, quirks: quirks{quirkEmbeddings: "embed_content"}, source: "https://github.com/vercel/ai/pull/16238"},
 
 	// Mistral's models: Mistral, Mixtral, Ministral, Magistral, Codestral, Devstral, Pixtral.

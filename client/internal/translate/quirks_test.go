@@ -85,7 +85,7 @@ var quirkCases = []requestCase{
 }
 
 func TestEveryKnownQuirkHasASourceAndIsInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/translation.md")
+	manual, err := os.ReadFile("../../../docs/reference/quirks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// The files of an account's export. docs/close-account.md describes them.
+// The files of an account's export. docs/reference/privacy.md describes them.
 const (
 	exportLedger        = "ledger.ndjson"
 	exportAudit         = "audit.ndjson"

@@ -113,7 +113,7 @@ func TestEverythingReleasedIsStillOffered(t *testing.T) {
 				}
 			}
 			if len(found) > 0 {
-				t.Errorf("this breaks programs written against %s; add and deprecate instead (docs/compatibility.md):\n%s", r.name, strings.Join(found, "\n"))
+				t.Errorf("this breaks programs written against %s; add and deprecate instead (docs/reference/compatibility.md):\n%s", r.name, strings.Join(found, "\n"))
 			}
 		})
 	}

@@ -10,5 +10,10 @@
 //	cli.go        commands, from the parser's model
 //	settings.go   the flags of servers, and the environment
 //	metrics.go    metrics, from their declarations in the source
+//	gateway.go    the gateway's routes and headers, and the presets of providers
+//	limits.go     sizes, counts and times, from their constants
+//	alerts.go     the events of alerts
+//	quirks.go     what translation knows of servers and models
+//	source.go     reads constants and tables from the source
 //	markdown.go   pages, tables and escapes
 package reference

@@ -20,12 +20,12 @@ var variables = [][]string{
 	{"`BURSAR_FIRST_SERVICE_TOKEN`", "A service token that a new cluster starts with, for gateways."},
 	{"`BURSAR_FIRST_BACKUP_TOKEN`", "A backup token that a new cluster starts with, for backup jobs."},
 	{"`BURSAR_KEY`", "The API key for commands that act as a key's holder, such as `bursar run`."},
-	{"`BURSAR_CONFIG_DIR`", "The directory of [contexts and logins](../cli.md#contexts). Default: `bursar` in the user's configuration directory."},
+	{"`BURSAR_CONFIG_DIR`", "The directory of [contexts and logins](logins.md#contexts). Default: `bursar` in the user's configuration directory."},
 	{"`OPENAI_API_KEY`, `OPENAI_BASE_URL`, `ANTHROPIC_API_KEY`, `ANTHROPIC_BASE_URL`", "The gateway's providers, if there is no `--providers` file."},
-	{"`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`", "Credentials for S3; a [role](../backups.md#s3-credentials) can take their place. For the variables that providers use, see [the clouds](../clouds.md)."},
+	{"`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`", "Credentials for S3; a [role](../backups.md#s3-credentials) can take their place. For the variables that providers use, see [the clouds](providers.md#workload-identity)."},
 	{"`HTTPS_PROXY`, `NO_PROXY`", "The proxy for outgoing requests."},
-	{"`GOMEMLIMIT`", "Go's soft limit on the process's memory, such as `512MiB`. Near it, a node or a gateway allows itself [less garbage](../performance.md#garbage-collection)."},
-	{"`GOGC`", "Go's percentage of garbage. It replaces [the rules of a node or a gateway](../performance.md#garbage-collection)."},
+	{"`GOMEMLIMIT`", "Go's soft limit on the process's memory, such as `512MiB`. Near it, a node or a gateway allows itself [less garbage](operations.md#garbage-collection)."},
+	{"`GOGC`", "Go's percentage of garbage. It replaces [the rules of a node or a gateway](operations.md#garbage-collection)."},
 }
 
 // Settings returns the page of the servers' flags and of the environment.

@@ -27,7 +27,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
-// The load that Bursar and Redis get side by side, and what happens to them. docs/performance.md explains.
+// The load that Bursar and Redis get side by side, and what happens to them. bench/README.md explains.
 const (
 	sideLimit   = 1_000                  // calls, the hard limit
 	sideWorkers = 16                     // callers
@@ -126,7 +126,7 @@ func sideBySide(t *testing.T, c contender, scenario string) sideResult {
 }
 
 // TestSideBySideWithRedis is run on demand: BURSAR_COMPARE=rounds. It asserts only
-// what Bursar promises; what Redis did is printed, for docs/performance.md.
+// what Bursar promises; what Redis did is printed, for bench/README.md.
 func TestSideBySideWithRedis(t *testing.T) {
 	rounds, _ := strconv.Atoi(os.Getenv("BURSAR_COMPARE"))
 	if rounds == 0 {

@@ -29,31 +29,34 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			t.Skipf("there is no %s", tool)
 		}
 	}
-	guides := regexp.MustCompile(`\]\((\S+\.md)\)`).FindAllStringSubmatch(section(read(t, "README.md"), "Guides"), -1)
+	var guides []string
+	for _, row := range regexp.MustCompile(`(?m)^\| \[.*\]\((\S+\.md)\)`).FindAllStringSubmatch(section(read(t, "README.md"), "Guides"), -1) {
+		guides = append(guides, row[1])
+	}
 	if len(guides) == 0 {
 		t.Fatal("the index lists no guides")
 	}
+	guides = append(guides, "reference/embedding.md")
 	t.Run("all in order", func(t *testing.T) {
 		t.Parallel()
 		r := newReader(t)
 		r.follow(quickStart, read(t, quickStart))
 		r.follow(governance, read(t, governance))
-		for _, link := range guides {
-			if guide := link[1]; guide != governance && !lacksPython(read(t, guide)) {
+		for _, guide := range guides {
+			if guide != governance && !lacksPython(read(t, guide)) {
 				r.follow(guide, read(t, guide))
 			}
 		}
 	})
-	for _, link := range guides {
-		guide := link[1]
+	for _, guide := range guides {
 		t.Run(guide, func(t *testing.T) {
 			t.Parallel()
 			if lacksPython(read(t, guide)) {
 				e2e.NotInstalled(t, "BURSAR_CLIENT_PYTHON does not name a Python with httpx")
 			}
 			r := newReader(t)
-			r.follow(quickStart, section(read(t, quickStart), "Start a node"))
-			if opening, _, _ := strings.Cut(read(t, guide), "\n## "); strings.Contains(opening, "]("+governance+")") {
+			r.follow(quickStart, section(read(t, quickStart), "Start a node")+section(read(t, quickStart), "Open the setup link"))
+			if opening, _, _ := strings.Cut(read(t, guide), "\n## "); strings.Contains(opening, governance+")") {
 				r.follow(governance, read(t, governance))
 			}
 			r.follow(guide, read(t, guide))
@@ -86,6 +89,7 @@ type reader struct {
 	t       *testing.T
 	dir     string
 	port    int
+	node    *e2e.Process
 	adapt   *strings.Replacer // puts this test's ports and a recent month in place of the pages'
 	printed map[string]string // the latest secret or id that a command has printed, by its prefix
 }
@@ -94,7 +98,7 @@ var (
 	placeholder = regexp.MustCompile(`\b[a-z]{2,3}_…`)
 	secretOrID  = regexp.MustCompile(`\b([a-z]{2,3}_)[\w-]{26,}`)
 	// These may be repeated: a list can lag behind a call, and a check that a busy node cannot decide in time holds nothing.
-	repeatable = regexp.MustCompile(`^bursar (ledger list|alert list|usage|check|entity summary|credit statement) |/v1/check `)
+	repeatable = regexp.MustCompile(`^(BURSAR_TOKEN=\S+ )?bursar (ledger list|alert list|usage|check|tree|entity summary|credit statement) |/v1/check `)
 )
 
 func newReader(t *testing.T) *reader {
@@ -122,6 +126,8 @@ func (r *reader) follow(name, page string) {
 			err = os.WriteFile(filepath.Join(r.dir, s.File), []byte(s.Content), 0o600)
 		case strings.HasPrefix(s.Command, "bursar serve "):
 			err = r.serve(s)
+		case strings.HasPrefix(s.Command, "bursar login "):
+			err = r.setUpAndLogIn(s)
 		case repeatable.MatchString(s.Command):
 			err = e2e.Retry(r.t.Context(), e2e.CommandWithin, func() error { return r.run(s) })
 		default:
@@ -136,6 +142,7 @@ func (r *reader) follow(name, page string) {
 // serve leaves the node running, as a reader does in another terminal.
 func (r *reader) serve(s step) error {
 	p := r.shell("exec " + s.Command)
+	r.node = p
 	return e2e.Retry(r.t.Context(), e2e.ReadyWithin, func() error {
 		if !shows(p.Stdout.String(), s.Output) {
 			return fmt.Errorf("printed\n%s\nbut the page shows\n%s%s", p.Stdout, s.Output, p.Tail())
@@ -176,9 +183,10 @@ func (r *reader) shell(script string) *e2e.Process {
 		"PATH=" + strings.Join(path, string(os.PathListSeparator)),
 		"PYTHONPATH=" + pythonClient,
 		"PYTHONDONTWRITEBYTECODE=1",
+		"BURSAR_CONFIG_DIR=" + filepath.Join(r.dir, "config"),
 		fmt.Sprint("BURSAR_BASE_PORT=", r.port),
 		"BURSAR_ENDPOINT=http://" + e2e.Loopback(r.port),
-		"BURSAR_ADMIN=http://" + e2e.Loopback(r.port+e2e.DevAdminOffset),
+		fmt.Sprint("BURSAR_ADMIN=http://localhost:", r.port+e2e.DevAdminOffset), // as the login has it
 	}
 	script = "cd \"$1\" || exit\n[ ! -f .variables ] || . ./.variables\n" + script
 	return e2e.LaunchProgram(r.t, "bash", filepath.Join(r.t.TempDir(), "log"), env, "-c", script, "bash", r.dir)

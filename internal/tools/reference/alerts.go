@@ -1,0 +1,43 @@
+package reference
+
+import "io/fs"
+
+var alertEvents = map[string]string{
+	"budget.threshold_reached":   "Usage reaches a threshold. Several reached together make one alert.",
+	"budget.exhausted":           "A hard limit refuses its first call of a period, or usage reaches it. Once for each limit, so again after a raise.",
+	"budget.soft_limit_exceeded": "Usage passes a soft limit.",
+	"budget.pace":                "At this rate the budget runs out before it resets. Not in the first tenth of a period.",
+	"spend.spike":                "A member, a shared key or the account [spends far more than usual](../alerts.md#spikes).",
+	"key.created":                "An API key is created.",
+	"key.revoked":                "An API key is revoked.",
+	"key.exposed":                "The gateway [masks a key](../coding-agents.md#a-key-in-the-transcript) in a request.",
+	"key.owner_left":             "An upgrade finds [working keys of members who had left](upgrade-notes.md#data-from-before-cluster-version-5).",
+	"credit.low":                 "A [prepaid balance](credits.md#the-balance) falls to its `low_balance`.",
+	"credit.expired":             "A credit grant ends with credits left.",
+	"trust.unsafe":               "An upgrade finds a [trust whose tokens strangers can get](trusted-tokens.md#public-issuers).",
+	"member.invited":             "A member is invited.",
+	"member.locked":              "A member is locked out after failed sign-ins.",
+	"request.created":            "More budget is [requested](../raises.md#request-more).",
+	"request.approved":           "A request is approved.",
+	"request.denied":             "A request is denied.",
+	"provider.failing":           "Five requests in a row to a provider fail.",
+	"price.missing":              "A model is refused for lack of a price.",
+	"price.changed":              "The [daily refresh](../prices.md#newer-prices) changes a price greatly.",
+	"statement.finalized":        "A month is closed.",
+	"reconciliation.differs":     "A day differs from a [cost report](../statements.md#daily-reconciliation).",
+	"reconciliation.failed":      "Three runs of a cost report in a row fail.",
+	"backup.failed":              "A [scheduled backup](../backups.md#monitor-backups) fails.",
+}
+
+// AlertEvents returns the page of the events that an alert can have.
+func AlertEvents(source fs.FS) (string, error) {
+	d := newDeclarations(source)
+	var events []string
+	for _, e := range d.table("fsm", "AlertEvents") {
+		events = append(events, d.text("fsm", e))
+	}
+	p := newPage("Alert events")
+	p.block("A [channel](../alerts.md#channels) chooses its events with `--events`, by name or as a group such as `budget.*`.")
+	p.table([]string{"Event", "Sent when"}, d.described("alert event", events, alertEvents))
+	return p.String(), d.err
+}
