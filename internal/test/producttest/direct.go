@@ -80,7 +80,10 @@ func (t *tenant) newReservation(s step) *reservation {
 	if s.has("end_user") {
 		r.request.Subjects = client.Subjects{"end_user": s.text("end_user", "")}
 	}
-	t.reservations, t.closers = append(t.reservations, r), append([]func(){r.client.Close}, t.closers...)
+	t.reservations = append(t.reservations, r)
+	t.mu.Lock() // the table of controls plays several accounts at once
+	t.closers = append([]func(){r.client.Close}, t.closers...)
+	t.mu.Unlock()
 	t.addCall(r.Call)
 	return r
 }
