@@ -286,6 +286,11 @@ func (r *Reservation) shrink(ctx context.Context, req *ExtendRequest) error {
 	return r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", new(CheckResponse)), *req)
 }
 
+// begin tells the cluster that the call of a standing reservation has begun.
+func (r *Reservation) begin(ctx context.Context, ttl time.Duration) error {
+	return r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", new(CheckResponse)), ExtendRequest{TTLMS: ttl.Milliseconds(), Begun: true})
+}
+
 // stillAmple renews the hold, and reports whether its node says that no limit is near.
 func (r *Reservation) stillAmple(ctx context.Context, ttl time.Duration) (bool, error) {
 	d := new(CheckResponse)
@@ -304,8 +309,10 @@ type ExtendRequest struct {
 	// Parts replace those of the check, as when a further model runs once more. If they cost more, the hold grows by
 	// the difference. Policies are not asked again.
 	Parts []Part `json:"parts,omitempty"`
-	// Remove is what the hold is to shrink by. It needs a Step, and goes with none of Add, As and Parts.
+	// Remove is what the hold is to shrink by. It needs a Step, and goes with none of Add, As, Parts and Begun.
 	Remove Usage `json:"remove,omitempty"`
+	// Begun says that the call of a standing reservation has begun. Nodes of 0.5.0 refuse it.
+	Begun bool `json:"begun,omitempty"`
 }
 
 // ExtendResponse answers an extend.

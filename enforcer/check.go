@@ -23,7 +23,7 @@ func (e *Enforcer) Check(ctx context.Context, c *Call, d *Decision) error {
 
 // CheckAt is Check for a call that arrived at a given time.
 func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Time) error {
-	c.needed = neededNobody
+	c.needed, c.Standing = neededNobody, c.Standing && e.keepsStanding()
 	err := e.checkAnew(ctx, c, d, at)
 	if err == nil || errors.Is(err, ErrUnavailable) {
 		e.count(c.needed, err == nil)

@@ -30,6 +30,7 @@ type Call struct {
 	Wait       int64 // how many milliseconds the decision may take where it needs another node; 0: Config.CheckWait; NoWait: none
 	Explain    bool
 	Repeated   bool   // rate limits have counted the call at an earlier check
+	Standing   bool   // the call has not begun, and may never; see reservation_standing.go
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
 
 	// TokenKey is the id of the key of Account that Key acts as, if Key is a trusted token that has been verified.
@@ -134,6 +135,7 @@ type Decision struct {
 	DeniedName string `msgpack:",omitempty"` // of the budget's entity
 	RequestURL string `msgpack:",omitempty"` // where the key's member can request more
 	Fallback   string `msgpack:",omitempty"` // the model that a policy names to try instead
+	Standing   int64  `msgpack:"-"`          // of a standing check: the part of Denied.Reserved that standing reservations hold
 
 	Priced          bool `msgpack:",omitempty"` // of an allowed call: a quote of it would be complete
 	CostlyReasoning bool `msgpack:",omitempty"` // of an allowed call: its output would cost more as reasoning

@@ -30,6 +30,7 @@
 //	  reservation_remote.go               those that another node has made
 //	  reservation_caller.go, reservation_chain.go   what a reservation keeps of its check
 //	  reservation_shrink.go               giving back what a call will not need
+//	  reservation_standing.go             those whose calls have not begun
 //	  reservation_expiry_event.go         the event for a call that nobody reports
 //	ingest*.go        events, from a request to its outcomes
 //	  ingest_inherit.go                   what an event takes from its reservation

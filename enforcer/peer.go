@@ -107,6 +107,7 @@ type ExtendRequest struct {
 	As          *CallPart      `msgpack:"p,omitempty"` // by which the hold is priced from now on; without usage
 	Parts       []CallPart     `msgpack:"m,omitempty"` // that replace the call's; from Version5 on
 	Remove      []fsm.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink; from Version7 on
+	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer; none does before Version7
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.

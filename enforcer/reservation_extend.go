@@ -85,7 +85,9 @@ func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (
 }
 
 // Grows reports whether the request asks for more than time.
-func (r *ExtendRequest) Grows() bool { return len(r.Add) > 0 || r.As != nil || len(r.Parts) > 0 }
+func (r *ExtendRequest) Grows() bool {
+	return len(r.Add) > 0 || r.As != nil || len(r.Parts) > 0 || r.Begun
+}
 
 // extendHere is Extend at the reservation's origin.
 func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendRequest) (ExtendReply, error) {

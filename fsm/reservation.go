@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -357,6 +358,20 @@ func (v *View) ReservationsOf(n NodeNum) map[string]*Reservation {
 		}
 	}
 	return rows
+}
+
+// ReservationsOn yields the rows that hold something of a budget, with their amounts. It may read every row of the cluster.
+func (v *View) ReservationsOn(k BudgetKey) iter.Seq2[*Reservation, int64] {
+	return func(yield func(*Reservation, int64) bool) {
+		rest := v.Held(k)
+		for _, row := range v.s.reservations {
+			amount := row.Of(k)
+			if rest <= 0 || amount > 0 && !yield(row, amount) {
+				return
+			}
+			rest -= amount
+		}
+	}
 }
 
 // heldAssignments returns the assignments of which rows hold something, in any period.

@@ -291,6 +291,7 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	w.part("raised", d.Denied.Raised)
 	w.intField("used", d.Denied.Used)
 	w.intField("reserved", d.Denied.Reserved)
+	w.part("standing", d.Standing)
 	w.intField("requested", d.Requested)
 	w.resetsAt(d.Denied.End)
 	if c := d.Denied.Credits; c != nil {
@@ -342,7 +343,7 @@ func (w *encoder) chainRow(r *enforcer.Row) {
 	w.end(true)
 }
 
-// part writes a part of the limit, which most limits do not have.
+// part writes a part of another amount, unless there is none.
 func (w *encoder) part(key string, amount int64) {
 	if amount != 0 {
 		w.intField(key, amount)

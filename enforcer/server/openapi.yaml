@@ -394,6 +394,7 @@ components:
           description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503.
         explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
         repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
+        standing: {type: boolean, default: false, description: 'The call may begin at any time, or never, as the next response of a voice session. Other such checks learn not to wait for this reservation, until you extend it with `begun`. It needs `reserve_ttl_ms`, and has an effect from cluster version 7.'}
         parts: &parts
           type: array
           maxItems: ${parts}
@@ -559,6 +560,7 @@ components:
         name: {type: string, description: The entity's name.}
         limit: {type: integer, format: int64, description: 'The limit, with `raised`.'}
         requested: {type: integer, format: int64, description: The amount that did not fit.}
+        standing: {type: integer, format: int64, description: 'If a `standing` check is refused only because of reservations: the part of `reserved` that is known to be standing. Ask again if the call would fit beside that.'}
         credit_remaining: {type: integer, format: int64, description: 'Of a budget with credit grants: what is left of them, `reserved` included.'}
         overdraft: {type: integer, format: int64, description: 'Of a budget with credit grants: usage beyond them, which the next grant pays.'}
         next_expiry: {$ref: '#/components/schemas/CreditEvent', description: 'The credits that expire next, unless they are spent first.'}
@@ -756,6 +758,7 @@ components:
         ttl_ms: {type: integer, minimum: ${minTTL}, maximum: ${ttl}, description: Keep the reservation for this long from now. It never expires earlier than it would have.}
         add: {$ref: '#/components/schemas/Usage', description: 'Amounts to reserve in addition, at least one. They are decided like a check.'}
         remove: {$ref: '#/components/schemas/Usage', description: 'Amounts to give back, which the call will not use. It needs `step`, and does not go with an addition.'}
+        begun: {type: boolean, default: false, description: The call of a `standing` reservation has begun. This counts as an addition of nothing.}
         step:
           type: integer
           minimum: 1

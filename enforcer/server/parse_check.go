@@ -32,6 +32,7 @@ const (
 	checkTool
 	checkRepeated
 	checkProvider
+	checkStanding
 )
 
 func checkField(name []byte) fieldSet {
@@ -64,6 +65,8 @@ func checkField(name []byte) fieldSet {
 		return checkExplain
 	case "repeated":
 		return checkRepeated
+	case "standing":
+		return checkStanding
 	case "service_tier":
 		return checkTier
 	case "wait_ms":
@@ -106,6 +109,9 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	}
 	if len(c.OnExpiry) > 0 && c.ReserveTTL == 0 {
 		p.problem("on_expiry", "needs reserve_ttl_ms: nothing expires without a reservation")
+	}
+	if c.Standing && c.ReserveTTL == 0 {
+		p.problem("standing", "needs reserve_ttl_ms: only a reservation can stand")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity
@@ -162,20 +168,22 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkOnExpiry:
 		c.OnExpiry = p.onExpiry(f)
 	case checkExplain:
-		if f.kind() != kindBool {
-			p.problem("explain", "must be true or false")
-			return
-		}
-		c.Explain = f.bool()
+		c.Explain = p.flag("explain", f)
 	case checkRepeated:
-		if f.kind() != kindBool {
-			p.problem("repeated", "must be true or false")
-			return
-		}
-		c.Repeated = f.bool()
+		c.Repeated = p.flag("repeated", f)
+	case checkStanding:
+		c.Standing = p.flag("standing", f)
 	default:
 		p.condition(&c.Conditions, bit, f)
 	}
+}
+
+func (p *requestParser) flag(field string, f value) bool {
+	if f.kind() != kindBool {
+		p.problem(field, "must be true or false")
+		return false
+	}
+	return f.bool()
 }
 
 // onExpiry reads what is to be recorded when a reservation expires, and returns the event's id.

@@ -16,6 +16,7 @@ const (
 	extendAs
 	extendParts
 	extendRemove
+	extendBegun
 )
 
 // extend reads the body of an extend.
@@ -26,7 +27,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	}
 	req := &enforcer.ExtendRequest{}
 	var seen fieldSet
-	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts, "remove": extendRemove}
+	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts, "remove": extendRemove, "begun": extendBegun}
 	v.fields(func(name []byte, f value) {
 		bit := fields[string(name)]
 		if bit == 0 {
@@ -53,6 +54,8 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 			req.As, p.inner = &as, place{}
 		case extendParts:
 			req.Parts = p.callParts("parts", f, true)
+		case extendBegun:
+			req.Begun = p.flag("begun", f)
 		case extendStep:
 			n, whole := f.integer(&p.number)
 			if !whole || n < 1 || n > maxStep {
@@ -70,7 +73,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	case seen&extendRemove != 0 && len(req.Remove) == 0:
 		p.problem("remove", "must name at least one amount")
 	case seen&extendRemove != 0 && req.Grows():
-		p.problem("remove", "does not go with add, as or parts; send two requests")
+		p.problem("remove", "does not go with add, as, parts or begun; send two requests")
 	case seen&extendRemove != 0 && seen&extendStep == 0:
 		p.problem("step", "is required with remove, so that a repeated request removes nothing more")
 	case seen&extendStep != 0 && seen&extendRemove == 0 && !req.Grows():

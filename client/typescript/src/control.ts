@@ -535,6 +535,7 @@ export type Denial = {
   "reserved": Integer;
   "resets_at": string | null;
   "scope": Array<string> | null;
+  "standing"?: Integer;
   "subject"?: string;
   "type": string;
   "unallocated"?: boolean;
@@ -1859,6 +1860,7 @@ export type RefusedBudget = {
   "reserved": Integer;
   "resets_at": string | null;
   "scope": Array<string> | null;
+  "standing"?: Integer;
   "subject"?: string;
   "type": string;
   "unallocated"?: boolean;

@@ -1,0 +1,24 @@
+package enforcer
+
+import "github.com/bursar-dev/bursar/fsm"
+
+// A standing reservation is kept in case a call begins, as for the next response of a voice session. It may be renewed for hours.
+//
+// The hazard: whoever is refused because of reservations cannot tell whether to wait. A running call soon leaves most of its
+// amount, and a standing one never does. So the refusal of a standing check says how much of the budget stands. It counts rows
+// alone, as its proof does (rule N2), so it asks no other node. A standing reservation holds like any other.
+
+// keepsStanding reports whether every program that may read a caller knows the flag.
+func (e *Enforcer) keepsStanding() bool { return e.m.Version() >= fsm.Version7 }
+
+// standingOn returns what standing reservations hold of a budget.
+func (e *Enforcer) standingOn(b fsm.BudgetKey) (sum int64) {
+	e.m.View(func(v *fsm.View) {
+		for row, amount := range v.ReservationsOn(b) {
+			if len(row.Caller) > callerTierAt && row.Caller[callerTierAt]&callerStanding != 0 {
+				sum += amount
+			}
+		}
+	})
+	return sum
+}
