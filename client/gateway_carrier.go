@@ -22,6 +22,10 @@ func (t *Transport) Unreserved(r *provider.Request, who CheckRequest, to Route) 
 // freed something, the budget is asked again. It must be set before the call is sent. It is for the gateway alone.
 func (g *Governed) BeforeCut(makeWay func() bool) { g.makeWay = makeWay }
 
+// CountsOnCache reports whether a budget had no room for the call at the uncached price. It must not be called once the call has
+// been sent. It is for the gateway alone.
+func (g *Governed) CountsOnCache() bool { return g.meter.Reserved.OnCache() }
+
 // ReleaseNow is Release, and waits until the budgets have the reservation back. It is for the gateway alone.
 func (g *Governed) ReleaseNow() {
 	if g.drop() {

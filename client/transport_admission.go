@@ -183,14 +183,15 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 		return g.grantStrictly(ctx, event)
 	}
 	var refusal *CheckResponse
-	onCache, reserving := false, g.reserving(ctx, func() Event { return g.held(event) })
+	var onCache, inDoubt bool
+	reserving := g.reserving(ctx, func() Event { return g.held(event) })
 	g.parts = g.wanted().parts
 	if reservation, decided, err := g.reserveAhead(reserving, event); decided {
 		return reservation, err
 	}
 	for i, o := range g.meter.Offers() {
-		if i == 1 && o.CountsOnCache {
-			onCache = g.cacheMayHelp(refusal) && g.countOnCache(ctx, refusal.DeniedBy)
+		if i == 1 && o.CountsOnCache && g.cacheMayHelp(refusal) {
+			onCache, inDoubt = g.awaitCacheBet(ctx, refusal.DeniedBy)
 		}
 		if o.CountsOnCache != onCache {
 			continue
@@ -211,13 +212,16 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 			return g.firstGranted(ctx, event)
 		}
 	}
+	if inDoubt && lacksMoney(err) {
+		err = cacheInDoubtError{err}
+	}
 	return reservation, err
 }
 
 // checkToReserve returns the check that asks for what the meter has as reserved.
 func (g *Governed) checkToReserve(event string) CheckRequest {
 	c := g.check(g.reserved())
-	if !g.request.Tentative {
+	if c.Standing = g.request.Tentative; !c.Standing {
 		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
 	}
 

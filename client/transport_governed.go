@@ -49,7 +49,8 @@ type Governed struct {
 	at       time.Time // of its event
 
 	reservation *Reservation
-	counted     bool // rate limits have counted it for a reservation ahead, which it has given back
+	counted     bool        // rate limits have counted it for a reservation ahead, which it has given back
+	standing    atomic.Bool // it is tentative, and its provider has not begun it
 
 	turn  chan struct{} // a lock that may be held while the cluster is asked
 	meter meter.Call
@@ -86,6 +87,7 @@ type Governed struct {
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
 	g := &Governed{t: t, request: r, said: r.Model, asked: who, began: time.Now(), turn: make(chan struct{}, 1)}
 	g.at = g.began
+	g.standing.Store(r.Tentative)
 	g.take(to)
 	return g
 }
@@ -162,6 +164,12 @@ func (g *Governed) end() bool {
 		g.renew.Stop()
 	}
 	return true
+}
+
+func (g *Governed) hasEnded() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.ended
 }
 
 // Release gives the hold back, of a call that cost nothing. It does nothing once the call has ended.

@@ -93,13 +93,9 @@ func (t *Transport) reserveAfterEnded(ctx context.Context, c CheckRequest) (*Res
 	}
 }
 
-// onlyHeld reports whether a budget would have room for a call if other calls held nothing. They hold
+// onlyHeld reports whether a budget would have room for a call if running calls held nothing. They hold
 // more than they will use, so the refusal would be false a moment later.
 func onlyHeld(d *CheckResponse) bool {
 	by := d.DeniedBy
-	return d.Code == CodeBudgetExhausted && by != nil && by.Used+by.Requested <= by.Limit
+	return d.Code == CodeBudgetExhausted && by != nil && by.Used+by.Standing+by.Requested <= by.Limit
 }
-
-// waitsAfter reports whether the call waits for other calls after a refusal. A tentative one never does: its own session's
-// reservations may be in the way, and those do not end. Its caller knows what is worth waiting for.
-func (g *Governed) waitsAfter(d *CheckResponse) bool { return onlyHeld(d) && !g.request.Tentative }

@@ -171,6 +171,7 @@ func (g *Governed) makeRoom(a *provider.Answer) error {
 			g.meter.Refused(answer.Growth)
 			g.grown = time.Time{}
 		case need.Urgent && errors.Is(answer.err, ErrDenied) && g.makeWay != nil && g.makeWay():
+		case need.Urgent && g.goOnWithCache(a, answer.err):
 		case need.Urgent:
 			return answer.err
 		default:

@@ -73,6 +73,9 @@ func (g *Governed) retrySpare(c CheckRequest, extend func() error, err error) er
 		if !outOfReach(err) || lacksLease(err) || time.Since(until) > spareWait/4 { // the last: a node has hung
 			break
 		}
+		if g.hasEnded() { // its settlement has overtaken a growth. A spare would keep the amount from other calls
+			break
+		}
 		err = g.reserveSpare(c)
 	}
 	return err

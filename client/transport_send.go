@@ -51,6 +51,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	out.Header.Del("Accept-Encoding") // the transport chooses, and undoes it
 	g.hangUp, g.again = hangUp, askAgainFor(g.request, base, out, memory)
 	if billed {
+		g.begin()
 		g.start()
 	}
 	g.heedInterrupt(ctx, hangUp)

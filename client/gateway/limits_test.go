@@ -349,6 +349,7 @@ func TestHoldIsForTheProviderThatIsTried(t *testing.T) {
 type agent struct {
 	*scripted
 	miss atomic.Bool
+	long atomic.Bool // its responses have 900 tokens, not 40
 }
 
 const (
@@ -366,7 +367,12 @@ func newAgent(t *testing.T, on network, budget int64) *agent {
 			send(w, fmt.Sprintf(messageFrom, 5, 103_000, 2000))
 		}
 		lasts(q, time.Second)
-		send(w, messageText, fmt.Sprintf(messageTo, 40), messageStop)
+		tokens := 40
+		for ; a.long.Load() && tokens < 900 && q.Context().Err() == nil; tokens++ {
+			send(w, messageText)
+			lasts(q, 10*time.Millisecond)
+		}
+		send(w, messageText, fmt.Sprintf(messageTo, tokens), messageStop)
 	})
 	return a
 }
@@ -390,6 +396,25 @@ func TestCachedConversationUsesItsBudget(t *testing.T) {
 			a.node.lines(t, n)
 			if spent := a.node.spent(); n != turns || spent != int64(n)*agentTurn {
 				t.Errorf("full holds %t: %d turns for $%s of $2.00, want %d", full, n, client.Dollars(spent), turns)
+			}
+		})
+	}
+}
+
+func TestAStreamThatWasReservedUncachedIsNotCutWhileItsCacheHolds(t *testing.T) {
+	for _, miss := range []bool{false, true} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			a := newAgent(t, on, 10*dollar)
+			a.turn(0)
+			a.turn(1)
+			a.node.lines(t, 2)
+			a.node.with(func() { a.node.limit = a.node.used + a.node.worst(a.node.lastCheck) + 200*25_000 })
+			a.long.Store(true)
+			a.miss.Store(miss)
+			a.turn(2)
+			e := a.node.lines(t, 3)[2]
+			if whole := e.Usage["output_tokens"] == 900; whole == miss || a.node.lastCheck.Usage["cached_tokens"] > 0 {
+				t.Errorf("miss %t: %v, after a reservation of %v", miss, e.Usage, a.node.lastCheck.Usage)
 			}
 		})
 	}

@@ -19,17 +19,19 @@ const (
 )
 
 // price is in dollars for a million tokens, times 1,000: nano-dollars a token.
-type price struct{ input, cached, written, output, search, media int64 }
+type price struct{ input, cached, written, output, search, media, audio int64 }
 
 var testPrices = map[string]price{
-	"m":        {input: 1000, cached: 100, written: 1250, output: 5000, search: cent},
-	"opus":     {input: 5000, cached: 500, written: 6250, output: 25_000},
-	"advisor":  {input: 8000, output: 40_000},
-	"artist":   {input: 1000, output: 5000, media: 100_000},
-	"grok-4":   {input: 1, output: perToken},
-	"qwen3":    {input: 1, output: perToken},
-	"deepseek": {input: 1, output: perToken},
-	"pro":      {input: 30_000, output: 180_000},
+	"m":                      {input: 1000, cached: 100, written: 1250, output: 5000, search: cent},
+	"opus":                   {input: 5000, cached: 500, written: 6250, output: 25_000},
+	"advisor":                {input: 8000, output: 40_000},
+	"artist":                 {input: 1000, output: 5000, media: 100_000},
+	"grok-4":                 {input: 1, output: perToken},
+	"qwen3":                  {input: 1, output: perToken},
+	"deepseek":               {input: 1, output: perToken},
+	"gpt-realtime":           {input: 4000, cached: 400, audio: 32_000, output: 16_000, media: 64_000},
+	"gpt-4o-mini-transcribe": {input: 1250, audio: 3000, output: 5000},
+	"pro":                    {input: 30_000, output: 180_000},
 }
 
 // inDollars makes the budget a hard one of so many nano-dollars.
@@ -73,6 +75,9 @@ func (n *node) cost(parts ...client.Part) (sum int64) {
 		p, _ := n.find(part)
 		read, written := u["cached_tokens"], u["cache_creation_tokens"]
 		sum += (u["input_tokens"]-read-written)*p.input + read*p.cached + written*p.written + u["output_tokens"]*p.output + u["search_queries"]*p.search
+		if p.audio > 0 {
+			sum += (u["input_audio_tokens"] - u["cached_audio_tokens"]) * (p.audio - p.input)
+		}
 		if p.media > 0 {
 			sum += (u["output_image_tokens"] + u["output_audio_tokens"]) * (p.media - p.output)
 		}
@@ -107,6 +112,7 @@ func (n *node) grow(id string, by client.ExtendRequest) *client.CheckResponse {
 	}
 	c := n.checks[id]
 	c.Usage = export.TotalUsage(c.Usage, []client.Part{{Usage: by.Add}})
+	c.Standing = c.Standing && !by.Begun
 	if by.As != nil {
 		c.Model, c.Conditions = by.As.Model, by.As.Conditions
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -55,7 +56,8 @@ type node struct {
 	releasesFail   bool                // every release gets 503, as without a leader
 	lastCheck      client.CheckRequest // that reserved
 	releaseTakes   time.Duration
-	older          bool // it refuses the fields of cluster version 2
+	growthTakes    time.Duration // and then finds a reservation expired that has been settled meanwhile
+	older          bool          // it refuses the fields of cluster version 2
 }
 
 func newNode(t *testing.T, on network, limit int64) *node {
@@ -136,7 +138,13 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 	}
 	id := client.NewEventID()
 	n.checks[id], n.lastCheck = c, c
-	return n.take(id, n.worst(c))
+	d := n.take(id, n.worst(c))
+	for other, held := range n.holds {
+		if c.Standing && !d.Allowed && n.checks[other].Standing {
+			d.DeniedBy.Standing += held
+		}
+	}
+	return d
 }
 
 func (n *node) isSpent(c client.CheckRequest) bool {
@@ -147,11 +155,11 @@ func (n *node) isSpent(c client.CheckRequest) bool {
 }
 
 func (n *node) serve(w http.ResponseWriter, r *http.Request) {
-	if strings.HasSuffix(r.URL.Path, "/release") {
-		var takes time.Duration
-		n.with(func() { takes = n.releaseTakes })
-		time.Sleep(takes)
-	}
+	var takes time.Duration
+	n.with(func() {
+		takes = map[string]time.Duration{"release": n.releaseTakes, "extend": n.growthTakes}[path.Base(r.URL.Path)]
+	})
+	time.Sleep(takes)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.away {
@@ -194,8 +202,6 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		var q client.ObjectQuery
 		read.Decode(&q)
 		answer = n.objects(q)
-	case r.URL.Path == "/v1/gateway/chain":
-		answer = client.List[string]{Items: []string{"team-a"}}
 	case r.URL.Path == "/v1/gateway/exposed":
 		var x client.ExposedKey
 		read.Decode(&x)
@@ -248,6 +254,12 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 			break
 		}
 		id = strings.TrimSuffix(id, "/extend")
+		if _, live := n.holds[id]; !live && n.growthTakes > 0 {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusGone)
+			answer = client.Problem{Status: http.StatusGone, Code: client.ErrReservationExpired.Code}
+			break
+		}
 		if n.reasoningLimit > 0 && n.checks[id].Usage["reasoning_tokens"]+grow.Add["reasoning_tokens"] > n.reasoningLimit {
 			answer = client.CheckResponse{Code: client.CodeBudgetExhausted, DeniedBy: &client.Denial{Capability: "reasoning_tokens"}}
 			break

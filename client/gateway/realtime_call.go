@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -25,19 +26,23 @@ type sessionCall struct {
 	session *session
 	id      string
 	want    realtime.Want
-	began   realtime.Mark
+	began   realtime.Began
 	events  *socket.Events
+	whole   atomic.Bool // the provider has completed the response
 }
 
 // observe takes in one of the provider's events.
 func (s *session) observe(e provider.Message, frame []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.state.Tick(time.Now())
 	switch e.Type {
 	case "response.created":
 		s.beginResponse(e, frame)
 	case "response.done":
-		if c := s.ended(e.Text("response", "id"), frame); c != nil {
+		if c := s.running[e.Text("response", "id")]; c != nil {
+			c.whole.Store(e.Text("response", "status") == "completed")
+			s.ended(c.id, frame)
 			s.state.Done(e, c.began)
 		}
 	case "input_audio_buffer.committed":
@@ -87,14 +92,12 @@ func (s *session) beginResponse(e provider.Message, frame []byte) {
 }
 
 // ended gives a call its last event. The caller holds mu.
-func (s *session) ended(id string, frame []byte) *sessionCall {
-	c := s.running[id]
-	if c != nil {
+func (s *session) ended(id string, frame []byte) {
+	if c := s.running[id]; c != nil {
 		c.events.AddLast(frame)
 		delete(s.running, id)
 		s.signal()
 	}
-	return c
 }
 
 // meter has a call metered in the background. r is nil if it takes the reservation in its slot. The caller holds mu.
@@ -193,7 +196,11 @@ func (c *sessionCall) run(r *reserved) (canceled error) {
 		defer context.AfterFunc(r.r.Context(), a.watchdog.clientLeft)()
 		rest.rest(io.Discard)
 	}
-	return errors.Join(canceled, r.governed.Stopped())
+	cut := r.governed.Stopped()
+	if c.whole.Load() && decisionOf(cut).DeniedBy != nil { // the cut came too late to take anything, so the next reservation decides
+		cut = nil
+	}
+	return errors.Join(canceled, cut)
 }
 
 // unreserved returns a call that can only be recorded.

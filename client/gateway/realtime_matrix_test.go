@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/test/socketmock"
 )
 
@@ -27,9 +28,10 @@ func TestVoiceMatrix(t *testing.T) {
 			rigs, args := map[string]*socketRig{}, []string{filepath.Join("testdata", "matrix", "voice.py"), name}
 			for i := range int64(sessions) {
 				mock := &socketmock.Provider{Key: companyKey, Pause: 10 * time.Millisecond}
-				r := newSocketRig(t, ports{}, 500+37*i, Provider{
+				r := newSocketRig(t, ports{}, 0, Provider{
 					ID: "voices", Kind: KindOpenAI, BaseURL: ports{}.serve(t, mock) + "/v1", Credential: companyKey, WebSockets: []string{APIRealtime}, Models: []string{"gpt-*"},
 				})
+				r.node.with(func() { r.node.inDollars(4*cent + i*cent*37/100) })
 				r.mock, rigs[r.url+"/v1"], args = mock, r, append(args, r.url+"/v1")
 			}
 			var log bytes.Buffer
@@ -62,20 +64,18 @@ type voiceOutcome struct {
 	Errors    []string
 }
 
-// judgeVoice wants a session ended by its budget alone, with less left than its next response could have cost.
+// judgeVoice wants a session ended by its budget alone, with less left than one of its responses has cost.
 func (r *socketRig) judgeVoice(seen voiceOutcome) {
-	var billed, last int64
-	for _, b := range r.mock.Bills() {
-		billed, last = billed+tokens(b.Usage), max(last, tokens(b.Usage))
-	}
 	r.node.lines(r.T, len(r.mock.Bills()))
-	// The next response has the last one as input, with a tenth more as its estimate. Its turn has 1.8 s of audio, which
-	// is also transcribed, and it begins with 64 tokens of output. The mock does not bill the tool's 80 tokens.
-	const audio, output, tool = 18, 64, 80
-	next, left := (last+2*audio+tool)*11/10+output, r.node.limit-billed
-	r.Logf("%d responses; %d of %d tokens are left, and the next response reserves about %d", seen.Responses, left, r.node.limit, next)
-	if left < 0 || left > next || r.node.spent() != billed {
-		r.Errorf("the provider bills %d of %d tokens, and the ledger has %d", billed, r.node.limit, r.node.spent())
+	var billed, response int64
+	for _, b := range r.mock.Bills() {
+		cost := r.node.cost(client.Part{Model: b.Model, Usage: b.Usage})
+		billed, response = billed+cost, max(response, cost)
+	}
+	left := r.node.limit - billed
+	r.Logf("%d responses of up to $%s; $%s of $%s are left", seen.Responses, client.Dollars(response), client.Dollars(left), client.Dollars(r.node.limit))
+	if left < 0 || left > response || r.node.spent() != billed {
+		r.Errorf("the provider bills %d of %d, and the ledger has %d", billed, r.node.limit, r.node.spent())
 	}
 	isOther := func(e string) bool { return !strings.Contains(e, "insufficient_quota") && !strings.Contains(e, "1008") }
 	if seen.Responses == 0 || len(seen.Errors) == 0 || !strings.Contains(seen.Errors[0], "insufficient_quota") || slices.ContainsFunc(seen.Errors, isOther) {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -108,15 +109,19 @@ func (s *session) admit(in *realtime.Input) error {
 // makeWay gives the next response's reservation up for a running one, which would otherwise be cut while money is left. The
 // client's input then waits until a call has ended.
 func (s *session) makeWay() bool {
+	s.standing.turn <- struct{}{} // that reservation may be growing, or being made
+	defer func() { <-s.standing.turn }()
 	s.mu.Lock()
-	r := s.standing.response.take()
-	s.madeWay = s.madeWay || r != nil
+	s.madeWay = true
 	s.mu.Unlock()
+	r := s.standing.response.take()
 	if r != nil {
 		r.governed.ReleaseNow()
 	}
 	return r != nil
 }
+
+var errMadeWay = errors.New("a running response needs the rest of the budget")
 
 // reserve has the slots cover the session after a message, and then takes that in. in may be nil.
 func (s *session) reserve(in *realtime.Input) error {
@@ -125,12 +130,13 @@ func (s *session) reserve(in *realtime.Input) error {
 	defer func() { <-next.turn }()
 	s.mu.Lock()
 	renews := in != nil && time.Since(next.renewed) > replaceAfter
-	if renews {
-		s.state.Minute()
-	}
+	s.state.Tick(time.Now())
 	response, transcription := s.state.Next(in)
-	busy := s.busy
+	busy, madeWay := s.busy, s.madeWay
 	s.mu.Unlock()
+	if madeWay {
+		return errMadeWay
+	}
 	if in != nil && in.Creates && busy >= maxSessionCalls {
 		return badBody("This session has %d responses and transcriptions in progress. Wait for one to end.", maxSessionCalls)
 	}
@@ -202,7 +208,7 @@ func (s *session) cover(r *reserved, want realtime.Want) (*reserved, error) {
 
 // grow reports whether a reservation has grown to cover want.
 func (s *session) grow(r *reserved, want realtime.Want) bool {
-	for _, size := range want.Growths() {
+	for _, size := range want.Growths(r.governed.CountsOnCache()) {
 		if err := s.change(r, size); decisionOf(err).DeniedBy == nil {
 			return err == nil
 		}

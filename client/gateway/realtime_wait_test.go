@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/socket"
 )
 
@@ -41,34 +42,35 @@ func TestASessionSpendsToItsLimitWithoutWaitingForItself(t *testing.T) {
 			}
 			// The next turn has 3 s of audio, is transcribed, and begins with 64 tokens of output. Estimates are a tenth higher.
 			next := (conversation+2*30)*12/10 + 64 + 30
-			if left := limit - r.node.spent(); left < 0 || left > next || waited > 2*stillAfter {
+			if left := limit - r.node.spent(); left < 0 || left > next || waited > 2*sessionPoll {
 				t.Errorf("%d of %d tokens are left, the next turn takes %d, and one has waited %v", left, limit, next, waited)
 			}
 		})
 	}
 }
 
+func (n *node) standsFor(amount int64) {
+	n.with(func() { n.holds["idle"], n.checks["idle"] = amount, client.CheckRequest{Standing: true} })
+}
+
 func TestASessionWaitsOnlyForReservationsThatEnd(t *testing.T) {
 	const limit, others = 2000, 1700
 	for name, c := range map[string]struct {
-		occupy      func(r *socketRig)
-		goesOn      bool
-		least, most time.Duration
+		occupy func(r *socketRig)
+		goesOn bool
+		least  time.Duration
 	}{
 		"an idle session at another gateway": {
-			occupy: func(r *socketRig) { r.node.with(func() { r.node.holds["idle"] = others }) }, most: 2 * stillAfter,
+			occupy: func(r *socketRig) { r.node.standsFor(others) },
 		},
-		"a stream at another gateway": {
+		"a call at another gateway": {
 			occupy: func(r *socketRig) {
-				r.node.with(func() { r.node.holds["stream"] = others })
-				go func() {
-					for range 10 {
-						time.Sleep(stillAfter / 2)
-						r.node.with(func() { r.node.holds["stream"]++ })
-					}
-					r.node.with(func() { delete(r.node.holds, "stream") })
-				}()
-			}, goesOn: true, least: 4 * stillAfter, most: 6 * stillAfter,
+				r.node.with(func() { r.node.holds["call"] = others })
+				time.AfterFunc(5*time.Second, func() { r.node.with(func() { delete(r.node.holds, "call") }) })
+			}, goesOn: true, least: 5 * time.Second,
+		},
+		"a call that outlasts the session's patience": {
+			occupy: func(r *socketRig) { r.node.with(func() { r.node.holds["call"] = others }) }, least: maxSessionWait,
 		},
 		"a call at this gateway, whose reservation does not change": {
 			occupy: func(r *socketRig) {
@@ -76,7 +78,7 @@ func TestASessionWaitsOnlyForReservationsThatEnd(t *testing.T) {
 				r.dial("/v1/responses").turn(fmt.Sprintf(`"model":"m","max_output_tokens":%d,"input":"[[out=500]]"`, others-100))
 				time.Sleep(100 * time.Millisecond)
 				r.node.with(func() { r.node.full = false })
-			}, goesOn: true, least: 4 * stillAfter, most: 6 * stillAfter,
+			}, goesOn: true, least: 4900 * time.Millisecond,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -86,13 +88,13 @@ func TestASessionWaitsOnlyForReservationsThatEnd(t *testing.T) {
 				c.occupy(r)
 				began := time.Now()
 				p.say(60)
-				soon, cancel := context.WithTimeout(t.Context(), stillAfter/2)
+				soon, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 				defer cancel()
-				if err := p.conn.Ping(soon); err != nil {
+				if err := p.conn.Ping(soon); err != nil && c.least > 0 {
 					t.Errorf("a ping behind the audio that is held: %v", err)
 				}
 				e := p.next("response.created")
-				if waited := time.Since(began); (e.Type != "error") != c.goesOn || waited < c.least || waited > c.most {
+				if waited := time.Since(began); (e.Type != "error") != c.goesOn || waited < c.least || waited > c.least+2*sessionPoll {
 					t.Errorf("after %v: %+v", waited, e)
 				}
 			})
@@ -104,7 +106,7 @@ func TestASessionThatSendsWithoutEndWhileItIsHeldIsClosed(t *testing.T) {
 	withSockets(t, 1000, func(t *testing.T, r *socketRig) {
 		p := r.dial(voicePath)
 		p.expect("session.created")
-		r.node.with(func() { r.node.holds["idle"] = 700 })
+		r.node.with(func() { r.node.holds["call"] = 700 })
 		p.sound(600, 1)
 		p.expectError(503, "too much")
 		p.expect("closed")
@@ -128,4 +130,21 @@ func TestAResponseGetsTheRestOfItsBudgetInSmallSteps(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAResponseThatEndsBeforeItsCutEndsNoSession(t *testing.T) {
+	withSockets(t, 1000, func(t *testing.T, r *socketRig) {
+		p := r.dial(voicePath)
+		p.update(`"instructions":"[[out=250]]","audio":{"input":{"turn_detection":null}}`)
+		p.expect("session.updated")
+		r.node.with(func() { r.node.holds["call"], r.node.growthTakes = 700, time.Second })
+		p.send(`{"type":"response.create"}`)
+		if e := p.expect("response.done"); e.Response.Status != "completed" {
+			t.Fatalf("%+v", e)
+		}
+		time.Sleep(5 * time.Second)
+		r.node.with(func() { delete(r.node.holds, "call"); r.node.growthTakes = 0 })
+		p.send(`{"type":"response.create"}`)
+		p.expect("response.done")
+	})
 }

@@ -306,6 +306,29 @@ func TestAStreamWhoseNodeHasCrashedIsReservedAnewAndChargedThere(t *testing.T) {
 	})
 }
 
+func TestAGrowthThatItsSettlementOvertakesReservesNothingAnew(t *testing.T) {
+	overtaken := 0
+	for tokens := 200; tokens < 260; tokens += 10 {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, writesAhead(int64(tokens), new(atomic.Int64)))
+			r.node.with(func() { r.node.growthTakes = time.Second })
+			r.post(chatPath, streamCall)
+			r.node.lines(t, 1)
+			var before int
+			r.node.with(func() { before = r.node.extensions })
+			time.Sleep(time.Minute)
+			r.node.with(func() {
+				if overtaken += r.node.extensions - before; len(r.node.checks) != 1 {
+					t.Errorf("a stream of %d tokens has had %d reservations", tokens, len(r.node.checks))
+				}
+			})
+		})
+	}
+	if overtaken == 0 {
+		t.Error("no growth was overtaken")
+	}
+}
+
 func TestReasoningThatALimitEndsIsChargedAtTheModelsPace(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		var took atomic.Int64

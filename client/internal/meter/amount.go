@@ -20,6 +20,7 @@ type Amount struct {
 	input     int64
 	cached    int64         // of input, reserved at the cached price
 	sound     int64         // of input, reserved at the price of audio
+	heard     int64         // of cached, reserved at the price of cached audio
 	writesFor time.Duration // the rest of input is reserved as written to a cache that lasts so long; 0: as plain input
 	output    int64         // tokens so far
 	images    int64         // of output, reserved at the price of images
@@ -73,9 +74,19 @@ func (m *Amount) union(o Amount) Amount {
 	u.cached = max(m.cached, o.input-fresh)
 	u.input, u.output, u.writesFor = fresh+u.cached, max(m.output, o.output), max(m.writesFor, o.writesFor)
 	u.reasons, u.sound, u.queries = m.reasons || o.reasons, max(m.sound, o.sound), max(m.queries, o.queries)
+	u.heard = min(u.cached, max(m.heard, o.heard))
 	if u.images = max(m.images, o.images); o.fees != nil {
 		u.fees = o.fees
 	}
+	return u
+}
+
+// withCached returns m with the same input, of which a prefix is reserved at the cached price.
+func (m *Amount) withCached(p Prefix) Amount {
+	u := *m
+	u.cached = min(p.Cached, m.input)
+	u.heard = min(p.Audio, u.cached, m.sound)
+	u.sound -= u.heard
 	return u
 }
 
@@ -101,7 +112,7 @@ func (m *Amount) Usage() Usage {
 }
 
 func (m *Amount) tokens() provider.Usage {
-	u := provider.Usage{Input: m.input, Cached: m.cached, InputAudio: m.sound, Output: m.output, OutputImage: m.images, InputImages: m.embedded, Queries: m.queries}
+	u := provider.Usage{Input: m.input, Cached: m.cached, InputAudio: m.sound + m.heard, CachedAudio: m.heard, Output: m.output, OutputImage: m.images, InputImages: m.embedded, Queries: m.queries}
 	if m.video {
 		u.OutputImage, u.OutputVideo = 0, m.images
 	}

@@ -84,6 +84,7 @@ func (m Measures) Reported(a *provider.Answer) bool {
 type Prefix struct {
 	Tokens    int64 // as the provider counts them
 	Cached    int64 // of those
+	Audio     int64 // of Cached
 	Estimated int64 // as Request.Input and Request.Past count them
 }
 

@@ -43,6 +43,9 @@ func (c *Call) Wanted() Amount {
 // refused more input for lack of its usual output.
 func (c *Call) WantedInput() Amount {
 	m := c.Wanted()
+	if c.Reserved.OnCache() && c.Known.Cached > 0 {
+		m = c.onCache(m)
+	}
 	if !c.Full() {
 		m.output = min(m.output, max(c.Reserved.output, minGrowth))
 	}
@@ -110,8 +113,7 @@ func (c *Call) Offers() []Offer {
 	}
 	least := c.leastOutput(wanted.Amount)
 	if c.Known.Cached > 0 {
-		cached := Offer{wanted.Amount, true}
-		cached.input, cached.cached = c.Known.inputOf(c.Request, c.Guess.inputRatio)
+		cached := Offer{c.onCache(wanted.Amount), true}
 		if offers = append(offers, cached); least < cached.output {
 			cached.output = least
 			offers = append(offers, cached)
@@ -122,6 +124,16 @@ func (c *Call) Offers() []Offer {
 		offers = append(offers, wanted)
 	}
 	return offers
+}
+
+// onCache returns m with the known prefix at the cached price. Only what follows that is an estimate.
+func (c *Call) onCache(m Amount) Amount {
+	r, known, ratio := c.Request, c.Known, c.Guess.inputRatio
+	m.input, m.cached = known.inputOf(r, ratio)
+	if m.heard = known.Audio; m.heard > 0 {
+		m.sound = min(m.input-m.cached, int64(float64(max(0, r.InputAudioTokens()-m.heard))*ratio))
+	}
+	return m
 }
 
 // aheadTokens lets a stream as long as any before it end without coming near the end of its reservation.
@@ -173,6 +185,8 @@ func (c *Call) leastOutput(wanted Amount) int64 {
 		return wanted.output
 	case !r.Stream:
 		least = firstWhole
+	case r.Tentative: // a refusal ends a whole session, so its last response needs only the room to be stopped in
+		return max(least, min(c.Guess.half, noticeTokens(c.Guess.rate)))
 	}
 	return max(max(least, c.Guess.half)*r.Choices+c.predicted(), wanted.images+minGrowth)
 }

@@ -79,6 +79,7 @@ const (
 	Images         // a stream has more than it began with; nothing announces one
 	Reasoning      // output that is reserved as text has turned out to be reasoning
 	Output         // the response nears the end of what is reserved
+	Cache          // a budget has refused one of the others, while the known prefix is reserved at the full price
 )
 
 // Growth is an addition to a reservation.
@@ -92,6 +93,7 @@ type Growth struct {
 
 	tokens int64          // of output
 	input  provider.Usage // as reported
+	cached Prefix
 }
 
 // Needs returns the next growth for the latest Observe. pending: one of Output is still being asked for.
@@ -142,10 +144,24 @@ func (c *Call) reasoningGrowth() Growth {
 	return Growth{Kind: Reasoning, Add: Usage{"reasoning_tokens": tokens}, Urgent: true, Optional: least < tokens && mayBeCut, tokens: tokens}
 }
 
+// CacheGrowth returns what has the reservation count the known prefix at the cached price, unless it does so already, or the
+// provider has reported a miss. A reservation cannot take back what it has named as written to a cache.
+func (c *Call) CacheGrowth(a *provider.Answer) Growth {
+	m, missed := &c.Reserved, a.Usage.Input > 0 && !c.Known.Hit(a.Usage)
+	grown := m.withCached(c.Known)
+	if missed || m.OnCache() || !grown.OnCache() || m.writesFor > 0 {
+		return Growth{}
+	}
+	return Growth{Kind: Cache, Add: Beyond(grown.Usage(), m.Usage()), Urgent: true, cached: c.Known}
+}
+
 // Granted adds a growth to the reservation. remaining is what the budgets have left, if the node has said so.
 func (c *Call) Granted(g Growth, remaining Usage) {
-	if g.Kind == Output {
+	switch g.Kind {
+	case Output:
 		c.steps.granted(g.tokens, remaining)
+	case Cache: // the refusals so far were at another price
+		c.steps = growthStepsFrom(remaining)
 	}
 	c.Reserved = c.Reserved.With(g)
 }
@@ -162,6 +178,8 @@ func (m *Amount) With(g Growth) Amount {
 		u.output, u.reasons = g.tokens, true
 	case Output:
 		u.output += g.tokens
+	case Cache:
+		u = m.withCached(g.cached)
 	}
 	return u
 }

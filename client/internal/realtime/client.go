@@ -32,7 +32,8 @@ type Input struct {
 	adds        Mark  // without that audio
 	settings    object
 	transcriber string
-	ownInput    bool
+	hasInput    bool // it is a response.create whose input takes the place of the conversation
+	ownInput    bool // and whose output joins that
 }
 
 // Names are those of a session's model.
@@ -85,7 +86,8 @@ func (in *Input) readWhole(model Names, id string) error {
 		}
 	}
 	if in.Creates {
-		in.ownInput = part["input"] != nil && part["conversation"] != "none"
+		in.hasInput = part["input"] != nil
+		in.ownInput = in.hasInput && part["conversation"] != "none"
 		in.count("", part["input"])
 	}
 	encoded, _ := json.Marshal(part)  // it was read from JSON
@@ -165,6 +167,8 @@ func (s *Session) Apply(in *Input) {
 		s.consumed, s.speaking = s.appended, false
 	case "conversation.item.create":
 		s.added.text, s.added.millis = s.added.text+in.adds.text, s.added.millis+s.millis(in.audio)
+	case "conversation.item.delete":
+		s.cache.forget()
 	case "session.update":
 		if s.settings, s.update = s.settings.with(in.settings), in.EventID; in.transcriber != "" {
 			s.asked = in.transcriber

@@ -3,6 +3,7 @@ package realtime
 import (
 	"cmp"
 	"encoding/json"
+	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -13,6 +14,8 @@ const (
 	// stepMillis is how far a reservation is ahead of the audio, so that it need not grow with each piece.
 	stepMillis      = 10_000
 	smallStepMillis = 1_000
+	// silentAfter is how long the provider may take to report that it has heard speech.
+	silentAfter = 3 * time.Second
 )
 
 // Session is what is known of a session. It is a value: a copy can try a message out.
@@ -26,12 +29,15 @@ type Session struct {
 	// The conversation is what the provider has last reported, and what has been added since that response began.
 	reported, added, addedAtReport Mark
 	ownInput                       bool // a response has had other input than the conversation, so a report may be too low
+	cache                          cache
+
+	now, markedAt time.Time // of the latest Tick, and of the one that has set marked
 
 	// Bytes of all audio that the client has appended.
 	appended      int64
 	consumed      int64 // up to here, it has been committed or dropped
 	silent        int64 // up to here, the provider has heard no speech
-	lastMinute    int64 // appended, at the latest Minute
+	marked        int64 // appended, at markedAt
 	untranscribed int64 // committed, and no transcription has begun
 	speaking      bool
 }
@@ -40,6 +46,14 @@ type Session struct {
 type Mark struct {
 	text   int64 // tokens
 	millis int64 // of the user's audio, or what the model's audio costs as much as
+}
+
+// Began is a session as it was when a response began.
+type Began struct {
+	added     Mark
+	prompt    string
+	expected  prefix // in the provider's cache
+	deletions int
 }
 
 // New returns a session that has not begun.
@@ -54,6 +68,7 @@ type Want struct {
 	text        int64
 	millis      int64
 	speechBytes int64
+	cached      prefix // that its reservation may count on
 }
 
 // None reports whether nothing needs to be reserved.
@@ -66,17 +81,20 @@ func (w Want) Alike(o Want) bool {
 
 // Covers reports whether a reservation for w is enough for o.
 func (w Want) Covers(o Want) bool {
-	return w.Alike(o) && w.prompt == o.prompt && w.text >= o.text && w.millis >= o.millis
+	return w.Alike(o) && w.prompt == o.prompt && w.text >= o.text && w.millis >= o.millis && w.cached.text <= o.cached.text && w.cached.audio <= o.cached.audio
 }
 
 // Growths returns what a reservation may grow to for w, in the order in which it asks: with room for more audio, with little
-// room for the end of a budget, and w itself.
-func (w Want) Growths() []Want {
+// room for the end of a budget, and w itself. At the very end, room for audio would be missing for the response.
+func (w Want) Growths(atEnd bool) []Want {
 	if w.millis == 0 {
 		return []Want{w}
 	}
 	ahead, near := w, w
 	ahead.millis, near.millis = w.millis+stepMillis, w.millis+smallStepMillis
+	if atEnd {
+		return []Want{near, w}
+	}
 	return []Want{ahead, near, w}
 }
 
@@ -87,7 +105,9 @@ func (w Want) Request(model string) (*provider.Request, error) {
 	}
 	name, _ := json.Marshal(model) // a string does not fail
 	body := `{"model":` + string(name) + w.terms + w.prompt + `}`
-	return provider.ReadRealtime([]byte(body), provider.Session{Text: w.text, Audio: (w.millis + millisAToken - 1) / millisAToken, SpeechBytes: w.speechBytes})
+	return provider.ReadRealtime([]byte(body), provider.Session{
+		Text: w.text, Audio: (w.millis + millisAToken - 1) / millisAToken, CachedText: w.cached.text, CachedAudio: w.cached.audio, SpeechBytes: w.speechBytes,
+	})
 }
 
 // Next returns what must be reserved for the next response and the next transcription, after a client's message.
@@ -98,23 +118,28 @@ func (s Session) Next(m *Input) (response, transcription Want) {
 		with = s.settings.with(m.settings)
 	}
 	waiting := s.millis(s.appended - max(s.consumed, s.silent))
-	response = s.response(with)
-	if response.millis += waiting; m != nil && m.Creates {
-		response.text, response.millis = response.text+m.adds.text, response.millis+s.millis(m.audio)
-	}
+	response = s.response(with, m)
+	response.millis += waiting
 	if model := cmp.Or(s.asked, s.transcriber); model != "" {
 		transcription = Want{Model: model, millis: max(1, s.millis(s.untranscribed)+waiting)}
 	}
 	return response, transcription
 }
 
-func (s *Session) response(with settings) Want {
+// response returns a response to the conversation as it is. m may be its response.create.
+func (s *Session) response(with settings, m *Input) Want {
 	w := Want{
 		terms: with.hosted, prompt: with.prompt,
 		text: s.reported.text + s.added.text - s.addedAtReport.text, millis: s.reported.millis + s.added.millis - s.addedAtReport.millis,
 	}
 	if with.speaks {
 		w.speechBytes = with.outputBytes
+	}
+	if m != nil && m.Creates {
+		w.text, w.millis = w.text+m.adds.text, w.millis+s.millis(m.audio)
+	}
+	if ofConversation := !s.ownInput && (m == nil || !m.hasInput); ofConversation && !s.cache.misses {
+		w.cached = s.cache.holds(with.prompt+with.hosted, s.now)
 	}
 	return w
 }
@@ -132,12 +157,16 @@ func (s *Session) commit(until int64) {
 	s.untranscribed, s.consumed, s.speaking = s.untranscribed+until-s.consumed, until, false
 }
 
-// Minute is called about once a minute. Audio in which the provider has found no speech for so long will not be billed.
-func (s *Session) Minute() {
-	if s.settings.detectsTurns && !s.speaking {
-		s.silent = s.lastMinute
+// Tick tells the session the time, before each other call. Audio in which the provider has found no speech for a while will not
+// be billed, and a microphone sends it all the time.
+func (s *Session) Tick(now time.Time) {
+	if s.now = now; now.Sub(s.markedAt) < silentAfter {
+		return
 	}
-	s.lastMinute = s.appended
+	if s.settings.detectsTurns && !s.speaking {
+		s.silent = s.marked - s.settings.silenceMillis*s.settings.inputBytes/1000
+	}
+	s.marked, s.markedAt = s.appended, now
 }
 
 // RespondsByItself reports whether the provider may begin a response that the client has not asked for.
@@ -155,7 +184,7 @@ func (s *Session) Observe(e provider.Message) {
 		s.settings.readAudio(session)
 		s.confirmed, s.transcriber, s.asked = s.settings, transcriberOf(session), ""
 	case "input_audio_buffer.speech_started":
-		s.consumed, s.speaking = s.offset(e.Number("audio_start_ms")), true
+		s.consumed, s.silent, s.speaking = s.offset(e.Number("audio_start_ms")), 0, true
 	case "input_audio_buffer.timeout_triggered":
 		s.consumed = s.offset(e.Number("audio_start_ms"))
 		fallthrough
@@ -183,9 +212,9 @@ func (s *Session) Committed() (w Want) {
 	return w
 }
 
-// Created takes in response.created. It returns the response, and the mark that Done needs. asked is the client's
+// Created takes in response.created. It returns the response, and what Done needs. asked is the client's
 // response.create, or nil.
-func (s *Session) Created(e provider.Message, asked *Input) (Want, Mark) {
+func (s *Session) Created(e provider.Message, asked *Input) (Want, Began) {
 	with := s.settings
 	if asked != nil {
 		with = with.with(asked.settings)
@@ -194,21 +223,19 @@ func (s *Session) Created(e provider.Message, asked *Input) (Want, Mark) {
 	if json.Unmarshal(e.Value("response"), &response) == nil {
 		with.readOutput(response)
 	}
-	w := s.response(with)
-	if asked != nil {
-		w.text, w.millis = w.text+asked.adds.text, w.millis+s.millis(asked.audio)
-	}
-	return w, s.added
+	prompt := with.prompt + with.hosted
+	return s.response(with, asked), Began{s.added, prompt, s.cache.holds(prompt, s.now), s.cache.deletions}
 }
 
 // Done takes in response.done. A response's input and output are the conversation as it was when that response began.
-func (s *Session) Done(e provider.Message, began Mark) {
+func (s *Session) Done(e provider.Message, began Began) {
 	usage := provider.ReadEvent(e.Value("response", "usage"))
 	input := usage.Number("input_tokens")
 	if input == 0 || e.Value("response", "conversation_id") == nil {
 		return
 	}
-	audio := usage.Number("input_token_details", "audio_tokens") + usage.Number("output_token_details", "audio_tokens")
+	heard := usage.Number("input_token_details", "audio_tokens")
+	audio := heard + usage.Number("output_token_details", "audio_tokens")
 	const most = 1 << 32 // tokens; more is a wrong usage
 	now := Mark{text: max(0, min(input+usage.Number("output_tokens")-audio, most)-s.settings.tokens), millis: min(audio, most) * millisAToken}
 	if s.ownInput { // the report may lack the conversation, so it is added
@@ -216,5 +243,7 @@ func (s *Session) Done(e provider.Message, began Mark) {
 		s.added.millis += min(most, usage.Number("output_token_details", "audio_tokens")) * millisAToken
 		return
 	}
-	s.reported, s.addedAtReport = now, began
+	s.reported, s.addedAtReport = now, began.added
+	billed := prefix{text: max(0, min(input-heard, most)), audio: max(0, min(heard, input, most))}
+	s.cache.keep(began, billed, usage.Number("input_token_details", "cached_tokens"), s.now)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -25,7 +26,7 @@ func appendBytes(n int) string {
 
 func TestTheNextResponseIsTheConversationAndTheAudioSince(t *testing.T) {
 	s := New()
-	var began Mark
+	var began Began
 	for _, step := range []struct {
 		client, provider string
 		audio, text      int64 // tokens of the next response
@@ -117,4 +118,92 @@ func FuzzSession(f *testing.F) {
 			t.Errorf("%+v %+v", response, transcription)
 		}
 	})
+}
+
+type player struct {
+	Session
+	began Began
+	clock time.Time
+}
+
+// play applies a client's message or a provider's event, some time after the last.
+func (p *player) play(t *testing.T, after time.Duration, frame string) {
+	p.clock = p.clock.Add(after)
+	p.Tick(p.clock)
+	switch e := provider.ReadEvent([]byte(frame)); e.Type {
+	case "response.created":
+		_, p.began = p.Created(e, nil)
+	case "response.done":
+		p.Done(e, p.began)
+	case "", "session.updated", "input_audio_buffer.speech_started":
+		p.Observe(e)
+	default:
+		in, err := input(frame)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.Apply(in)
+	}
+}
+
+func TestTheNextResponseCountsOnWhatTheProviderHasCached(t *testing.T) {
+	const created, deletion = `{"type":"response.created","response":{}}`, `{"type":"conversation.item.delete","item_id":"i"}`
+	done := func(text, audio, cached int) string {
+		return fmt.Sprintf(`{"type":"response.done","response":{"conversation_id":"c","usage":{"input_tokens":%d,"output_tokens":9,`+
+			`"input_token_details":{"audio_tokens":%d,"cached_tokens":%d}}}}`, text+audio, audio, cached)
+	}
+	first := []string{created, done(1349, 110, 0)}
+	for name, c := range map[string]struct {
+		then  []string
+		pause time.Duration
+		asks  string
+		want  prefix
+	}{
+		"whole blocks":                  {want: prefix{1344, 64}},
+		"after a hit":                   {then: []string{created, done(1500, 400, 1408)}, want: prefix{1472, 384}},
+		"a provider without blocks":     {then: []string{created, done(1500, 400, 1459)}, want: prefix{1500, 400}},
+		"after a miss":                  {then: []string{created, done(1500, 400, 64)}},
+		"after a hit again":             {then: []string{created, done(1500, 400, 0), created, done(1600, 640, 1856)}, want: prefix{1600, 640}},
+		"after a pause":                 {pause: cacheLifetime},
+		"after a deletion":              {then: []string{deletion}},
+		"a deletion under the response": {then: []string{created, deletion, done(1500, 400, 1408)}},
+		"a response after a deletion":   {then: []string{deletion, created, done(1500, 400, 0)}, want: prefix{1472, 384}},
+		"other instructions":            {asks: `{"type":"session.update","session":{"instructions":"Be brief."}}`},
+		"a response's own tools":        {asks: `{"type":"response.create","response":{"tools":[{"name":"f"}]}}`},
+		"a response's own input":        {asks: `{"type":"response.create","response":{"conversation":"none","input":[]}}`},
+		"a plain response.create":       {asks: `{"type":"response.create"}`, want: prefix{1344, 64}},
+	} {
+		p := player{Session: New(), clock: time.Unix(1, 0)}
+		for _, frame := range append(first, c.then...) {
+			p.play(t, time.Second, frame)
+		}
+		before, _ := p.Next(nil)
+		p.play(t, c.pause, `{}`)
+		in, _ := input(c.asks)
+		next, _ := p.Next(in)
+		if next.cached != c.want || before.cached != c.want && before.Covers(next) {
+			t.Errorf("%s: it counts on %v, want %v; the earlier reservation covers it: %t", name, next.cached, c.want, before.Covers(next))
+		}
+	}
+}
+
+func TestSilenceIsReservedOnlyWhileATurnMayHaveIt(t *testing.T) {
+	for detection, most := range map[string]int64{
+		`{"type":"server_vad","prefix_padding_ms":300}`: 2*silentAfter.Milliseconds() + 300,
+		`{"type":"server_vad","idle_timeout_ms":20000}`: 2*silentAfter.Milliseconds() + 20_000,
+		`null`: 60_000,
+	} {
+		p := player{Session: New(), clock: time.Unix(1, 0)}
+		p.play(t, 0, `{"type":"session.updated","session":{"audio":{"input":{"turn_detection":`+detection+`}}}}`)
+		for range 60 {
+			p.play(t, time.Second, appendBytes(pcmBytes))
+		}
+		if next, _ := p.Next(nil); next.millis > most || next.millis < most-silentAfter.Milliseconds() {
+			t.Errorf("with %s, %d ms are reserved, want about %d", detection, next.millis, most)
+		}
+		p.play(t, 0, `{"type":"input_audio_buffer.speech_started","audio_start_ms":10000}`)
+		if next, _ := p.Next(nil); next.millis != 50_000 {
+			t.Errorf("with %s, %d ms are reserved of speech that was reported late", detection, next.millis)
+		}
+	}
 }

@@ -48,6 +48,7 @@ type settings struct {
 	speaks                     bool
 	detectsTurns               bool
 	inputBytes, outputBytes    int64 // in a second
+	silenceMillis              int64 // of audio without speech, that a turn may yet have
 
 	// Made of the above, as members of a JSON object.
 	prompt string
@@ -91,7 +92,13 @@ func (s *settings) readOutput(o object) {
 // readAudio reads what the provider says of its input. A client's word does not count, because the provider may refuse it.
 func (s *settings) readAudio(session object) {
 	s.inputBytes = bytesASecond(session.either("input_audio_format", "audio", "input", "format"), s.inputBytes)
-	s.detectsTurns = string(session.either("turn_detection", "audio", "input", "turn_detection")) != "null"
+	detection := session.either("turn_detection", "audio", "input", "turn_detection")
+	var turns struct {
+		Padding uint32 `json:"prefix_padding_ms"`
+		Idle    uint32 `json:"idle_timeout_ms"`
+	}
+	_ = json.Unmarshal(detection, &turns) // what is missing adds nothing
+	s.detectsTurns, s.silenceMillis = string(detection) != "null", int64(turns.Padding)+int64(turns.Idle)
 }
 
 func bytesASecond(format json.RawMessage, otherwise int64) int64 {

@@ -298,17 +298,25 @@ func newControlRig(r *run) *controlRig {
 	rig.out = &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return r.network.Host("controls").Dial(ctx, "mocks:80")
 	}}
-	nodes := newClient(func(q *http.Request) (*http.Response, error) { return r.nodes[q.URL.Host].Load().RoundTrip(q) }, nodeNames...)
-	dir := must(os.MkdirTemp("", "bursar-controls-"))
-	rig.gateway = must(gateway.New(gateway.Options{Client: nodes, Dir: dir, Transport: rig.out, Logger: r.logger(), Providers: rig.providers}))
+	rig.gateway = rig.newGateway(nodeNames...)
 	r.closers = append(r.closers, func() {
-		rig.gateway.Close(context.Background())
-		nodes.Close()
 		server.Close()
 		rig.out.CloseIdleConnections()
-		os.RemoveAll(dir)
 	})
 	return rig
+}
+
+// newGateway starts a gateway that asks some nodes.
+func (r *controlRig) newGateway(names ...string) *gateway.Gateway {
+	nodes := newClient(func(q *http.Request) (*http.Response, error) { return r.nodes[q.URL.Host].Load().RoundTrip(q) }, names...)
+	dir := must(os.MkdirTemp("", "bursar-controls-"))
+	g := must(gateway.New(gateway.Options{Client: nodes, Dir: dir, Transport: r.out, Logger: r.logger(), Providers: r.providers}))
+	r.closers = append(r.closers, func() {
+		g.Close(context.Background())
+		nodes.Close()
+		os.RemoveAll(dir)
+	})
+	return g
 }
 
 // cell is one control on one transport, in an account of its own.

@@ -23,6 +23,8 @@ type Provider struct {
 	Output int64         // tokens of a response without an order
 	Pause  time.Duration // after each token
 
+	Uncached atomic.Bool // no Realtime response finds its conversation in the cache; it may change at any time
+
 	mu       sync.Mutex
 	bills    []*Bill
 	stored   map[string]*response

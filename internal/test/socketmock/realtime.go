@@ -19,6 +19,8 @@ const (
 
 	heardBytesAToken  = BytesASecond / 10
 	spokenBytesAToken = BytesASecond / 20
+
+	cacheBlock = 64 // tokens
 )
 
 // session is one of the Realtime API.
@@ -34,6 +36,7 @@ type session struct {
 	text, audio  int64 // tokens of the conversation
 	cachedText   int64
 	cachedAudio  int64
+	cachedWith   string // the instructions that begin what is cached
 	order        string // the latest text of the conversation
 	appended     int64  // bytes
 	buffered     int64
@@ -204,13 +207,18 @@ func (s *session) respond(with settings) {
 	if with.Instructions != nil {
 		instructions = *with.Instructions
 	}
+	if instructions != s.cachedWith || s.Uncached.Load() {
+		s.cachedText, s.cachedAudio = 0, 0
+	}
+	text := tokens(instructions) + s.text
 	b := s.bill("resp_", s.model, map[string]int64{
-		"input_tokens": tokens(instructions) + s.text + s.audio, "input_audio_tokens": s.audio,
+		"input_tokens": text + s.audio, "input_audio_tokens": s.audio,
 		"cached_tokens": s.cachedText + s.cachedAudio, "cached_audio_tokens": s.cachedAudio,
 	})
 	response := object{"id": b.ID, "object": "realtime.response", "status": "in_progress", "output_modalities": modalities(speaks), "conversation_id": nil}
 	if with.Conversation != "none" {
-		s.current, s.cachedText, s.cachedAudio, response["conversation_id"] = b.ID, s.text, s.audio, "conv_1"
+		s.current, response["conversation_id"] = b.ID, "conv_1"
+		s.cachedWith, s.cachedText, s.cachedAudio = instructions, text-text%cacheBlock, s.audio-s.audio%cacheBlock
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
 	s.cancels.Store(b.ID, cancel)

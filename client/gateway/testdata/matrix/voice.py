@@ -9,7 +9,7 @@ import asyncio
 import json
 import sys
 
-INSTRUCTIONS, KEY = "Only talk about our shop. [[out=40]]", "acme"
+INSTRUCTIONS, KEY = "Only talk about our shop. [[out=100]]", "acme"
 RATE, PIECE = 24_000, 2_400  # samples in a second, and in a piece of 100 ms
 SPEECH, SILENCE = b"\x11\x11" * PIECE, b"\0\0" * PIECE
 TURN = [SPEECH] * 15 + [SILENCE] * 3

@@ -1,0 +1,45 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// A tentative call has a standing reservation until its provider begins it. Such a call never waits here, because a voice
+// would freeze: it takes a smaller offer at once. If none is granted, its session decides whether to ask again.
+
+// begunWait is how long the metering of a call waits for the cluster to know that it has begun.
+const begunWait = 200 * time.Millisecond
+
+// waitsAfter reports whether the call waits for other calls after a refusal.
+func (g *Governed) waitsAfter(d *CheckResponse) bool { return onlyHeld(d) && !g.request.Tentative }
+
+// cacheInDoubtError is the refusal of a tentative call that could not be tried at the cached price, because a running call counts
+// on a cache at the same budget.
+type cacheInDoubtError struct{ error }
+
+func (e cacheInDoubtError) Unwrap() error { return e.error }
+
+// MayPassSoon reports whether a call was refused only because of calls that are running. It is for the gateway alone.
+func MayPassSoon(refusal error) bool {
+	_, inDoubt := errors.AsType[cacheInDoubtError](refusal)
+	return inDoubt || refusedForHolds(refusal)
+}
+
+// begin has a standing reservation count as that of a running call. If the cluster does not learn it, sessions that lack the
+// amount end without waiting for it.
+func (g *Governed) begin() {
+	if !g.standing.Swap(false) || !g.meter.Budgeted {
+		return
+	}
+	known, r := make(chan struct{}), g.latest()
+	go func() {
+		defer close(known)
+		_ = r.begin(context.Background(), aiHoldTTL) // an older node refuses it, and has no standing reservations
+	}()
+	select {
+	case <-known:
+	case <-time.After(begunWait):
+	}
+}
