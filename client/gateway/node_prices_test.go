@@ -30,6 +30,7 @@ var testPrices = map[string]price{
 	"qwen3":                  {input: 1, output: perToken},
 	"deepseek":               {input: 1, output: perToken},
 	"gpt-realtime":           {input: 4000, cached: 400, audio: 32_000, output: 16_000, media: 64_000},
+	"gpt-live-transcribe":    {input: 1250, audio: 3000, output: 5000},
 	"gpt-4o-mini-transcribe": {input: 1250, audio: 3000, output: 5000},
 	"pro":                    {input: 30_000, output: 180_000},
 }
