@@ -55,20 +55,12 @@ func (tn *tenant) prepaid() iter.Seq[*record] {
 	}
 }
 
-// isAtOrBelow reports whether an entity is top, or in its subtree.
-func (tn *tenant) isAtOrBelow(id, top string) bool {
-	for id != top && id != "" {
-		id = tn.entities[id].Parent
-	}
-	return id == top
-}
-
 // gives reports whether r's spender is one of those that d gives budgets to.
 func (tn *tenant) gives(d *Default, r *record) bool {
 	if r.value != nil {
 		return r.of.ID == d.Under && d.isForSubjectOf(r)
 	}
-	return r.of.Type == d.Type && r.of.ID != d.Under && tn.isAtOrBelow(r.of.ID, d.Under)
+	return r.of.Type == d.Type && r.of.ID != d.Under && tn.within(r.of.ID, d.Under)
 }
 
 func (d *Default) isForSubjectOf(r *record) bool {
@@ -96,7 +88,7 @@ func (tn *tenant) strands(d *Default, b *Assignment, r *record) bool {
 	if r.terms.Default == d.ID && !keeps {
 		return true
 	}
-	sameCalls := gives || d.isForSubjectOf(r) && (tn.isAtOrBelow(r.of.ID, d.Under) || tn.isAtOrBelow(d.Under, r.of.ID))
+	sameCalls := gives || d.isForSubjectOf(r) && (tn.within(r.of.ID, d.Under) || tn.within(d.Under, r.of.ID))
 	return sameCalls && b.Limit == 0
 }
 

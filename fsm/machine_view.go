@@ -60,15 +60,19 @@ func (v *View) Entity(account, id string) *Entity {
 
 // Within reports whether an entity is root or somewhere below it now. Every entity is within "".
 func (v *View) Within(account, id, root string) bool {
+	return v.s.liveAccount(account).within(id, root)
+}
+
+// within is View.Within. tn may be nil.
+func (tn *tenant) within(id, root string) bool {
 	for range MaxDepth {
 		if root == "" || id == root {
 			return true
 		}
-		e := v.Entity(account, id)
-		if e == nil {
+		if tn == nil || tn.entities[id] == nil {
 			return false
 		}
-		id = e.Parent
+		id = tn.entities[id].Parent
 	}
 	return false
 }

@@ -45,13 +45,21 @@ type creditGrantInput struct {
 	Grant   string `path:"grant"`
 }
 
+// sameID refuses a body that has another id than its path.
+func sameID(inBody, inPath string) error {
+	if inBody != "" && inBody != inPath {
+		return api.InvalidField("id", "is %q, but the path has %q; leave it out", api.Shown(inBody), api.Shown(inPath))
+	}
+	return nil
+}
+
 func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*api.Response[client.CreditGrant], error) {
 	if _, err := h.Assignment(in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	g := &in.Body
-	if g.ID != "" && g.ID != in.Grant {
-		return nil, api.InvalidField("id", "is %q, but the path has %q; leave it out", api.Shown(g.ID), api.Shown(in.Grant))
+	if err := sameID(g.ID, in.Grant); err != nil {
+		return nil, err
 	}
 	terms := fsm.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(fsm.DefaultCreditPriority)), Reason: g.Reason}
 	if g.ExpiresAt != nil {

@@ -38,8 +38,8 @@ func (h *Handlers) putCreditDebit(ctx context.Context, in *putCreditDebitInput) 
 		return nil, err
 	}
 	d := &in.Body
-	if d.ID != "" && d.ID != in.Debit {
-		return nil, api.InvalidField("id", "is %q, but the path has %q; leave it out", api.Shown(d.ID), api.Shown(in.Debit))
+	if err := sameID(d.ID, in.Debit); err != nil {
+		return nil, err
 	}
 	terms := fsm.DebitTerms{ID: in.Debit, Amount: d.Amount, Grant: d.Grant, Reason: d.Reason}
 	if err := h.Propose(ctx, fsm.DebitCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
