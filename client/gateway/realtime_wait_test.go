@@ -137,7 +137,7 @@ func TestAResponseThatEndsBeforeItsCutEndsNoSession(t *testing.T) {
 		p := r.dial(voicePath)
 		p.update(`"instructions":"[[out=250]]","audio":{"input":{"turn_detection":null}}`)
 		p.expect("session.updated")
-		r.node.with(func() { r.node.holds["call"], r.node.growthTakes = 700, time.Second })
+		r.node.with(func() { r.node.holds["call"], r.node.growthTakes = r.node.limit-r.node.held(), time.Second })
 		p.send(`{"type":"response.create"}`)
 		if e := p.expect("response.done"); e.Response.Status != "completed" {
 			t.Fatalf("%+v", e)

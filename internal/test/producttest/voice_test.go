@@ -129,7 +129,11 @@ func (c *caller) hangUp() {
 
 const completed, noBudget = "completed", "insufficient_quota"
 
-var speech, silence = audioOf(1, socketmock.BytesASecond), audioOf(0, 6)
+var (
+	speech, silence = audioOf(1, socketmock.BytesASecond), audioOf(0, 6)
+	withoutTurns    = object{"type": "session.update", "session": object{"type": "realtime", "audio": object{"input": object{"turn_detection": nil}}}}
+	respond         = object{"type": "response.create"}
+)
 
 func audioOf(sample byte, size int) object {
 	return object{"type": "input_audio_buffer.append", "audio": base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{sample}, size))}
@@ -173,28 +177,32 @@ func TestAVoiceSessionCountsOnNoCacheThatItHasSeenFail(t *testing.T) {
 }
 
 func TestVoiceSessionsPassABudgetByOneCacheMissAtMost(t *testing.T) {
-	withVoices(t, 2, func(n int, v *voices) {
+	withVoices(t, 1, func(_ int, v *voices) {
+		v.mock.Pause = 100 * time.Millisecond
 		v.setLimit(10)
-		callers := []*caller{v.dial(0, 300), v.dial(0, 300), v.dial(0, 300)}
 		var talking sync.WaitGroup
-		for _, c := range callers {
-			talking.Go(func() { c.turn(); c.turn(); c.turn() })
+		for range 3 {
+			c := v.dial(0, 20)
+			c.send(withoutTurns)
+			talking.Go(func() {
+				defer c.hangUp()
+				for range 100 { // $0.032
+					c.send(speech)
+				}
+				c.send(object{"type": "input_audio_buffer.commit"})
+				c.send(respond)
+				<-c.ends
+				time.Sleep(2 * time.Second)
+				c.send(respond)
+				<-c.ends
+			})
 		}
+		time.Sleep(time.Second)
+		v.setLimit(0.13) // the running responses leave $0.03: enough for three more if they were cached
+		v.mock.Uncached.Store(true)
 		talking.Wait()
-		var spent int64
-		for _, b := range v.mock.Bills() {
-			spent += voiceCost(b)
-		}
-		const cached, missed = 0.032, 0.052 // the next response of each, roughly
-		time.Sleep(61 * time.Second)        // so that each reserves anew
-		v.setLimit(float64(spent)/1e9 + 1.3*cached)
-		v.mock.Uncached.Store(n == 1)
-		for _, c := range callers {
-			talking.Go(func() { v.talk(c) })
-		}
-		talking.Wait()
-		left, _ := v.books()
-		v.expect(left >= -int64(n)*int64((missed-cached)*1e9) && len(v.mock.Bills()) > 9, "%d are left after %d responses", left, len(v.mock.Bills()))
+		left, missed := v.books()
+		v.expect(len(v.mock.Bills()) == 4 && -missed < left && left < 0, "%d are left after %d responses", left, len(v.mock.Bills()))
 	})
 }
 
@@ -211,8 +219,8 @@ func TestAVoiceSessionWaitsForRunningCallsAtAnyGatewayAndForNoIdleSession(t *tes
 		}, false},
 		{"a response that does not grow", func(v *voices) {
 			other := v.dial(1, 4)
-			other.send(object{"type": "session.update", "session": object{"type": "realtime", "audio": object{"input": object{"turn_detection": nil}}}})
-			other.send(object{"type": "response.create"})
+			other.send(withoutTurns)
+			other.send(respond)
 			go func() { <-other.ends; other.hangUp() }()
 		}, true},
 		{"a program's reservation", func(v *voices) {
