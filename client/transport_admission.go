@@ -189,9 +189,12 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 	if reservation, decided, err := g.reserveAhead(reserving, event); decided {
 		return reservation, err
 	}
-	for i, o := range g.meter.Offers() {
+	offers := g.meter.Offers()
+	for i, o := range offers {
 		if i == 1 && o.CountsOnCache && g.cacheMayHelp(refusal) {
-			onCache, inDoubt = g.awaitCacheBet(ctx, refusal.DeniedBy)
+			if onCache, inDoubt = g.awaitCacheBet(ctx, refusal.DeniedBy); !onCache && g.waitsAfter(refusal) {
+				o = offers[0] // which has not waited yet
+			}
 		}
 		if o.CountsOnCache != onCache {
 			continue

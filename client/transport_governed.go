@@ -49,8 +49,7 @@ type Governed struct {
 	at       time.Time // of its event
 
 	reservation *Reservation
-	counted     bool        // rate limits have counted it for a reservation ahead, which it has given back
-	standing    atomic.Bool // it is tentative, and its provider has not begun it
+	counted     bool // rate limits have counted it for a reservation ahead, which it has given back
 
 	turn  chan struct{} // a lock that may be held while the cluster is asked
 	meter meter.Call
@@ -87,7 +86,6 @@ type Governed struct {
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
 	g := &Governed{t: t, request: r, said: r.Model, asked: who, began: time.Now(), turn: make(chan struct{}, 1)}
 	g.at = g.began
-	g.standing.Store(r.Tentative)
 	g.take(to)
 	return g
 }

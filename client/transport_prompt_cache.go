@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/meter"
@@ -15,13 +14,15 @@ import (
 
 // An agent sends its whole conversation with each turn, and the provider bills nearly all of it at a tenth
 // of the price. If that input were always held at the full price, a budget would end long before it is
-// used. So a call that finds no room at the full price is admitted with its known prefix at the cached price,
-// and one that would be cut goes on with it at that price.
+// used. So a call that finds no room at the full price is admitted with its known prefix at the cached price.
 //
 // The hazard: the provider may have dropped the prefix, and then bills more than was held.
 //
-// Invariant: of the calls of a Transport that one budget has refused at the full price, at most one runs
-// or stands without its cache hit being confirmed. So a budget is passed by one missed prefix at most.
+// Invariant: of the calls of a Transport that one spender's budgets have refused at the full price, at most one runs or stands
+// without its cache hit being confirmed. So a budget is passed by one missed prefix at most.
+//
+// A session's responses share one bet, or nobody could interrupt them: the next stands while one runs. The provider reports
+// the one before it begins the other, and after a miss the session reserves anew.
 const (
 	minPrefix    = 1024            // tokens; providers do not cache less
 	keptPrefixes = 3               // of a prompt's last; the next turn may replace a message or two
@@ -45,8 +46,9 @@ func (g *Governed) prefixKey(hash uint64, response string) prefixKey {
 func (g *Governed) knownPrefix() meter.Prefix {
 	r := g.request
 	if r.Tentative { // its session knows what the last response was billed for
-		tokens, audio := r.SessionCache()
-		return meter.Prefix{Tokens: tokens, Cached: tokens, Audio: audio, Estimated: tokens}
+		s := r.SessionCache()
+		tokens := s.Text + s.Audio
+		return meter.Prefix{Tokens: tokens, Cached: tokens, Audio: s.Audio, Estimated: tokens}
 	}
 	if r.CacheLifetime() == 0 {
 		return meter.Prefix{}
@@ -97,8 +99,8 @@ func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
 
 // betOnCache has the call count on a cache at a budget, and returns nil. If another call does so already, it returns that bet.
 func (g *Governed) betOnCache(by *Denial) (other *cacheBet) {
-	at := [2]string{g.asked.Account, by.Entity}
-	if other = g.t.cacheBets.enter(at, &g.standing); other == nil {
+	at := spenderKey{g.asked.Account, by.Entity, by.Subject}
+	if other = g.t.cacheBets.enter(at, g.request.SessionCache().Session); other == nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.decided = func() { g.t.cacheBets.leave(at) }
@@ -115,7 +117,7 @@ func (g *Governed) awaitCacheBet(ctx context.Context, by *Denial) (counts, inDou
 		switch {
 		case other == nil:
 			return true, false
-		case other.standing.Load(): // nothing decides it while its session is idle
+		case other.session != 0: // it lasts as long as its session does
 			return false, false
 		case g.request.Tentative:
 			return false, true
@@ -136,7 +138,8 @@ func (g *Governed) goOnWithCache(a *provider.Answer, refusal error) bool {
 	if need.Kind == meter.Nothing || !lacksMoney(refusal) || !g.cacheMayHelp(denied.Decision) {
 		return false
 	}
-	if confirmed := g.meter.Known.Hit(a.Usage); !confirmed && g.betOnCache(denied.Decision.DeniedBy) != nil {
+	// Only a session bets here: it reports its usage last, a cut would end it, and it knows whether its provider caches.
+	if confirmed := g.meter.Known.Hit(a.Usage); !confirmed && (!g.request.Tentative || g.betOnCache(denied.Decision.DeniedBy) != nil) {
 		return false
 	}
 	remaining, err := g.grower(need.Add, nil)()
@@ -163,33 +166,42 @@ func (g *Governed) cacheDecided(pause time.Duration) {
 	}
 }
 
-// cacheBets lists the budgets on which a call counts on a cache. It has an entry for each such call under way.
+// cacheBets lists the spenders for whom a call counts on a cache. It has an entry for each such call or session under way.
 type cacheBets struct {
 	mu   sync.Mutex
-	open map[[2]string]*cacheBet // by account and entity
+	open map[spenderKey]*cacheBet
 }
+
+type spenderKey struct{ account, entity, subject string }
 
 type cacheBet struct {
-	standing *atomic.Bool  // of its call
-	decided  chan struct{} // closed when the call leaves
+	session uint64        // whose responses share it; 0: it is one call's
+	calls   int           // under the mu of its list
+	decided chan struct{} // closed when the last of them leaves
 }
 
-// enter returns nil if the caller has entered, and otherwise who is there.
-func (b *cacheBets) enter(at [2]string, standing *atomic.Bool) (other *cacheBet) {
+// enter returns nil if a call has entered, and otherwise the bet that is there.
+func (b *cacheBets) enter(at spenderKey, session uint64) (other *cacheBet) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.open == nil {
-		b.open = map[[2]string]*cacheBet{}
+		b.open = map[spenderKey]*cacheBet{}
 	}
 	if other = b.open[at]; other == nil {
-		b.open[at] = &cacheBet{standing, make(chan struct{})}
+		b.open[at] = &cacheBet{session, 1, make(chan struct{})}
+	} else if session != 0 && session == other.session {
+		other.calls++
+		return nil
 	}
 	return other
 }
 
-func (b *cacheBets) leave(at [2]string) {
+func (b *cacheBets) leave(at spenderKey) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	close(b.open[at].decided)
-	delete(b.open, at)
+	bet := b.open[at]
+	if bet.calls--; bet.calls == 0 {
+		close(bet.decided)
+		delete(b.open, at)
+	}
 }

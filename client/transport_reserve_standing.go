@@ -15,7 +15,7 @@ const begunWait = 200 * time.Millisecond
 // waitsAfter reports whether the call waits for other calls after a refusal.
 func (g *Governed) waitsAfter(d *CheckResponse) bool { return onlyHeld(d) && !g.request.Tentative }
 
-// cacheInDoubtError is the refusal of a tentative call that could not be tried at the cached price, because a running call counts
+// cacheInDoubtError is the refusal of a tentative call that could not be tried at the cached price, because a call by HTTP counts
 // on a cache at the same budget.
 type cacheInDoubtError struct{ error }
 
@@ -30,7 +30,7 @@ func MayPassSoon(refusal error) bool {
 // begin has a standing reservation count as that of a running call. If the cluster does not learn it, sessions that lack the
 // amount end without waiting for it.
 func (g *Governed) begin() {
-	if !g.standing.Swap(false) || !g.meter.Budgeted {
+	if !g.request.Tentative || !g.meter.Budgeted {
 		return
 	}
 	known, r := make(chan struct{}), g.latest()

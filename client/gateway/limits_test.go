@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 const (
@@ -418,6 +419,46 @@ func TestAStreamThatWasReservedUncachedIsNotCutWhileItsCacheHolds(t *testing.T) 
 			}
 		})
 	}
+}
+
+func TestAStreamThatHasNotReportedAHitIsCutAtTheUncachedPrice(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var made atomic.Int64
+		r := newScripted(t, on, 10*dollar, func(w http.ResponseWriter, q *http.Request, body string) {
+			if strings.Contains(body, "stream") {
+				writesAhead(5000, &made)(w, q, body)
+			} else {
+				says(`{"choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":20000,"completion_tokens":1}}`)(w, q, body)
+			}
+		})
+		prompt := `{"model":"opus","messages":[{"role":"user","content":"` + strings.Repeat("a ", 20_000) + `"}]`
+		r.post(chatPath, prompt+`}`)
+		r.node.lines(t, 1)
+		r.node.with(func() { r.node.limit = r.node.used + 22_000*5000 + 1000*25_000 })
+		if _, _, body := r.post(chatPath, prompt+`,"stream":true}`); made.Load() < 256 || made.Load() > 1500 {
+			t.Errorf("%d tokens are made: …%s", made.Load(), body[max(0, len(body)-300):])
+		}
+	})
+}
+
+func TestACallWaitsForRunningOnesIfASessionCountsOnTheCache(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		a := newAgent(t, on, 10*dollar)
+		a.turn(0)
+		a.node.lines(t, 1)
+		voice, _ := provider.ReadRealtime([]byte(`{"model":"gpt-realtime"}`), provider.Session{Audio: 40_000, SpeechBytes: 48_000, Cached: provider.SessionCache{Session: 1, Audio: 40_000}})
+		a.node.with(func() { a.node.limit, a.node.holds["call"] = dollar, 50*cent })
+		standing, err := a.gateway.transport.Admit(t.Context(), voice, client.CheckRequest{Account: "acme"}, false)
+		if err != nil || !standing.CountsOnCache() {
+			t.Fatal(err)
+		}
+		defer standing.ReleaseNow()
+		time.AfterFunc(2*time.Second, func() { a.node.with(func() { delete(a.node.holds, "call") }) })
+		status, _, body := a.post("/v1/messages", `{"model":"opus","stream":true,"max_tokens":60,"messages":[{"role":"user","content":"`+strings.Repeat("a ", 105_000)+`"}],"cache_control":{"type":"ephemeral"}}`)
+		if status != http.StatusOK || a.node.lastCheck.Usage["cached_tokens"] > 0 {
+			t.Errorf("%d %s after a reservation of %v", status, body, a.node.lastCheck.Usage)
+		}
+	})
 }
 
 func TestKnownPrefixIsOfOneAccountAndExpires(t *testing.T) {

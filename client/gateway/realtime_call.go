@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -200,7 +201,7 @@ func (c *sessionCall) run(r *reserved) (canceled error) {
 	if c.whole.Load() && decisionOf(cut).DeniedBy != nil { // the cut came too late to take anything, so the next reservation decides
 		cut = nil
 	}
-	return errors.Join(canceled, cut)
+	return cmp.Or(cut, canceled)
 }
 
 // unreserved returns a call that can only be recorded.

@@ -132,6 +132,9 @@ func (s *session) reserve(in *realtime.Input) error {
 	renews := in != nil && time.Since(next.renewed) > replaceAfter
 	s.state.Tick(time.Now())
 	response, transcription := s.state.Next(in)
+	if in != nil && in.Creates && s.responds() { // it may begin before the other has shown whether the cache holds
+		response = response.Uncached()
+	}
 	busy, madeWay := s.busy, s.madeWay
 	s.mu.Unlock()
 	if madeWay {
@@ -153,6 +156,16 @@ func (s *session) reserve(in *realtime.Input) error {
 		}
 	}
 	return err
+}
+
+// responds reports whether a response is asked for or running. The caller holds mu.
+func (s *session) responds() bool {
+	for _, c := range s.running {
+		if c.want.Model == "" {
+			return true
+		}
+	}
+	return len(s.asked) > 0
 }
 
 // transcriberError says that the model for a session's transcriptions cannot be used at all.

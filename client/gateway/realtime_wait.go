@@ -15,13 +15,13 @@ import (
 // A refusal says how much of its budget is only standing.
 const (
 	maxSessionWait = 10 * time.Second
-	sessionPoll    = 250 * time.Millisecond
+	sessionPoll    = 250 * time.Millisecond // at most. It asks sooner at first, because its own calls are settled in a moment
 )
 
 // reserveWhenFree is reserve, but takes a refusal that would end the session only once nothing is worth waiting for.
 func (s *session) reserveWhenFree(in *realtime.Input) error {
 	var until time.Time // of the wait for other calls
-	for {
+	for pause := sessionPoll / 16; ; {
 		var finished int64
 		if !s.hold(in, func() bool { finished = s.finished; return !s.madeWay }) {
 			return context.Canceled
@@ -51,7 +51,8 @@ func (s *session) reserveWhenFree(in *realtime.Input) error {
 			s.inbox.Hold()
 		}
 		select {
-		case <-time.After(sessionPoll):
+		case <-time.After(pause):
+			pause = min(2*pause, sessionPoll)
 		case <-s.patience.Done():
 			return context.Canceled
 		}

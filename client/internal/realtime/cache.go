@@ -1,6 +1,8 @@
 package realtime
 
 import (
+	"hash/maphash"
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/meter"
@@ -21,10 +23,11 @@ type prefix struct{ text, audio int64 }
 // cache is what the provider has probably kept of a session's latest response.
 type cache struct {
 	prefix
-	prompt    string // that the response was made with
-	until     time.Time
-	deletions int  // of items, by the client
-	misses    bool // the latest response that should have had a prefix in the cache has not
+	prompt string // that the response was made with
+	until  time.Time
+	edits  int       // of the conversation's beginning, by the client
+	latest [4]uint64 // hashes of the ids of the conversation's last items
+	misses bool      // the latest response that should have had a prefix in the cache has not
 }
 
 // holds returns the prefix that a response with a prompt should find.
@@ -35,8 +38,26 @@ func (c *cache) holds(prompt string, now time.Time) prefix {
 	return c.prefix
 }
 
-// forget takes in that the client has deleted an item.
-func (c *cache) forget() { c.prefix, c.deletions = prefix{}, c.deletions+1 }
+var itemSeed = maphash.MakeSeed()
+
+// added takes in an item, if it has an id.
+func (c *cache) added(item string) {
+	if hash := maphash.String(itemSeed, item); item != "" && !slices.Contains(c.latest[:], hash) {
+		copy(c.latest[1:], c.latest[:])
+		c.latest[0] = hash
+	}
+}
+
+// edited takes in that the conversation changes at an item, if there is one. Clients do so at its end all the time, which leaves
+// the cache all that comes before.
+func (c *cache) edited(item string) {
+	if item != "" && !slices.Contains(c.latest[:], maphash.String(itemSeed, item)) {
+		c.forget()
+	}
+}
+
+// forget takes in that the conversation has changed, perhaps at its beginning.
+func (c *cache) forget() { c.prefix, c.edits = prefix{}, c.edits+1 }
 
 // keep takes in the input of a response, of which so many tokens were cached.
 func (c *cache) keep(b Began, input prefix, cached int64, now time.Time) {
@@ -46,7 +67,7 @@ func (c *cache) keep(b Began, input prefix, cached int64, now time.Time) {
 	if inBlocks := cached%cacheBlock == 0; inBlocks {
 		input = prefix{input.text - input.text%cacheBlock, input.audio - input.audio%cacheBlock}
 	}
-	if b.deletions == c.deletions {
+	if b.edits == c.edits {
 		c.prefix, c.prompt, c.until = input, b.prompt, now.Add(cacheLifetime)
 	}
 }

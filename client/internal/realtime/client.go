@@ -32,8 +32,10 @@ type Input struct {
 	adds        Mark  // without that audio
 	settings    object
 	transcriber string
-	hasInput    bool // it is a response.create whose input takes the place of the conversation
-	ownInput    bool // and whose output joins that
+	apart       bool   // it is a response.create with input of its own, or outside the conversation
+	ownInput    bool   // it has such input, and its output joins the conversation
+	item        string // the id of the item that it creates
+	edited      string // the item that it truncates, or inserts after; empty: none
 }
 
 // Names are those of a session's model.
@@ -50,7 +52,9 @@ func ReadInput(m provider.Message, frame []byte, model Names, id string) (*Input
 		in.Adds = true
 	case "input_audio_buffer.clear":
 		in.Clears = true
-	case "response.cancel", "output_audio_buffer.clear", "conversation.item.delete", "conversation.item.retrieve", "conversation.item.truncate":
+	case "response.cancel", "output_audio_buffer.clear", "conversation.item.delete", "conversation.item.retrieve":
+	case "conversation.item.truncate":
+		in.edited = m.Text("item_id")
 	case "session.update", "response.create", "conversation.item.create":
 		return in, in.readWhole(model, id)
 	default:
@@ -86,14 +90,16 @@ func (in *Input) readWhole(model Names, id string) error {
 		}
 	}
 	if in.Creates {
-		in.hasInput = part["input"] != nil
-		in.ownInput = in.hasInput && part["conversation"] != "none"
+		in.apart = part["input"] != nil || part["conversation"] == "none"
+		in.ownInput = part["input"] != nil && part["conversation"] != "none"
 		in.count("", part["input"])
 	}
 	encoded, _ := json.Marshal(part)  // it was read from JSON
 	in.Frame, _ = json.Marshal(whole) // likewise
 	if name == "item" {
 		in.count("", part)
+		in.item, _ = part["id"].(string)
+		in.edited, _ = whole["previous_item_id"].(string)
 	} else {
 		_ = json.Unmarshal(encoded, &in.settings) // null is no change
 		in.transcriber = transcriberOf(in.settings)
@@ -158,6 +164,8 @@ func (in *Input) count(name string, value any) {
 
 // Apply takes in a message that goes to the provider.
 func (s *Session) Apply(in *Input) {
+	s.cache.edited(in.edited)
+	s.cache.added(in.item)
 	switch in.kind {
 	case "input_audio_buffer.append":
 		s.appended += in.audio

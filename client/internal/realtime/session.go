@@ -3,6 +3,7 @@ package realtime
 import (
 	"cmp"
 	"encoding/json"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -20,6 +21,8 @@ const (
 
 // Session is what is known of a session. It is a value: a copy can try a message out.
 type Session struct {
+	id uint64
+
 	settings    settings // with the client's changes, which the provider may yet refuse
 	confirmed   settings // as of the provider's last word
 	update      string   // the event_id of the client's last change
@@ -50,14 +53,18 @@ type Mark struct {
 
 // Began is a session as it was when a response began.
 type Began struct {
-	added     Mark
-	prompt    string
-	expected  prefix // in the provider's cache
-	deletions int
+	added    Mark
+	prompt   string
+	expected prefix // in the provider's cache
+	edits    int
 }
 
 // New returns a session that has not begun.
-func New() Session { return Session{settings: defaultSettings(), confirmed: defaultSettings()} }
+func New() Session {
+	return Session{id: sessions.Add(1), settings: defaultSettings(), confirmed: defaultSettings()}
+}
+
+var sessions atomic.Uint64
 
 // Want is a call that must be reserved. The zero value is none.
 type Want struct {
@@ -69,6 +76,7 @@ type Want struct {
 	millis      int64
 	speechBytes int64
 	cached      prefix // that its reservation may count on
+	session     uint64
 }
 
 // None reports whether nothing needs to be reserved.
@@ -82,6 +90,12 @@ func (w Want) Alike(o Want) bool {
 // Covers reports whether a reservation for w is enough for o.
 func (w Want) Covers(o Want) bool {
 	return w.Alike(o) && w.prompt == o.prompt && w.text >= o.text && w.millis >= o.millis && w.cached.text <= o.cached.text && w.cached.audio <= o.cached.audio
+}
+
+// Uncached returns the call with all of its input at the uncached price.
+func (w Want) Uncached() Want {
+	w.cached = prefix{}
+	return w
 }
 
 // Growths returns what a reservation may grow to for w, in the order in which it asks: with room for more audio, with little
@@ -106,7 +120,8 @@ func (w Want) Request(model string) (*provider.Request, error) {
 	name, _ := json.Marshal(model) // a string does not fail
 	body := `{"model":` + string(name) + w.terms + w.prompt + `}`
 	return provider.ReadRealtime([]byte(body), provider.Session{
-		Text: w.text, Audio: (w.millis + millisAToken - 1) / millisAToken, CachedText: w.cached.text, CachedAudio: w.cached.audio, SpeechBytes: w.speechBytes,
+		Text: w.text, Audio: (w.millis + millisAToken - 1) / millisAToken, SpeechBytes: w.speechBytes,
+		Cached: provider.SessionCache{Session: w.session, Text: w.cached.text, Audio: w.cached.audio},
 	})
 }
 
@@ -129,7 +144,7 @@ func (s Session) Next(m *Input) (response, transcription Want) {
 // response returns a response to the conversation as it is. m may be its response.create.
 func (s *Session) response(with settings, m *Input) Want {
 	w := Want{
-		terms: with.hosted, prompt: with.prompt,
+		session: s.id, terms: with.hosted, prompt: with.prompt,
 		text: s.reported.text + s.added.text - s.addedAtReport.text, millis: s.reported.millis + s.added.millis - s.addedAtReport.millis,
 	}
 	if with.speaks {
@@ -138,7 +153,7 @@ func (s *Session) response(with settings, m *Input) Want {
 	if m != nil && m.Creates {
 		w.text, w.millis = w.text+m.adds.text, w.millis+s.millis(m.audio)
 	}
-	if ofConversation := !s.ownInput && (m == nil || !m.hasInput); ofConversation && !s.cache.misses {
+	if ofConversation := !s.ownInput && (m == nil || !m.apart); ofConversation && !s.cache.misses {
 		w.cached = s.cache.holds(with.prompt+with.hosted, s.now)
 	}
 	return w
@@ -183,6 +198,8 @@ func (s *Session) Observe(e provider.Message) {
 		s.settings = s.settings.with(session)
 		s.settings.readAudio(session)
 		s.confirmed, s.transcriber, s.asked = s.settings, transcriberOf(session), ""
+	case "conversation.item.added", "conversation.item.created":
+		s.cache.added(e.Text("item", "id"))
 	case "input_audio_buffer.speech_started":
 		s.consumed, s.silent, s.speaking = s.offset(e.Number("audio_start_ms")), 0, true
 	case "input_audio_buffer.timeout_triggered":
@@ -224,7 +241,7 @@ func (s *Session) Created(e provider.Message, asked *Input) (Want, Began) {
 		with.readOutput(response)
 	}
 	prompt := with.prompt + with.hosted
-	return s.response(with, asked), Began{s.added, prompt, s.cache.holds(prompt, s.now), s.cache.deletions}
+	return s.response(with, asked), Began{s.added, prompt, s.cache.holds(prompt, s.now), s.cache.edits}
 }
 
 // Done takes in response.done. A response's input and output are the conversation as it was when that response began.

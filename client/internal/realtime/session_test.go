@@ -135,7 +135,7 @@ func (p *player) play(t *testing.T, after time.Duration, frame string) {
 		_, p.began = p.Created(e, nil)
 	case "response.done":
 		p.Done(e, p.began)
-	case "", "session.updated", "input_audio_buffer.speech_started":
+	case "", "session.updated", "input_audio_buffer.speech_started", "conversation.item.added":
 		p.Observe(e)
 	default:
 		in, err := input(frame)
@@ -151,6 +151,12 @@ func TestTheNextResponseCountsOnWhatTheProviderHasCached(t *testing.T) {
 	done := func(text, audio, cached int) string {
 		return fmt.Sprintf(`{"type":"response.done","response":{"conversation_id":"c","usage":{"input_tokens":%d,"output_tokens":9,`+
 			`"input_token_details":{"audio_tokens":%d,"cached_tokens":%d}}}}`, text+audio, audio, cached)
+	}
+	items := func(n int) (events []string) {
+		for i := range n {
+			events = append(events, fmt.Sprintf(`{"type":"conversation.item.added","item":{"id":"i%d"}}`, i))
+		}
+		return events
 	}
 	first := []string{created, done(1349, 110, 0)}
 	for name, c := range map[string]struct {
@@ -168,10 +174,18 @@ func TestTheNextResponseCountsOnWhatTheProviderHasCached(t *testing.T) {
 		"after a deletion":              {then: []string{deletion}},
 		"a deletion under the response": {then: []string{created, deletion, done(1500, 400, 1408)}},
 		"a response after a deletion":   {then: []string{deletion, created, done(1500, 400, 0)}, want: prefix{1472, 384}},
-		"other instructions":            {asks: `{"type":"session.update","session":{"instructions":"Be brief."}}`},
-		"a response's own tools":        {asks: `{"type":"response.create","response":{"tools":[{"name":"f"}]}}`},
-		"a response's own input":        {asks: `{"type":"response.create","response":{"conversation":"none","input":[]}}`},
-		"a plain response.create":       {asks: `{"type":"response.create"}`, want: prefix{1344, 64}},
+		"an insertion at the beginning": {asks: `{"type":"conversation.item.create","previous_item_id":"root","item":{}}`},
+		"an early item is truncated":    {then: append(items(5), `{"type":"conversation.item.truncate","item_id":"i0"}`)},
+		"a late item is truncated":      {then: append(items(5), `{"type":"conversation.item.truncate","item_id":"i3"}`), want: prefix{1344, 64}},
+		"items that follow each other": {
+			then: append(items(1), `{"type":"conversation.item.create","previous_item_id":"i0","item":{"id":"own"}}`),
+			asks: `{"type":"conversation.item.create","previous_item_id":"own","item":{}}`, want: prefix{1344, 64},
+		},
+		"a response outside the conversation": {asks: `{"type":"response.create","response":{"conversation":"none"}}`},
+		"other instructions":                  {asks: `{"type":"session.update","session":{"instructions":"Be brief."}}`},
+		"a response's own tools":              {asks: `{"type":"response.create","response":{"tools":[{"name":"f"}]}}`},
+		"a response's own input":              {asks: `{"type":"response.create","response":{"input":[]}}`},
+		"a plain response.create":             {asks: `{"type":"response.create"}`, want: prefix{1344, 64}},
 	} {
 		p := player{Session: New(), clock: time.Unix(1, 0)}
 		for _, frame := range append(first, c.then...) {

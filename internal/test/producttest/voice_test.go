@@ -91,10 +91,10 @@ type caller struct {
 }
 
 // dial opens a session whose responses have so many tokens.
-func (v *voices) dial(gateway, tokens int) *caller {
+func (v *voices) dial(gateway, tokens int, header ...string) *caller {
 	u := &upgrader{gateway: v.gateways[gateway], ResponseRecorder: httptest.NewRecorder(), decided: make(chan struct{}), ended: make(chan struct{})}
 	conn, _, err := websocket.Dial(context.Background(), "ws://gateway/v1/realtime?model=voice", &websocket.DialOptions{
-		HTTPClient: &http.Client{Transport: u}, HTTPHeader: http.Header{"Authorization": {"Bearer " + v.key.Secret}},
+		HTTPClient: &http.Client{Transport: u}, HTTPHeader: v.request(modelCall{headers: header}, "/", nil).Header,
 	})
 	c := &caller{must(conn, err), make(chan string, 8), u.ended}
 	go func() {
@@ -203,6 +203,46 @@ func TestVoiceSessionsPassABudgetByOneCacheMissAtMost(t *testing.T) {
 		talking.Wait()
 		left, missed := v.books()
 		v.expect(len(v.mock.Bills()) == 4 && -missed < left && left < 0, "%d are left after %d responses", left, len(v.mock.Bills()))
+	})
+}
+
+// nearItsEnd has a session of responses of 100 tokens talk until it counts on the cache, if its budget is $0.30. It has $0.04 left then.
+func (v *voices) nearItsEnd(c *caller) {
+	for range 23 {
+		v.expect(c.turn() == completed, "the session has ended early")
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func TestEachEndUserCountsOnTheCacheBesideTheOthers(t *testing.T) {
+	withVoices(t, 1, func(_ int, v *voices) {
+		v.insist(http.MethodPut, v.path("/defaults/users"), object{"subject": "end_user", "budgets": dollars(0.3)}, nil)
+		v.limit = 600_000_000
+		first := v.dial(0, 100, "OpenAI-Safety-Identifier", "u1")
+		v.nearItsEnd(first)
+		v.talk(v.dial(0, 100, "OpenAI-Safety-Identifier", "u2"))
+		v.talk(first)
+		left, response := v.books()
+		v.expect(0 <= left && left < 2*response, "%d are left, and a response costs %d", left, response)
+	})
+}
+
+func TestAResponseThatCountsOnTheCacheCanBeInterrupted(t *testing.T) {
+	withVoices(t, 1, func(_ int, v *voices) {
+		v.setLimit(0.3)
+		c := v.dial(0, 100)
+		defer c.hangUp()
+		v.nearItsEnd(c)
+		c.send(speech)
+		c.send(silence)
+		time.Sleep(100 * time.Millisecond)
+		c.send(speech)
+		c.send(object{"type": "response.cancel"})
+		time.Sleep(200 * time.Millisecond)
+		last := v.mock.Bills()[23]
+		v.expect(last.Ended && last.Usage["output_tokens"] < 30, "the response goes on: %+v", last)
+		c.send(silence)
+		v.expect(<-c.ends == completed, "the next one is not completed")
 	})
 }
 
