@@ -359,7 +359,7 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	} else if edited && g.meter.Mode == meter.Strict {
 		return g.holdStrictly(ctx, nil)
 	} else if edited && r.Tentative {
-		return g.cover(ctx, g.meter.WantedInput(), nil)
+		return g.growStanding(ctx, &metered.Reserved)
 	} else if edited && !g.meter.Reserved.OnCache() {
 		return g.cover(ctx, want.Amount, nil)
 	}

@@ -130,25 +130,30 @@ func (g *Governed) awaitCacheBet(ctx context.Context, by *Denial) (counts, inDou
 	}
 }
 
-// goOnWithCache has a running call that a budget has refused count its known prefix at the cached price, and reports whether it
-// does. The reservation keeps its amount, so the difference pays for more output. The caller has the turn.
-func (g *Governed) goOnWithCache(a *provider.Answer, refusal error) bool {
+// changeToCache has a call that a budget has refused more count its known prefix at the cached price. Its reservation keeps its
+// amount, so the difference pays for what was refused. It returns nil if the call does, and otherwise the refusal or grow's error.
+func (g *Governed) changeToCache(a *provider.Answer, refusal error, grow func(add Usage) (remaining Usage, err error)) error {
 	denied, _ := errors.AsType[*DeniedError](refusal)
 	need := g.meter.CacheGrowth(a)
 	if need.Kind == meter.Nothing || !lacksMoney(refusal) || !g.cacheMayHelp(denied.Decision) {
-		return false
+		return refusal
 	}
 	// Only a session bets here: it reports its usage last, a cut would end it, and it knows whether its provider caches.
 	if confirmed := g.meter.Known.Hit(a.Usage); !confirmed && (!g.request.Tentative || g.betOnCache(denied.Decision.DeniedBy) != nil) {
-		return false
+		return refusal
 	}
-	remaining, err := g.grower(need.Add, nil)()
+	remaining, err := grow(need.Add)
 	if err != nil {
 		g.cacheDecided(0)
-		return false
+		return err
 	}
 	g.meter.Granted(need, remaining)
-	return true
+	return nil
+}
+
+// goOnWithCache is changeToCache for a running call, and reports whether it has changed. The caller has the turn.
+func (g *Governed) goOnWithCache(a *provider.Answer, refusal error) bool {
+	return g.changeToCache(a, refusal, func(add Usage) (Usage, error) { return g.grower(add, nil)() }) == nil
 }
 
 // cacheDecided lets the next call count on a cache after a pause, if this one did.

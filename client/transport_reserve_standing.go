@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // A tentative call has a standing reservation until its provider begins it. Such a call never waits here, because a voice
@@ -25,6 +28,19 @@ func (e cacheInDoubtError) Unwrap() error { return e.error }
 func MayPassSoon(refusal error) bool {
 	_, inDoubt := errors.AsType[cacheInDoubtError](refusal)
 	return inDoubt || refusedForHolds(refusal)
+}
+
+// growStanding has a standing reservation cover its call's input, at the cached price if need be. granted is what it has if that fails.
+func (g *Governed) growStanding(ctx context.Context, granted *meter.Amount) error {
+	err := g.cover(ctx, g.meter.WantedInput(), nil)
+	if err == nil {
+		return nil
+	}
+	if err := g.changeToCache(new(provider.Answer), err, func(add Usage) (Usage, error) { return nil, g.reservation.Grow(ctx, aiHoldTTL, add) }); err != nil {
+		return err
+	}
+	*granted = g.meter.Reserved
+	return g.cover(ctx, g.meter.WantedInput(), nil)
 }
 
 // begin has a standing reservation count as that of a running call. If the cluster does not learn it, sessions that lack the

@@ -55,6 +55,7 @@ type node struct {
 	undecided      string              // why every extension gets 503
 	releasesFail   bool                // every release gets 503, as without a leader
 	lastCheck      client.CheckRequest // that reserved
+	ingestTakes    time.Duration
 	releaseTakes   time.Duration
 	growthTakes    time.Duration // and then finds a reservation expired that has been settled meanwhile
 	older          bool          // it refuses the fields of cluster version 2
@@ -157,7 +158,7 @@ func (n *node) isSpent(c client.CheckRequest) bool {
 func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	var takes time.Duration
 	n.with(func() {
-		takes = map[string]time.Duration{"release": n.releaseTakes, "extend": n.growthTakes}[path.Base(r.URL.Path)]
+		takes = map[string]time.Duration{"release": n.releaseTakes, "extend": n.growthTakes, "ingest": n.ingestTakes}[path.Base(r.URL.Path)]
 	})
 	time.Sleep(takes)
 	n.mu.Lock()

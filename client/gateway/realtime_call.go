@@ -111,13 +111,14 @@ func (s *session) meter(c *sessionCall, r *reserved) {
 	s.metering.Go(func() {
 		defer s.g.survive()
 		defer s.settled(c)
+		var lacking error
 		if r == nil {
-			r = s.takeStanding(c.want)
+			r, lacking = s.takeStanding(c.want)
 		}
 		if respondsByItself {
 			s.standing.wake()
 		}
-		if why := c.run(r); why != nil {
+		if why := c.run(r, lacking); why != nil {
 			s.end(socket.Refused, why)
 		}
 	})
@@ -138,25 +139,33 @@ func (s *session) settled(c *sessionCall) {
 	}
 }
 
-// takeStanding returns the reservation for a call that has begun, or nil if there is none in time.
-func (s *session) takeStanding(want realtime.Want) *reserved {
+// takeStanding returns the reservation for a call that has begun, or why there is none in time.
+func (s *session) takeStanding(want realtime.Want) (*reserved, error) {
 	next := s.standing.response
 	if want.Model != "" {
 		next = s.standing.transcription
 	}
 	r := next.take()
 	if r == nil {
-		s.standing.wake()
+		waiting, stop := context.WithTimeoutCause(s.calls.Context(), standingWait, errUnreserved)
+		defer stop()
+		waiting, spent := context.WithCancelCause(waiting)
+		s.metering.Go(func() { s.reserveUntilSpent(waiting, spent) })
 		select {
 		case r = <-next:
-		case <-s.calls.Context().Done():
-		case <-time.After(standingWait):
+		case <-waiting.Done():
+			if r = next.take(); r == nil { // the refusal may be that of the other slot
+				return nil, context.Cause(waiting)
+			}
 		}
 	}
 	if r != nil && r.want.Model != want.Model { // the provider has refused a change of the model
 		r, _ = s.cover(r, want) // without one, the call is unreserved
 	}
-	return r
+	if r == nil {
+		return nil, errUnreserved
+	}
+	return r, nil
 }
 
 // lasting returns a context for what must be done although the client has left.
@@ -164,18 +173,18 @@ func (s *session) lasting() context.Context { return context.WithoutCancel(s.cal
 
 var errUnreserved = &gatewayError{message: "The provider began a response that Bursar could not reserve in time, so it was canceled."}
 
-// run meters the call to its end. It returns why the gateway has canceled it, or nil.
-func (c *sessionCall) run(r *reserved) (canceled error) {
+// run meters the call to its end. lacking is why it has no reservation. It returns why the gateway has canceled it, or nil.
+func (c *sessionCall) run(r *reserved, lacking error) (canceled error) {
 	s := c.session
 	if r != nil {
-		canceled = s.change(r, c.want)
+		canceled = s.changeBegun(r, c.want)
 	} else {
 		unreserved, err := s.unreserved(c.want)
 		if err != nil {
 			c.cancel()
 			return err
 		}
-		r, canceled = unreserved, errUnreserved
+		r, canceled = unreserved, lacking
 	}
 	if c.want.Model != "" { // a transcription cannot be stopped, and the next reservation shows whether the session can go on
 		canceled = nil

@@ -15,13 +15,14 @@ import (
 // A refusal says how much of its budget is only standing.
 const (
 	maxSessionWait = 10 * time.Second
-	sessionPoll    = 250 * time.Millisecond // at most. It asks sooner at first, because its own calls are settled in a moment
+	firstPoll      = 15 * time.Millisecond  // its own calls are settled in a moment
+	sessionPoll    = 250 * time.Millisecond // at most
 )
 
 // reserveWhenFree is reserve, but takes a refusal that would end the session only once nothing is worth waiting for.
 func (s *session) reserveWhenFree(in *realtime.Input) error {
 	var until time.Time // of the wait for other calls
-	for pause := sessionPoll / 16; ; {
+	for pause := firstPoll; ; {
 		var finished int64
 		if !s.hold(in, func() bool { finished = s.finished; return !s.madeWay }) {
 			return context.Canceled
@@ -57,6 +58,36 @@ func (s *session) reserveWhenFree(in *realtime.Input) error {
 			return context.Canceled
 		}
 	}
+}
+
+// reserveUntilSpent fills the slots for a call that has begun without a reservation. That call costs money while it waits, so
+// spent is told as soon as the budget has none.
+func (s *session) reserveUntilSpent(ctx context.Context, spent func(refusal error)) {
+	defer s.g.survive()
+	for {
+		if err := s.reserve(nil); decisionOf(err).DeniedBy != nil && !client.MayPassSoon(err) {
+			spent(err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(firstPoll):
+		}
+	}
+}
+
+// changeBegun is change for a call that has begun, and so cannot wait long. If it has interrupted a response, it has that one's
+// output as further input, whose reservation is settled in a moment.
+func (s *session) changeBegun(r *reserved, want realtime.Want) error {
+	const tries = 3
+	err := s.change(r, want)
+	for try := 0; try < tries && onlyReserved(err); try++ {
+		if try < tries-1 || !s.makeWay() {
+			time.Sleep(firstPoll)
+		}
+		err = s.change(r, want)
+	}
+	return err
 }
 
 // hold waits until a condition holds under mu, and reports false if the client leaves first. in is the message that is held

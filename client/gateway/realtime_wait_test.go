@@ -148,3 +148,33 @@ func TestAResponseThatEndsBeforeItsCutEndsNoSession(t *testing.T) {
 		p.expect("response.done")
 	})
 }
+
+func TestAResponseThatItsBudgetCannotPayIsCanceledAtOnce(t *testing.T) {
+	withSockets(t, 500, func(t *testing.T, r *socketRig) {
+		p := r.dial(voicePath)
+		p.update(`"instructions":"[[out=220]] [[again]]"`)
+		p.say(2)
+		if e := p.next(); e.Error.Code != "insufficient_quota" {
+			t.Errorf("%+v", e)
+		}
+		if lines := r.equalsBooks(); len(lines) != 2 || lines[1].Reservation != "" || lines[1].Usage["output_tokens"] > 5 {
+			t.Errorf("%+v", lines)
+		}
+	})
+}
+
+func TestAResponseThatFollowsAtOnceIsNotCanceledForTheReservationBefore(t *testing.T) {
+	for limit := int64(520); limit < 680; limit += 40 {
+		withSockets(t, limit, func(t *testing.T, r *socketRig) {
+			r.node.with(func() { r.node.ingestTakes = firstPoll })
+			p := r.dial(voicePath)
+			p.update(`"instructions":"[[out=100]] [[again]]"`)
+			p.say(1)
+			for range 2 {
+				if e := p.expect("response.done"); e.Response.Status != "completed" {
+					t.Errorf("with a limit of %d: %+v", limit, e)
+				}
+			}
+		})
+	}
+}

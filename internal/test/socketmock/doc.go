@@ -2,6 +2,7 @@
 // with the gateway. It follows the types of OpenAI's Python SDK 3.76.1, and refuses the messages that those do not have.
 //
 // A text that has [[out=N]] asks for a response of N tokens; [[close]] has the provider disconnect after the first.
+// With [[again]], each whole Realtime response is followed by another.
 //
 //	provider.go   Provider, its books, and a socket
 //	responses.go  the Responses API, also by HTTP

@@ -269,4 +269,7 @@ func (s *session) speak(ctx context.Context, b *Bill, response object, speaks bo
 		"output_token_details": object{"text_tokens": made - u["output_audio_tokens"], "audio_tokens": u["output_audio_tokens"]},
 	}
 	s.send(object{"type": "response.done", "response": response})
+	if strings.Contains(order, "[[again]]") && made == want { // as for a turn that was sent before this one's end
+		s.respond(settings{})
+	}
 }

@@ -138,6 +138,22 @@ var admissionBugs = []bug{
 		in:     "client/gateway",
 	},
 	{
+		name:   "realtime: an unreserved response waits although its budget is spent",
+		breaks: "its output passes the limit, and the client gets another error",
+		file:   "client/gateway/realtime_wait.go",
+		old:    "			spent(err)\n",
+		new:    "",
+		test:   "TestAResponseThatItsBudgetCannotPayIsCanceledAtOnce",
+	},
+	{
+		name:   "realtime: a response that has begun takes the first refusal",
+		breaks: "an interruption ends a session whose budget has money",
+		file:   "client/gateway/realtime_wait.go",
+		old:    "const tries = 3",
+		new:    "const tries = 0",
+		test:   "TestAResponseThatFollowsAtOnceIsNotCanceledForTheReservationBefore",
+	},
+	{
 		name:   "realtime: a cut that came too late ends the session",
 		breaks: "it ends after a whole response, although the next one fits",
 		file:   "client/gateway/realtime_call.go",
