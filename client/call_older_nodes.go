@@ -32,8 +32,8 @@ func (c Conditions) onlyNames() bool {
 }
 
 func olderCheck(c CheckRequest) (CheckRequest, error) {
-	if c.Provider != "" || c.Standing { // while there is a node of 0.5.0, no policy has lists of providers, and no reservation stands
-		c.Provider, c.Standing = "", false
+	if c.Provider != "" || c.Standing != "" { // while there is a node of 0.5.0, no policy has lists of providers, and no reservation stands
+		c.Provider, c.Standing = "", ""
 		return c, nil
 	}
 	if c.Repeated { // a node of 0.4.0 knows all the other fields

@@ -58,9 +58,9 @@ type CheckRequest struct {
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
 	// Repeated says that an earlier check has allowed the call, so rate limits do not count it again. Nodes of 0.4.0 refuse it.
 	Repeated bool `json:"repeated,omitempty"`
-	// Standing says that the call may begin at any time, or never, so that other such checks do not wait for its reservation.
-	// See Denial.Standing and ExtendRequest.Begun. Nodes of 0.5.0 refuse it.
-	Standing bool `json:"standing,omitempty"`
+	// Standing names a call that may begin at any time, or never, so that other such checks do not wait for its reservation.
+	// Its tries share the name. See Denial.Standing and ExtendRequest.Begun. Nodes of 0.5.0 refuse it.
+	Standing string `json:"standing,omitempty"`
 	// OnExpiry has the usage recorded if the reservation expires because its caller is lost.
 	OnExpiry *OnExpiry `json:"on_expiry,omitempty"`
 

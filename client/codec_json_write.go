@@ -97,7 +97,7 @@ func (w *jsonWriter) check(c *CheckRequest) {
 	}
 	w.flag("explain", c.Explain)
 	w.flag("repeated", c.Repeated)
-	w.flag("standing", c.Standing)
+	w.text("standing", c.Standing)
 	if c.OnExpiry != nil {
 		w.key("on_expiry")
 		w.b = append(w.b, '{')

@@ -224,7 +224,9 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 // checkToReserve returns the check that asks for what the meter has as reserved.
 func (g *Governed) checkToReserve(event string) CheckRequest {
 	c := g.check(g.reserved())
-	if c.Standing = g.request.Tentative; !c.Standing {
+	if g.request.Tentative {
+		c.Standing = cmp.Or(g.request.Standing, event)
+	} else {
 		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
 	}
 

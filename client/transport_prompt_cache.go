@@ -46,9 +46,8 @@ func (g *Governed) prefixKey(hash uint64, response string) prefixKey {
 func (g *Governed) knownPrefix() meter.Prefix {
 	r := g.request
 	if r.Tentative { // its session knows what the last response was billed for
-		s := r.SessionCache()
-		tokens := s.Text + s.Audio
-		return meter.Prefix{Tokens: tokens, Cached: tokens, Audio: s.Audio, Estimated: tokens}
+		tokens, audio := r.SessionCache()
+		return meter.Prefix{Tokens: tokens, Cached: tokens, Audio: audio, Estimated: tokens}
 	}
 	if r.CacheLifetime() == 0 {
 		return meter.Prefix{}
@@ -100,7 +99,7 @@ func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
 // betOnCache has the call count on a cache at a budget, and returns nil. If another call does so already, it returns that bet.
 func (g *Governed) betOnCache(by *Denial) (other *cacheBet) {
 	at := spenderKey{g.asked.Account, by.Entity, by.Subject}
-	if other = g.t.cacheBets.enter(at, g.request.SessionCache().Session); other == nil {
+	if other = g.t.cacheBets.enter(at, g.request.Standing); other == nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.decided = func() { g.t.cacheBets.leave(at) }
@@ -117,7 +116,7 @@ func (g *Governed) awaitCacheBet(ctx context.Context, by *Denial) (counts, inDou
 		switch {
 		case other == nil:
 			return true, false
-		case other.session != 0: // it lasts as long as its session does
+		case other.session != "": // it lasts as long as its session does
 			return false, false
 		case g.request.Tentative:
 			return false, true
@@ -180,13 +179,13 @@ type cacheBets struct {
 type spenderKey struct{ account, entity, subject string }
 
 type cacheBet struct {
-	session uint64        // whose responses share it; 0: it is one call's
+	session string        // whose responses share it; empty: it is one call's
 	calls   int           // under the mu of its list
 	decided chan struct{} // closed when the last of them leaves
 }
 
 // enter returns nil if a call has entered, and otherwise the bet that is there.
-func (b *cacheBets) enter(at spenderKey, session uint64) (other *cacheBet) {
+func (b *cacheBets) enter(at spenderKey, session string) (other *cacheBet) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.open == nil {
@@ -194,7 +193,7 @@ func (b *cacheBets) enter(at spenderKey, session uint64) (other *cacheBet) {
 	}
 	if other = b.open[at]; other == nil {
 		b.open[at] = &cacheBet{session, 1, make(chan struct{})}
-	} else if session != 0 && session == other.session {
+	} else if session != "" && session == other.session {
 		other.calls++
 		return nil
 	}

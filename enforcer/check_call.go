@@ -30,7 +30,7 @@ type Call struct {
 	Wait       int64 // how many milliseconds the decision may take where it needs another node; 0: Config.CheckWait; NoWait: none
 	Explain    bool
 	Repeated   bool   // rate limits have counted the call at an earlier check
-	Standing   bool   // the call has not begun, and may never; see reservation_standing.go
+	Standing   []byte // the name of a call that has not begun, and may never; see reservation_standing.go
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
 
 	// TokenKey is the id of the key of Account that Key acts as, if Key is a trusted token that has been verified.
@@ -44,10 +44,19 @@ type Call struct {
 	digest [32]byte // of Key
 	chain  chain    // of the reservation that the call was read from; empty: the tree decides
 	growth *growth  // the call is one that goes on and needs more; nil: it begins
+	stands bool     // its reservation does
 	lapsed bool     // its reservation has expired, and waits for its event on expiry
 	asked  bool     // nobody makes the call: see Ask
 	needed needed   // so far
 	probe  bool     // it leaves out values of subjects that have no place yet; see tryWithoutPlace
+}
+
+// name returns what the checks of a call share that is tried until it passes, as a gateway's is; empty: each check is final.
+func (c *Call) name() []byte {
+	if len(c.OnExpiry) > 0 {
+		return c.OnExpiry
+	}
+	return c.Standing
 }
 
 // asksOnlyLists reports whether a check names a tool and uses nothing, as for an MCP message that calls none. A spent

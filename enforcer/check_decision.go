@@ -108,7 +108,7 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
 	}
 	d.Denied, d.Requested = row, t.amount
-	if onlyReserved := t.amount <= saturate.Sub(p.limit, p.used); c.Standing && c.growth == nil && onlyReserved {
+	if onlyReserved := t.amount <= saturate.Sub(p.limit, p.used); c.stands && c.growth == nil && onlyReserved {
 		d.Standing = min(row.Reserved, e.standingOn(t.slot.key))
 	}
 	if p := row.Assignment.Policy; p != "" {

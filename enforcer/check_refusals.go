@@ -37,7 +37,7 @@ type Refusal struct {
 	Policy    string         `msgpack:"p,omitempty"`
 	BoundTo   string         `msgpack:"b,omitempty"`
 	Detail    string         `msgpack:"w,omitempty"`
-	Event     string         `msgpack:"v,omitempty"` // of on_expiry; the checks of one call share it
+	Event     string         `msgpack:"v,omitempty"` // see Call.name
 	Observed  bool           `msgpack:"o,omitempty"` // the policy only observes, and has not refused the call
 
 	// Of a call that a gateway has reported.
@@ -53,6 +53,7 @@ type Denied struct {
 	Raised     int64          `msgpack:"x"`
 	Used       int64          `msgpack:"u"`
 	Reserved   int64          `msgpack:"r"`
+	Standing   int64          `msgpack:"-"` // see Decision
 	Requested  int64          `msgpack:"q"`
 	ResetsAt   int64          `msgpack:"s"` // fsm.Forever: never
 	Credits    *CreditBalance `msgpack:"cr,omitempty"`
@@ -180,13 +181,14 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 	if len(sc.path) == 0 && e.account(e.catalog.Load(), c.Account) == nil {
 		return // the key is unknown, so the check belongs to no account
 	}
-	if d.Code == CodeProviderBlocked && len(c.Provider) > 0 && len(c.OnExpiry) > 0 {
+	if d.Code == CodeProviderBlocked && len(c.Provider) > 0 && len(c.name()) > 0 {
 		return // a gateway tries the next provider, and reports the call if none is left
 	}
 	x := e.refusal(c, sc, d.Code)
 	x.Policy, x.BoundTo, x.Detail = d.Policy, d.BoundTo, d.Detail
 	if d.Denied.Assignment != nil {
 		x.DeniedBy = d.Denied.denied(d.Requested)
+		x.DeniedBy.Standing = d.Standing
 		e.firstRefusals.note(c, d)
 	}
 	e.refusals.add(string(c.Account), x)
@@ -213,7 +215,7 @@ func (e *Enforcer) observed(c *Call, sc *scratch, why Refusal) {
 }
 
 func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) Refusal {
-	x := Refusal{At: e.now(), Code: code, Key: string(c.key), Model: string(c.Model), Event: string(c.OnExpiry)}
+	x := Refusal{At: e.now(), Code: code, Key: string(c.key), Model: string(c.Model), Event: string(c.name())}
 	for _, id := range c.Entities[:min(len(c.Entities), maxRefusalsNamed)] {
 		x.Entities = append(x.Entities, string(id))
 	}
@@ -321,7 +323,7 @@ func (f *firstRefusals) note(c *Call, d *Decision) {
 	if by.Assignment == nil || by.Assignment.Num == 0 {
 		return
 	}
-	if len(c.OnExpiry) > 0 && d.Requested <= by.Limit-by.Used { // a gateway waits for the other calls, and asks again
+	if len(c.name()) > 0 && d.Requested <= by.Limit-by.Used-d.Standing { // a gateway waits for the other calls, and asks again
 		return
 	}
 	x := fsm.NoteRefusal{Budget: fsm.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, Limit: by.Limit}
@@ -331,7 +333,7 @@ func (f *firstRefusals) note(c *Call, d *Decision) {
 		return
 	}
 	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account}
-	if len(c.OnExpiry) > 0 {
+	if len(c.name()) > 0 {
 		first.due = time.Now().Add(smallerTryWithin)
 	}
 	select {
@@ -377,6 +379,6 @@ func (r *refusals) stillRefused(x *firstRefusal) bool {
 	of := r.accounts[x.account]
 	return of != nil && slices.ContainsFunc(of.latest, func(listed Refusal) bool {
 		by := listed.DeniedBy
-		return by != nil && !listed.Observed && by.Assignment.Num == x.Budget.Assignment && by.Limit == x.Limit && (listed.Event == "" || by.Requested > by.Limit-by.Used)
+		return by != nil && !listed.Observed && by.Assignment.Num == x.Budget.Assignment && by.Limit == x.Limit && (listed.Event == "" || by.Requested > by.Limit-by.Used-by.Standing)
 	})
 }

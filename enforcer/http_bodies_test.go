@@ -35,7 +35,7 @@ func TestWrongChecksAreRefusedByField(t *testing.T) {
 		{"leading zero", check(`,"usage":{"tokens":01}`), "body"},
 		{"NaN", check(`,"usage":{"tokens":NaN}`), "body"},
 		{"unknown field", check(`,"acount":"x"`), "acount"},
-		{"standing without a reservation", check(`,"standing":true`), "standing"},
+		{"standing without a reservation", check(`,"standing":"s"`), "standing"},
 		{"repeated field", check(`,"account":"acme"`), "account"},
 		{"account missing", `{"entities":["alice"]}`, "account"},
 		{"account null", `{"account":null,"entities":["alice"]}`, "account"},

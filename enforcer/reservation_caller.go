@@ -98,7 +98,7 @@ func appendCaller(b caller, c *Call, at int64) caller {
 	if len(c.chain) > 0 {
 		tier |= callerChain
 	}
-	if c.Standing {
+	if c.stands {
 		tier |= callerStanding
 	}
 	b = append(binary.LittleEndian.AppendUint64(b, uint64(at)), tier)
@@ -161,7 +161,7 @@ func (b caller) read(c *Call) (at int64) {
 	r := callerReader{unpack.New(b)}
 	at = r.Int64()
 	tier := r.Uint8()
-	c.Tier, c.Standing = price.Tier(tier&^callerFlags), tier&callerStanding != 0
+	c.Tier, c.stands = price.Tier(tier&^callerFlags), tier&callerStanding != 0
 	c.Model, c.Member, c.key, c.OnExpiry, c.Usage = r.long(), r.long(), r.short(), r.short(), r.usage()
 	if tier&callerSubjects != 0 {
 		c.Subjects = r.long()

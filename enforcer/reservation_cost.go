@@ -20,7 +20,7 @@ func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
 	if g.at = caller(g.was.Caller).read(c); len(c.Usage) == 0 { // an older program has not kept it
 		c.Usage = sumUsage(nil, e.quantities(g.was.Holds))
 	}
-	c.Standing = c.Standing && !req.Begun
+	c.stands = c.stands && !req.Begun
 	held := *c
 	if as := req.As; as != nil {
 		if c.Tier, c.Conditions = as.Tier, as.Conditions; len(as.Model) > 0 {

@@ -12,7 +12,8 @@ func TestARefusedStandingCheckLearnsHowMuchStands(t *testing.T) {
 		inSim(t, func(t *testing.T) {
 			n := newSoloNodeAt(t, version)
 			check := func(tokens int, standing bool) map[string]any {
-				return n.post("/v1/check", fmt.Sprintf(`{"account":"acme","entities":["alice"],"usage":{"tokens":%d},"reserve_ttl_ms":120000,"standing":%t}`, tokens, standing)).json
+				name := map[bool]string{true: `"next"`, false: "null"}[standing]
+				return n.post("/v1/check", fmt.Sprintf(`{"account":"acme","entities":["alice"],"usage":{"tokens":%d},"reserve_ttl_ms":120000,"standing":%s}`, tokens, name)).json
 			}
 			extend := func(id any, members string) {
 				t.Helper()

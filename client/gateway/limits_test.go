@@ -446,7 +446,8 @@ func TestACallWaitsForRunningOnesIfASessionCountsOnTheCache(t *testing.T) {
 		a := newAgent(t, on, 10*dollar)
 		a.turn(0)
 		a.node.lines(t, 1)
-		voice, _ := provider.ReadRealtime([]byte(`{"model":"gpt-realtime"}`), provider.Session{Audio: 40_000, SpeechBytes: 48_000, Cached: provider.SessionCache{Session: 1, Audio: 40_000}})
+		voice, _ := provider.ReadRealtime([]byte(`{"model":"gpt-realtime"}`), provider.Session{Audio: 40_000, SpeechBytes: 48_000, CachedAudio: 40_000})
+		voice.Standing = "idle"
 		a.node.with(func() { a.node.limit, a.node.holds["call"] = dollar, 50*cent })
 		standing, err := a.gateway.transport.Admit(t.Context(), voice, client.CheckRequest{Account: "acme"}, false)
 		if err != nil || !standing.CountsOnCache() {

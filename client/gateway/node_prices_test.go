@@ -113,7 +113,9 @@ func (n *node) grow(id string, by client.ExtendRequest) *client.CheckResponse {
 	}
 	c := n.checks[id]
 	c.Usage = export.TotalUsage(c.Usage, []client.Part{{Usage: by.Add}})
-	c.Standing = c.Standing && !by.Begun
+	if by.Begun {
+		c.Standing = ""
+	}
 	if by.As != nil {
 		c.Model, c.Conditions = by.As.Model, by.As.Conditions
 	}

@@ -141,7 +141,7 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 	n.checks[id], n.lastCheck = c, c
 	d := n.take(id, n.worst(c))
 	for other, held := range n.holds {
-		if c.Standing && !d.Allowed && n.checks[other].Standing {
+		if c.Standing != "" && !d.Allowed && n.checks[other].Standing != "" {
 			d.DeniedBy.Standing += held
 		}
 	}

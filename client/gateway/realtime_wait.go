@@ -65,8 +65,13 @@ func (s *session) reserveWhenFree(in *realtime.Input) error {
 func (s *session) reserveUntilSpent(ctx context.Context, spent func(refusal error)) {
 	defer s.g.survive()
 	for {
-		if err := s.reserve(nil); decisionOf(err).DeniedBy != nil && !client.MayPassSoon(err) {
+		switch err := s.reserve(nil); {
+		case err == nil, err == errMadeWay, client.MayPassSoon(err):
+		case decisionOf(err).DeniedBy != nil:
 			spent(err)
+		default:
+			s.standing.wake()
+			return
 		}
 		select {
 		case <-ctx.Done():

@@ -50,7 +50,7 @@ func TestASessionSpendsToItsLimitWithoutWaitingForItself(t *testing.T) {
 }
 
 func (n *node) standsFor(amount int64) {
-	n.with(func() { n.holds["idle"], n.checks["idle"] = amount, client.CheckRequest{Standing: true} })
+	n.with(func() { n.holds["idle"], n.checks["idle"] = amount, client.CheckRequest{Standing: "idle"} })
 }
 
 func TestASessionWaitsOnlyForReservationsThatEnd(t *testing.T) {

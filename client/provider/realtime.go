@@ -11,15 +11,10 @@ const spokenTokensASecond = 20
 // Session is what a Realtime session adds to the settings of a response.
 type Session struct {
 	Text, Audio int64 // tokens of the conversation, all of which each response is billed for
-	Cached      SessionCache
+	// CachedText and CachedAudio are the tokens of the settings and the conversation that the provider probably has in its cache.
+	CachedText, CachedAudio int64
 	// SpeechBytes is the bytes in a second of the model's audio; 0: it responds with text.
 	SpeechBytes int64
-}
-
-// SessionCache is the beginning of a session's settings and conversation.
-type SessionCache struct {
-	Session     uint64 // tells the sessions of a process apart; never 0
-	Text, Audio int64  // tokens
 }
 
 // ReadRealtime reads the call for a response of a Realtime session. settings is a JSON object with its model, instructions,
@@ -49,8 +44,10 @@ func (e *Endpoint) ReportsAfterCancel() bool { return e.kind == realtime }
 // SessionAudio returns how much of Past is audio.
 func (r *Request) SessionAudio() int64 { return r.session.Audio }
 
-// SessionCache returns what the provider probably has in its cache of a Realtime response's input.
-func (r *Request) SessionCache() SessionCache { return r.session.Cached }
+// SessionCache returns how much of a session's input is probably cached, and how much of that is audio.
+func (r *Request) SessionCache() (tokens, audio int64) {
+	return r.session.CachedText + r.session.CachedAudio, r.session.CachedAudio
+}
 
 // realtimeEvent reads an event of one response of a Realtime session.
 func (s *Stream) realtimeEvent(d []byte) {

@@ -54,6 +54,8 @@ type Request struct {
 	LimitAdded bool
 	// Tentative: it is reserved in case the provider begins it, so its reservation expires without a charge.
 	Tentative bool
+	// Standing is the same for all of a session's tentative responses, or for all its transcriptions, and for no other call.
+	Standing string
 	// Queries is RankingSearches if the model is billed by the search, and otherwise 0. The caller sets it.
 	Queries int64
 

@@ -394,7 +394,13 @@ components:
           description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503.
         explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
         repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
-        standing: {type: boolean, default: false, description: 'The call may begin at any time, or never, as the next response of a voice session. Other such checks learn not to wait for this reservation, until you extend it with `begun`. It needs `reserve_ttl_ms`, and has an effect from cluster version 7.'}
+        standing:
+          type: string
+          minLength: 1
+          maxLength: ${idBytes}
+          description: >-
+            A unique name for a call that may begin at any time, or never, as the next response of a voice session. Other such checks learn not to
+            wait for its reservation, until you extend that with `begun`. A refusal is not listed if a later check with the same name passes. It needs `reserve_ttl_ms`.
         parts: &parts
           type: array
           maxItems: ${parts}

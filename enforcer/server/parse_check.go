@@ -110,7 +110,7 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	if len(c.OnExpiry) > 0 && c.ReserveTTL == 0 {
 		p.problem("on_expiry", "needs reserve_ttl_ms: nothing expires without a reservation")
 	}
-	if c.Standing && c.ReserveTTL == 0 {
+	if len(c.Standing) > 0 && c.ReserveTTL == 0 {
 		p.problem("standing", "needs reserve_ttl_ms: only a reservation can stand")
 	}
 	switch {
@@ -172,7 +172,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkRepeated:
 		c.Repeated = p.flag("repeated", f)
 	case checkStanding:
-		c.Standing = p.flag("standing", f)
+		c.Standing = p.text("standing", f, fsm.MaxIDBytes)
 	default:
 		p.condition(&c.Conditions, bit, f)
 	}

@@ -118,8 +118,8 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 		c.OnExpiry = t.required(r.OnExpiry.EventID, fsm.MaxIDBytes)
 		t.require(c.ReserveTTL != 0)
 	}
-	c.Standing = r.Standing
-	t.require(!c.Standing || c.ReserveTTL != 0)
+	c.Standing = t.optional(r.Standing, fsm.MaxIDBytes)
+	t.require(r.Standing == "" || c.ReserveTTL != 0)
 	t.subject = t.subject[:0]
 	for name, value := range r.Subjects {
 		var err error

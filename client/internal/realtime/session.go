@@ -2,8 +2,8 @@ package realtime
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
-	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -21,7 +21,7 @@ const (
 
 // Session is what is known of a session. It is a value: a copy can try a message out.
 type Session struct {
-	id uint64
+	id string
 
 	settings    settings // with the client's changes, which the provider may yet refuse
 	confirmed   settings // as of the provider's last word
@@ -61,10 +61,8 @@ type Began struct {
 
 // New returns a session that has not begun.
 func New() Session {
-	return Session{id: sessions.Add(1), settings: defaultSettings(), confirmed: defaultSettings()}
+	return Session{id: rand.Text(), settings: defaultSettings(), confirmed: defaultSettings()}
 }
-
-var sessions atomic.Uint64
 
 // Want is a call that must be reserved. The zero value is none.
 type Want struct {
@@ -76,7 +74,7 @@ type Want struct {
 	millis      int64
 	speechBytes int64
 	cached      prefix // that its reservation may count on
-	session     uint64
+	session     string
 }
 
 // None reports whether nothing needs to be reserved.
@@ -115,14 +113,19 @@ func (w Want) Growths(atEnd bool) []Want {
 // Request returns the call. model is the session's. The error is a *provider.BodyError.
 func (w Want) Request(model string) (*provider.Request, error) {
 	if w.Model != "" {
-		return provider.RealtimeTranscription(w.Model, max(1, w.millis)), nil
+		r := provider.RealtimeTranscription(w.Model, max(1, w.millis))
+		r.Standing = w.session + "-transcription"
+		return r, nil
 	}
 	name, _ := json.Marshal(model) // a string does not fail
 	body := `{"model":` + string(name) + w.terms + w.prompt + `}`
-	return provider.ReadRealtime([]byte(body), provider.Session{
-		Text: w.text, Audio: (w.millis + millisAToken - 1) / millisAToken, SpeechBytes: w.speechBytes,
-		Cached: provider.SessionCache{Session: w.session, Text: w.cached.text, Audio: w.cached.audio},
+	r, err := provider.ReadRealtime([]byte(body), provider.Session{
+		Text: w.text, Audio: (w.millis + millisAToken - 1) / millisAToken, CachedText: w.cached.text, CachedAudio: w.cached.audio, SpeechBytes: w.speechBytes,
 	})
+	if err == nil {
+		r.Standing = w.session
+	}
+	return r, err
 }
 
 // Next returns what must be reserved for the next response and the next transcription, after a client's message.
@@ -136,7 +139,7 @@ func (s Session) Next(m *Input) (response, transcription Want) {
 	response = s.response(with, m)
 	response.millis += waiting
 	if model := cmp.Or(s.asked, s.transcriber); model != "" {
-		transcription = Want{Model: model, millis: max(1, s.millis(s.untranscribed)+waiting)}
+		transcription = Want{Model: model, session: s.id, millis: max(1, s.millis(s.untranscribed)+waiting)}
 	}
 	return response, transcription
 }
@@ -223,7 +226,7 @@ func (s *Session) Refused(eventID string) bool {
 // Committed takes in input_audio_buffer.committed, and returns the transcription that begins with it, if any.
 func (s *Session) Committed() (w Want) {
 	if s.transcriber != "" {
-		w = Want{Model: s.transcriber, millis: max(1, s.millis(s.untranscribed))}
+		w = Want{Model: s.transcriber, session: s.id, millis: max(1, s.millis(s.untranscribed))}
 	}
 	s.untranscribed = 0
 	return w

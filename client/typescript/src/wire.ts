@@ -45,7 +45,7 @@ export interface CheckRequest extends Caller, Pricing {
   provider?: string;
   tool?: string;
   repeated?: boolean;
-  standing?: boolean;
+  standing?: string;
   ip?: string;
   wait_ms?: number;
   explain?: boolean;

@@ -214,6 +214,32 @@ func (v *voices) nearItsEnd(c *caller) {
 	}
 }
 
+func TestASessionIsListedAsRefusedOnlyOnceItIs(t *testing.T) {
+	withVoices(t, 1, func(_ int, v *voices) {
+		refusals := func() (listed, alerts int) {
+			time.Sleep(3 * time.Second)
+			for _, a := range list[client.Alert](v.tenant, "/alerts") {
+				if a.Event == "budget.exhausted" {
+					alerts++
+				}
+			}
+			return len(list[client.RefusedCheck](v.tenant, "/refusals")), alerts
+		}
+		v.setLimit(0.3)
+		c := v.dial(0, 100)
+		defer c.hangUp()
+		v.nearItsEnd(c)
+		listed, alerts := refusals()
+		v.expect(listed+alerts == 0, "a session that goes on has %d refusals and %d alerts", listed, alerts)
+		for range 200 {
+			c.send(speech)
+		}
+		v.expect(<-c.ends == noBudget, "the session goes on")
+		listed, alerts = refusals()
+		v.expect(listed == 1 && alerts == 1, "a session that has ended has %d refusals and %d alerts", listed, alerts)
+	})
+}
+
 func TestEachEndUserCountsOnTheCacheBesideTheOthers(t *testing.T) {
 	withVoices(t, 1, func(_ int, v *voices) {
 		v.insist(http.MethodPut, v.path("/defaults/users"), object{"subject": "end_user", "budgets": dollars(0.3)}, nil)

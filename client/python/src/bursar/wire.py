@@ -53,7 +53,7 @@ class CheckRequest(Caller, Pricing, total=False):
     provider: str
     tool: str
     repeated: bool
-    standing: bool
+    standing: str
     ip: str
     wait_ms: int
     explain: bool

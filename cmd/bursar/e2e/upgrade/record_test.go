@@ -257,7 +257,9 @@ func (r *recorder) fillRows() {
 	var d client.CheckResponse
 	r.Decided(r.via, "/v1/check", check, &d)
 	r.Decided(r.via, "/v1/reservations/"+d.Reservation+"/release", struct{}{}, nil)
-	check.Standing = strings.Contains(r.help("credit"), "debit") // both came with cluster version 7
+	if strings.Contains(r.help("credit"), "debit") { // both came with cluster version 7
+		check.Standing = "next"
+	}
 	if r.Decided(r.via, "/v1/check", check, &d); !d.Allowed {
 		r.T.Fatalf("the released amount is refused: %+v", d)
 	}
