@@ -52,12 +52,9 @@ func (c *cache) added(item string) {
 // the cache all that comes before.
 func (c *cache) edited(item string) {
 	if item != "" && !slices.Contains(c.latest[:], maphash.String(itemSeed, item)) {
-		c.forget()
+		c.prefix, c.edits = prefix{}, c.edits+1
 	}
 }
-
-// forget takes in that the conversation has changed, perhaps at its beginning.
-func (c *cache) forget() { c.prefix, c.edits = prefix{}, c.edits+1 }
 
 // keep takes in the input of a response, of which so many tokens were cached.
 func (c *cache) keep(b Began, input prefix, cached int64, now time.Time) {

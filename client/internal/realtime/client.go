@@ -35,7 +35,7 @@ type Input struct {
 	apart       bool   // it is a response.create with input of its own, or outside the conversation
 	ownInput    bool   // it has such input, and its output joins the conversation
 	item        string // the id of the item that it creates
-	edited      string // the item that it truncates, or inserts after; empty: none
+	edited      string // the item that it deletes, truncates or inserts after; empty: none
 }
 
 // Names are those of a session's model.
@@ -52,8 +52,8 @@ func ReadInput(m provider.Message, frame []byte, model Names, id string) (*Input
 		in.Adds = true
 	case "input_audio_buffer.clear":
 		in.Clears = true
-	case "response.cancel", "output_audio_buffer.clear", "conversation.item.delete", "conversation.item.retrieve":
-	case "conversation.item.truncate":
+	case "response.cancel", "output_audio_buffer.clear", "conversation.item.retrieve":
+	case "conversation.item.delete", "conversation.item.truncate":
 		in.edited = m.Text("item_id")
 	case "session.update", "response.create", "conversation.item.create":
 		return in, in.readWhole(model, id)
@@ -175,8 +175,6 @@ func (s *Session) Apply(in *Input) {
 		s.consumed, s.speaking = s.appended, false
 	case "conversation.item.create":
 		s.added.text, s.added.millis = s.added.text+in.adds.text, s.added.millis+s.millis(in.audio)
-	case "conversation.item.delete":
-		s.cache.forget()
 	case "session.update":
 		if s.settings, s.update = s.settings.with(in.settings), in.EventID; in.transcriber != "" {
 			s.asked = in.transcriber

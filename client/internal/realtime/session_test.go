@@ -176,6 +176,7 @@ func TestTheNextResponseCountsOnWhatTheProviderHasCached(t *testing.T) {
 		"a response after a deletion":   {then: []string{deletion, created, done(1500, 400, 0)}, want: prefix{1472, 384}},
 		"an insertion at the beginning": {asks: `{"type":"conversation.item.create","previous_item_id":"root","item":{}}`},
 		"an early item is truncated":    {then: append(items(5), `{"type":"conversation.item.truncate","item_id":"i0"}`)},
+		"the last item is deleted":      {then: append(items(5), `{"type":"conversation.item.delete","item_id":"i4"}`), want: prefix{1344, 64}},
 		"a late item is truncated":      {then: append(items(5), `{"type":"conversation.item.truncate","item_id":"i3"}`), want: prefix{1344, 64}},
 		"items that follow each other": {
 			then: append(items(1), `{"type":"conversation.item.create","previous_item_id":"i0","item":{"id":"own"}}`),

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -42,6 +43,7 @@ type session struct {
 	buffered     int64
 	speaking     bool
 	items        int
+	itemIDs      []string
 	current      string // the response that writes to the conversation
 	cancels      sync.Map
 }
@@ -103,7 +105,19 @@ func (s *session) take(m message) {
 		s.send(object{"type": "input_audio_buffer.cleared"})
 	case "conversation.item.create":
 		s.order, s.text = string(m.Item), s.text+tokens(string(m.Item))
-		s.send(object{"type": "conversation.item.added", "item": m.Item})
+		var item struct{ ID string }
+		_ = json.Unmarshal(m.Item, &item) // it may have no id
+		s.add(item.ID, m.Item)
+	case "conversation.item.delete": // the books keep all of the item
+		at := slices.Index(s.itemIDs, m.ItemID)
+		if at < 0 {
+			s.refuse(m, "item_delete_invalid_item_id", "The conversation has no such item.")
+			return
+		}
+		if s.itemIDs = slices.Delete(s.itemIDs, at, at+1); at < len(s.itemIDs)-1 { // the last response's input had it
+			s.cachedText, s.cachedAudio = 0, 0
+		}
+		s.send(object{"type": "conversation.item.deleted", "item_id": m.ItemID})
 	case "response.create":
 		if _ = json.Unmarshal(m.Response, &with); with.Conversation != "none" && s.current != "" { // it may have no settings
 			s.refuse(m, "conversation_already_has_active_response", "The conversation has an active response.")
@@ -178,7 +192,7 @@ func (s *session) commit() {
 	s.audio, s.buffered, s.speaking, s.items = s.audio+heard, 0, false, s.items+1
 	item := fmt.Sprint("item_", s.items)
 	s.send(object{"type": "input_audio_buffer.committed", "item_id": item})
-	s.send(object{"type": "conversation.item.added", "item": messageItem(item, "user", "completed", object{"type": "input_audio"})})
+	s.add(item, messageItem(item, "user", "completed", object{"type": "input_audio"}))
 	if s.transcriber == "" {
 		return
 	}
@@ -193,6 +207,16 @@ func (s *session) commit() {
 		s.with(func() { b.Ended = true })
 		s.send(object{"type": "conversation.item.input_audio_transcription.completed", "item_id": item, "content_index": 0, "transcript": "Hello there.", "usage": usage})
 	}()
+}
+
+// add appends an item to the conversation. Clients learn the order from previous_item_id.
+func (s *session) add(id string, item any) {
+	var previous any
+	if n := len(s.itemIDs); n > 0 {
+		previous = s.itemIDs[n-1]
+	}
+	s.itemIDs = append(s.itemIDs, id)
+	s.send(object{"type": "conversation.item.added", "item": item, "previous_item_id": previous})
 }
 
 func messageItem(id, role, status string, content ...object) object {
@@ -231,7 +255,9 @@ func (s *session) speak(ctx context.Context, b *Bill, response object, speaks bo
 	want, made := s.output(order), int64(0)
 	id := "item_" + b.ID
 	s.send(object{"type": "response.output_item.added", "response_id": b.ID, "output_index": 0, "item": messageItem(id, "assistant", "in_progress")})
-	s.send(object{"type": "conversation.item.added", "item": messageItem(id, "assistant", "in_progress")})
+	s.turn <- struct{}{}
+	s.add(id, messageItem(id, "assistant", "in_progress"))
+	<-s.turn
 	piece := object{"type": "response.output_text.delta", "response_id": b.ID, "item_id": id, "output_index": 0, "content_index": 0, "delta": " the"}
 	if speaks {
 		piece["type"], piece["delta"] = "response.output_audio.delta", base64.StdEncoding.EncodeToString(make([]byte, spokenBytesAToken))
