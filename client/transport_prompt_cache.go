@@ -18,8 +18,10 @@ import (
 //
 // The hazard: the provider may have dropped the prefix, and then bills more than was held.
 //
-// Invariant: of the calls of a Transport that one spender's budgets have refused at the full price, at most one runs or stands
-// without its cache hit being confirmed. So a budget is passed by one missed prefix at most.
+// Invariant: of the calls of a Transport that one entity's budgets have refused at the full price, at most one runs or stands
+// without its cache hit being confirmed. So a budget is passed by one missed prefix at most. That includes the budgets of its
+// subjects, whose misses would add up at the entity's own. Only a session that a subject's budget has refused has a bet for that
+// subject alone: it lasts too long for other end users to wait for it.
 //
 // A session's responses share one bet, or nobody could interrupt them: the next stands while one runs. The provider reports
 // the one before it begins the other, and after a miss the session reserves anew.
@@ -98,7 +100,10 @@ func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
 
 // betOnCache has the call count on a cache at a budget, and returns nil. If another call does so already, it returns that bet.
 func (g *Governed) betOnCache(by *Denial) (other *cacheBet) {
-	at := spenderKey{g.asked.Account, by.Entity, by.Subject}
+	at := spenderKey{account: g.asked.Account, entity: by.Entity}
+	if g.request.Tentative {
+		at.subject = by.Subject
+	}
 	if other = g.t.cacheBets.enter(at, g.request.Standing); other == nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()

@@ -498,3 +498,20 @@ func TestBudgetIsPassedByOneCacheMissAtMost(t *testing.T) {
 		})
 	}
 }
+
+func TestTheCallsOfManyEndUsersMissTheCacheOneAtATime(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		a := newAgent(t, on, dollar)
+		a.turn(0)
+		a.node.lines(t, 1)
+		a.node.with(func() { a.node.limit, a.node.perUser = 40*cent, true })
+		a.miss.Store(true)
+		var all sync.WaitGroup
+		for user := range 4 {
+			all.Go(func() { a.turn(1, "Bursar-Subjects", fmt.Sprint("end_user=u", user)) })
+		}
+		if all.Wait(); a.posts.Load() != 2 {
+			t.Errorf("%d of 4 calls at once have missed the cache", a.posts.Load()-1)
+		}
+	})
+}

@@ -58,6 +58,7 @@ type node struct {
 	ingestTakes    time.Duration
 	releaseTakes   time.Duration
 	growthTakes    time.Duration // and then finds a reservation expired that has been settled meanwhile
+	perUser        bool          // each refusal is by a budget of the call's end user
 	older          bool          // it refuses the fields of cluster version 2
 }
 
@@ -140,6 +141,9 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 	id := client.NewEventID()
 	n.checks[id], n.lastCheck = c, c
 	d := n.take(id, n.worst(c))
+	if n.perUser && !d.Allowed {
+		d.DeniedBy.Subject = "end_user:" + c.Subjects["end_user"]
+	}
 	for other, held := range n.holds {
 		if c.Standing != "" && !d.Allowed && n.checks[other].Standing != "" {
 			d.DeniedBy.Standing += held
