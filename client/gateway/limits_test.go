@@ -507,8 +507,8 @@ func TestTheCallsOfManyEndUsersMissTheCacheOneAtATime(t *testing.T) {
 		a.node.with(func() { a.node.limit, a.node.perUser = 40*cent, true })
 		a.miss.Store(true)
 		var all sync.WaitGroup
-		for user := range 4 {
-			all.Go(func() { a.turn(1, "Bursar-Subjects", fmt.Sprint("end_user=u", user)) })
+		for range 4 {
+			all.Go(func() { a.turn(1) })
 		}
 		if all.Wait(); a.posts.Load() != 2 {
 			t.Errorf("%d of 4 calls at once have missed the cache", a.posts.Load()-1)

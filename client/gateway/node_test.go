@@ -58,7 +58,7 @@ type node struct {
 	ingestTakes    time.Duration
 	releaseTakes   time.Duration
 	growthTakes    time.Duration // and then finds a reservation expired that has been settled meanwhile
-	perUser        bool          // each refusal is by a budget of the call's end user
+	perUser        bool          // each refusal is by the budget of another end user
 	older          bool          // it refuses the fields of cluster version 2
 }
 
@@ -142,7 +142,7 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 	n.checks[id], n.lastCheck = c, c
 	d := n.take(id, n.worst(c))
 	if n.perUser && !d.Allowed {
-		d.DeniedBy.Subject = "end_user:" + c.Subjects["end_user"]
+		d.DeniedBy.Subject = "end_user:" + id
 	}
 	for other, held := range n.holds {
 		if c.Standing != "" && !d.Allowed && n.checks[other].Standing != "" {
