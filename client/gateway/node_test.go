@@ -29,6 +29,7 @@ type node struct {
 	stored  []client.StoredResponse
 	exposed []string // digests
 	blocks  string   // a model that the policy refuses
+	shuns   string   // a provider that the policy refuses
 	bars    string   // an address that the policy refuses
 	away    bool     // 503 to everything
 
@@ -131,6 +132,8 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 		return &client.CheckResponse{Code: client.CodeKeyUnknown}
 	case n.blocks != "" && slices.ContainsFunc(slices.Concat(c.Parts, c.Alternatives, []client.Part{{Model: c.Model}}), func(p client.Part) bool { return p.Model == n.blocks }):
 		return &client.CheckResponse{Code: client.CodeModelBlocked, Policy: "strict", Detail: "the model is blocked"}
+	case n.shuns != "" && c.Provider == n.shuns:
+		return &client.CheckResponse{Code: client.CodeProviderBlocked, Policy: "strict", Detail: "the provider is blocked"}
 	case n.bars != "" && c.IP == n.bars:
 		return &client.CheckResponse{Code: client.CodeIPBlocked, Policy: "strict", Detail: "the address is blocked"}
 	case c.ReserveTTLMS > 0 && n.isSpent(c):

@@ -71,22 +71,24 @@ func (g *Gateway) routeAround(c *call, blocked route, left []route) []route {
 	if len(left) > 0 || c.via != nil || blocked.Sellers.Directory == nil {
 		return left
 	}
+	c.avoided = c.blocked
 	c.request = c.asked
 	c.request.Model = c.said
 	left, _ = g.route(c) // the policy's refusal says more
 	return left
 }
 
-// providersFor is providers, with those marked from which a policy has kept a call.
+// providersFor is providers, with those marked that a call's routes avoid. A mark changes which other providers get a name,
+// so guardrails must see the marks by which the routes were chosen, and no later ones.
 func (g *Gateway) providersFor(c *call) []Provider {
 	all := g.providers(c.who.Account)
-	if len(c.blocked) == 0 {
+	if len(c.avoided) == 0 {
 		return all
 	}
 	all = slices.Clone(all)
 	for i := range all {
 		p := &all[i]
-		p.Sellers.Blocked = slices.ContainsFunc(c.blocked, func(r route) bool { return p.is(r.ID, r.scope()) })
+		p.Sellers.Blocked = slices.ContainsFunc(c.avoided, func(r route) bool { return p.is(r.ID, r.scope()) })
 	}
 	return all
 }
