@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -232,6 +233,51 @@ func TestADebitTakesPaidCreditsFirstAndOwesTheRest(t *testing.T) {
 	for _, bad := range []DebitTerms{{ID: "a/b", Amount: 1}, {ID: "d"}, {ID: "d", Amount: MaxAmount + 1}, {ID: "d", Amount: 1, Reason: "\x00"}} {
 		w.refused(CodeInvalid, DebitCredits{"acme", w.a.ID, bad})
 	}
+}
+
+func TestAChargebackTakesLapsedCreditsOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		version Version
+		later   int64 // 0: the pack is voided instead
+		debits  []int64
+		left    int64
+		pack    string
+	}{
+		"expired":      {Version8, minute, []int64{1000}, 700, "expired 300/0/0/0"},
+		"long ago":     {Version8, 2 * leftoverLife, []int64{1000}, 700, "expired 300/0/0/0"},
+		"voided":       {Version8, 0, []int64{1000}, 700, "voided 300/0/0/0"},
+		"in part":      {Version8, minute, []int64{500}, 1000, "expired 300/200/0/0"},
+		"in two parts": {Version8, minute, []int64{500, 500}, 700, "expired 300/0/0/0"},
+		"an old entry": {Version7, minute, []int64{300}, 700, "expired 300/700/0/0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newRigAt(t, c.version).wallet(0)
+			w.grant(CreditTerms{ID: "pack", Amount: 1000, ExpiresAt: w.now + minute})
+			w.pay(300)
+			if w.now += c.later; c.later == 0 {
+				w.void("pack")
+			}
+			w.grant(CreditTerms{ID: "next", Amount: 1000})
+			for i, amount := range c.debits {
+				w.debit(fmt.Sprint("d", i), amount, "pack")
+				w.reopen()
+			}
+			w.holds(c.left, "pack "+c.pack, fmt.Sprint("next active 0/0/0/", c.left))
+			if s := w.statement(w.now); s.Closing != c.left {
+				t.Errorf("the month: %+v", s)
+			}
+		})
+	}
+}
+
+func TestARunningCallDrawsNothingThatWasChargedBack(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "pack", Amount: 1000})
+	w.reserve("batch", 800)
+	w.void("pack")
+	w.debit("dispute", 900, "pack")
+	w.finish("batch", 800)
+	w.holds(-700, "pack voided 100/0/0/0")
 }
 
 func TestARefundAfterAChargebackLowersTheDebt(t *testing.T) {

@@ -84,6 +84,22 @@ var creditBugs = []bug{
 		test:   "TestADebitTakesPaidCreditsFirstAndOwesTheRest",
 	},
 	{
+		name:   "payer: a debit ignores lapsed credits",
+		breaks: "a customer loses expired credits twice",
+		file:   "fsm/credit_debit.go",
+		old:    "min(c.Terms.Amount, g.Expired)",
+		new:    "int64(0)",
+		test:   "TestAChargebackTakesLapsedCreditsOnce",
+	},
+	{
+		name:   "payer: a debit leaves the leftover",
+		breaks: "a running call spends credits that were charged back",
+		file:   "fsm/credit_debit.go",
+		old:    "min(l.Amount, lapsed)",
+		new:    "max(l.Amount, lapsed)",
+		test:   "TestARunningCallDrawsNothingThatWasChargedBack",
+	},
+	{
 		name:   "payer: a debt goes with its default",
 		breaks: "an edit forgives a chargeback",
 		file:   "fsm/credit_default.go",

@@ -160,6 +160,20 @@ func (r *replay) payDebit(p *pot) {
 	p.left, p.debited, r.debt = p.left-part, p.debited+part, r.debt-part
 }
 
+// debitLapsed has the pots of a grant that is over pay a debit that names it, the oldest first.
+func (r *replay) debitLapsed(d *CreditDebit) {
+	rest := d.Amount
+	for _, p := range r.pots {
+		if p.grant.ID != d.Grant {
+			continue
+		}
+		part := min(rest, p.left)
+		p.left, p.debited = p.left-part, p.debited+part
+		rest, r.debt = rest-part, r.debt-part
+		r.changes = append(r.changes, creditChange{Span{p.endedFrom, d.Written.To}, part}) // a call may have held it until now
+	}
+}
+
 // fill adds a grant's pot for the period of a time.
 func (r *replay) fill(g *CreditGrant, order int, t Time) {
 	p := &pot{grant: g, order: order, since: t, until: g.Expires, left: g.Amount}
@@ -217,6 +231,8 @@ func (r *replay) write(w *Wallet, step CreditStep) {
 		r.debt, r.changes = r.debt+d.Amount, append(r.changes, creditChange{d.Written, -d.Amount})
 		if p := r.livePot(d.Grant); p != nil {
 			r.payDebit(p)
+		} else {
+			r.debitLapsed(d)
 		}
 	}
 	switch p := r.livePot(step.ID); {
