@@ -20,14 +20,20 @@ func (r *Request) LiteLLMCustomer() string {
 		case "litellm_metadata":
 			litellmUser = customerID(member(decodedObject(value), "user"))
 		case "metadata":
-			metadataUser = customerID(member(decodedObject(value), "user_id"))
+			metadataUser = userInMetadata(value)
 		}
 		return true
 	})
-	if strings.HasPrefix(metadataUser, "{") && json.Valid([]byte(metadataUser)) {
-		metadataUser = ""
-	}
 	return cmp.Or(user, litellmUser, metadataUser, strings.TrimSpace(r.safetyID))
+}
+
+// userInMetadata returns the user_id of a request's metadata, unless it is Claude Code's object.
+func userInMetadata(metadata []byte) string {
+	id := customerID(member(decodedObject(metadata), "user_id"))
+	if strings.HasPrefix(id, "{") && json.Valid([]byte(id)) {
+		return ""
+	}
+	return id
 }
 
 // customerID returns a JSON string or number as text.

@@ -60,6 +60,7 @@ type Request struct {
 	Queries int64
 
 	safetyID, user string
+	metadataUser   string
 
 	prompt         prompt
 	prompts        int64          // of a completion, each of which gets all choices; 0: it has no list of them
@@ -243,6 +244,10 @@ func (r *Request) readField(name string, value []byte) error {
 		r.safetyID = unquote(value)
 	case "user":
 		r.user = unquote(value)
+	case "metadata":
+		if r.Endpoint.kind == messages { // in OpenAI's APIs, metadata is free-form labels
+			r.metadataUser = userInMetadata(value)
+		}
 	case "service_tier":
 		r.Tier = unquote(value)
 	case "stream":
@@ -377,7 +382,7 @@ func (r *Request) searchesOnce(model string) bool {
 func (r *Request) OffersTools() bool { return r.hasTools }
 
 // EndUser returns who the body says that the call is for, or "".
-func (r *Request) EndUser() string { return cmp.Or(r.safetyID, r.user) }
+func (r *Request) EndUser() string { return cmp.Or(r.safetyID, r.user, r.metadataUser) }
 
 // Stores reports whether a later request can continue the response by its id.
 func (r *Request) Stores() bool { return r.Kept() || r.threaded }
