@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/client/internal/sequence"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -39,6 +40,8 @@ type governedStream struct {
 	closed atomic.Bool
 	ending func() meter.Ending // of a stream that has broken off
 
+	numbers sequence.Counter
+
 	withholding bool              // see transport_stream_failover.go
 	pending     <-chan readResult // a read that withhold has left under way
 }
@@ -57,7 +60,7 @@ func newGovernedStream(ctx context.Context, g *Governed, stream *provider.Stream
 func (s *governedStream) Read(p []byte) (int, error) {
 	for len(s.ready) == 0 {
 		if s.last != nil {
-			s.ready, s.last = s.last, nil
+			s.ready, s.last = s.numbers.Number(s.last), nil
 			break
 		}
 		if s.returnBuffer(); s.err != nil {
@@ -131,6 +134,7 @@ func (s *governedStream) fill(more []byte, err error) {
 	case err == io.EOF && (g.stopped == nil || g.backlog.reading):
 		s.ready, malformed = s.stream.Finish(s.ready)
 	}
+	s.numbers.Observe(s.ready)
 	awaitsUsage := g.stopped != nil && g.request.Endpoint.ReportsAfterCancel()
 	if awaitsUsage {
 		g.fail(stopCause(g.stopped))

@@ -102,8 +102,9 @@ func errorEvent(r *Request, k Kind, message string) []byte {
 			Code    string      `json:"code"`
 			Message string      `json:"message"`
 			Param   *string     `json:"param"`
-			Error   openAIError `json:"error"` // OpenAI's SDKs raise only for this member
-		}{"error", w.code, message, nil, openAIError{Message: message, Type: w.kind, Code: &w.code}}
+			Error   openAIError `json:"error"`           // OpenAI's SDKs raise only for this member
+			Number  int         `json:"sequence_number"` // the stream replaces it; see package sequence
+		}{"error", w.code, message, nil, openAIError{Message: message, Type: w.kind, Code: &w.code}, 0}
 	}
 	body, _ := json.Marshal(v) // strings do not fail
 	return []byte(name + "data: " + string(body) + "\n\n")

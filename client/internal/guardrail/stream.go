@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/sequence"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -56,6 +57,7 @@ type Stream struct {
 	signs     bool // the provider signs its reasoning
 
 	ready    [][]byte
+	numbers  sequence.Counter
 	written  time.Time
 	refusal  error  // the rest is read only to be metered
 	err      error  // of the reader, after ready
@@ -130,7 +132,7 @@ func (s *Stream) errorEvent() []byte {
 	if e, ok := errors.AsType[*Error](s.refusal); ok {
 		kind, message = e.Kind(), e.Message
 	}
-	return provider.ErrorEvent(&provider.Request{Endpoint: s.endpoint}, kind, message)
+	return s.numbers.Number(provider.ErrorEvent(&provider.Request{Endpoint: s.endpoint}, kind, message))
 }
 
 // take holds the events in more, and releases what may pass.
@@ -297,6 +299,7 @@ func (s *Stream) release(count int, dropTokens bool) {
 	for _, e := range s.held[:count] {
 		if b := e.bytes(dropTokens); len(b) > 0 {
 			s.ready = append(s.ready, b)
+			s.numbers.Observe(b)
 		}
 		s.heldBytes, s.heldParts = s.heldBytes-len(e.raw), s.heldParts-1-e.count
 	}
