@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const maxOutputTokens = 500
+
+// ask responds to a prompt, if the user and their company both have budget for it.
+func (a *app) ask(w http.ResponseWriter, r *http.Request) {
+	ctx := context.WithoutCancel(r.Context()) // the provider bills the call even if the user leaves
+	prompt := r.FormValue("prompt")
+	reservation, err := a.bursar.Reserve(r.Context(), client.CheckRequest{
+		Account: account, Entities: []string{signedInUser(r)}, Model: "gpt-4o",
+		Usage: client.Usage{"input_tokens": maxInputTokens(prompt), "output_tokens": maxOutputTokens},
+	}, time.Minute)
+	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
+		http.Error(w, denied.Error(), http.StatusTooManyRequests)
+		return
+	}
+	if err != nil { // no decision: the call must not be made
+		slog.Error("cannot reserve", "error", err)
+		http.Error(w, "Please retry.", http.StatusServiceUnavailable)
+		return
+	}
+	defer reservation.Release(ctx) // does nothing after a Commit
+
+	text, used, err := callModel(ctx, prompt, maxOutputTokens)
+	if err != nil {
+		http.Error(w, "The model has failed.", http.StatusBadGateway)
+		return
+	}
+	if err := reservation.Commit(ctx, used); err != nil {
+		slog.Error("cannot record usage", "user", signedInUser(r), "usage", used, "error", err)
+	}
+	fmt.Fprintln(w, text)
+}
+
+// signedInUser is a stub that returns one of the demo's users. Never pass on a name from a request
+// unchecked: an entity that Bursar does not know has no budget of its own.
+func signedInUser(r *http.Request) string {
+	if r.FormValue("user") == "globex-ben" {
+		return "globex-ben"
+	}
+	return "globex-ada"
+}
+
+// maxInputTokens is an upper bound: a token has at least one byte.
+func maxInputTokens(prompt string) int64 {
+	const framing = 20 // for what the provider adds around a message
+	return int64(len(prompt)) + framing
+}
+
+// callModel is a stub. Give a real call a timeout below the reservation's minute, and pass its
+// response's usage to Reservation.CommitUsage.
+func callModel(_ context.Context, prompt string, maxTokens int64) (string, client.Usage, error) {
+	used := client.Usage{"requests": 1, "input_tokens": int64(len(prompt)/4 + 1), "output_tokens": min(400, maxTokens)}
+	return "Hello from the model.", used, nil
+}
