@@ -10,42 +10,57 @@
 //		Endpoints: []string{"http://10.0.0.1:7070", "http://10.0.0.2:7070", "http://10.0.0.3:7070"},
 //		Token:     os.Getenv("BURSAR_TOKEN"),
 //	})
-//	…
-//	decision, err := c.Check(ctx, client.CheckRequest{Account: "acme", Entities: []string{"alice"}})
+//	if err != nil {
+//		return err
+//	}
+//	defer c.Close()
+//
+//	decision, err := c.Check(ctx, client.CheckRequest{
+//		Account: "acme", Entities: []string{"alice"},
+//		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500}, // an estimate
+//	})
 //	if err != nil {
 //		return err // no decision: the call must not be made
 //	}
 //	if !decision.Allowed {
-//		return refuse(decision)
+//		return &client.DeniedError{Decision: decision}
 //	}
-//	reply, err := model.Call(…)
-//	…
-//	_, err = c.Ingest(ctx, []client.Event{{
+//	// call the model
+//	result, err := c.Ingest(context.WithoutCancel(ctx), []client.Event{{
 //		ID: reply.ID, Account: "acme", Entities: []string{"alice"}, // an id counts once
 //		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 400},
 //	}})
+//	if err != nil {
+//		return err // send the same event again
+//	}
+//	if len(result.Rejected) > 0 {
+//		return &client.RejectedError{Rejection: result.Rejected[0]}
+//	}
+//	return nil
+//
+// Name the model, and give input and output tokens separately: Bursar computes the cost from them.
 //
 // # A hard limit
 //
-// A check reserves nothing, so concurrent calls can pass a limit together. To prevent that, reserve
-// the most that a call can use, and commit what it has used:
+// A check reserves nothing, so concurrent calls can pass a limit together. It may also miss an event
+// that another node has just recorded. For a hard limit, reserve the most that a call can use, and
+// commit what it has used:
 //
 //	r, err := c.Reserve(ctx, client.CheckRequest{
-//		Account: "acme", Entities: []string{"alice"}, Usage: client.Usage{"tokens": 1200},
+//		Account: "acme", Entities: []string{"alice"},
+//		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500},
 //	}, time.Minute)
-//	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
-//		return refuse(denied.Decision) // which budget refused, what it has left, when it resets
-//	}
 //	if err != nil {
-//		return err // no decision: the call must not be made
+//		return err // a *DeniedError, or no decision: the call must not be made
 //	}
 //	defer r.Release(ctx) // does nothing after a Commit
-//	reply, err := model.Call(…)
-//	…
-//	err = r.Commit(ctx, client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 400})
+//	// call the model
+//	used := client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 400}
+//	return r.Commit(context.WithoutCancel(ctx), used) // also if the user has left
 //
 // CommitUsage takes reply.Usage as the OpenAI, Anthropic or Google SDK returns it. Close the client before the
-// process exits: that releases open reservations, and repeats commits that have failed.
+// process exits: that releases open reservations, and sends commits that are still unconfirmed.
+// The folder example has a whole application, with a test against a real node.
 //
 // Amounts are integers in the capability's smallest unit. usd has 9 decimals, so $1.50 is
 // 1500000000. A decision is no error, whether it is yes or no. Only Reserve returns a refusal as an

@@ -7,13 +7,15 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 )
 
-// node is a cluster in a box for the examples: it has room for one call.
+// node is a cluster in a box for the examples: it has room for one call. The function Example
+// needs a real node, and the tests of cmd/bursar/e2e/manual run it.
 func node() *httptest.Server {
 	admitted := 0
 	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,37 +40,32 @@ func node() *httptest.Server {
 	}))
 }
 
-// Ask, work, record.
+// Reserve an estimate, call the model, and commit what it has used.
 func Example() {
-	bursar := node()
-	defer bursar.Close()
 	ctx := context.Background()
-	c, err := client.New(client.Options{Endpoints: []string{bursar.URL}, Token: "bt_…"})
+	c, err := client.New(client.Options{Endpoints: []string{"http://127.0.0.1:7070"}, Token: os.Getenv("BURSAR_TOKEN")})
 	if err != nil {
 		panic(err)
 	}
 	defer c.Close()
 
-	call := client.CheckRequest{Account: "acme", Entities: []string{"alice"}, Usage: client.Usage{"tokens": 1200}}
-	for range 2 {
-		r, err := c.Reserve(ctx, call, time.Minute)
-		if denied, ok := errors.AsType[*client.DeniedError](err); ok {
-			d := denied.Decision.DeniedBy
-			fmt.Printf("no: %s has %d of %d %s left until %s\n", d.Entity, d.Limit-d.Used-d.Reserved, d.Limit, d.Capability, d.ResetsAt.Format(time.DateOnly))
-			continue
-		}
-		if err != nil {
-			panic(err) // no decision: do not make the call
-		}
-		// … call the model …
-		if err := r.Commit(ctx, client.Usage{"requests": 1, "tokens": 950}); err != nil {
-			panic(err)
-		}
-		fmt.Println("called and recorded")
+	r, err := c.Reserve(ctx, client.CheckRequest{
+		Account: "acme", Entities: []string{"alice"},
+		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500},
+	}, time.Minute)
+	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
+		fmt.Println(denied.Decision.Code, denied)
+		return
 	}
-	// Output:
-	// called and recorded
-	// no: team-a has 100 of 10000 tokens left until 2026-12-01
+	if err != nil {
+		fmt.Println("no decision, so no call:", err)
+		return
+	}
+	defer r.Release(ctx) // does nothing after a Commit
+	// call the model
+	if err := r.Commit(ctx, client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 400}); err != nil {
+		fmt.Println("cannot record usage:", err)
+	}
 }
 
 // A Recorder takes events off the path of the call.
@@ -107,7 +104,10 @@ func ExampleOptions_failOpen() {
 		panic(err)
 	}
 	defer c.Close()
-	d, err := c.Check(context.Background(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}})
+	d, err := c.Check(context.Background(), client.CheckRequest{
+		Account: "acme", Entities: []string{"alice"},
+		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500},
+	})
 	fmt.Println(d.Allowed, d.Degraded, d.Code, err)
 	// Output: true true unavailable <nil>
 }
