@@ -44,7 +44,7 @@ type CheckRequest struct {
 	Key          string   `json:"key,omitempty"`
 	KeyID        string   `json:"-"`               // of Key, if it is known: events then name the key by it, and its secret goes no further
 	OwnKey       bool     `json:"-"`               // Key is a member's own: policies judge Entities, but none is charged, so events leave them out
-	Usage        Usage    `json:"usage,omitempty"` // empty: one request
+	Usage        Usage    `json:"usage,omitempty"` // empty: one request of unknown cost
 	Model        string   `json:"model,omitempty"`
 	Alias        string   `json:"alias,omitempty"`        // the name by which the caller has reached Model; see AliasPrefix
 	Provider     string   `json:"provider,omitempty"`     // id of the provider that the call is sent to, for policies; nodes of 0.5.0 refuse it
@@ -102,6 +102,7 @@ type CheckResponse struct {
 	Holds        string     `json:"holds,omitempty"`       // HoldsFull: a policy wants calls to hold the most that their answers can take
 	Remaining    Usage      `json:"remaining,omitempty"`   // the least over the chain, per capability asked for
 	Warnings     []Warning  `json:"warnings,omitempty"`
+	Message      string     `json:"message,omitempty" doc:"of a refusal: a sentence to show to the person who called"`
 	DeniedBy     *Denial    `json:"denied_by,omitempty"`
 	RetryAfterMS int64      `json:"retry_after_ms,omitempty"`
 	Policy       string     `json:"policy,omitempty"`   // that said no
@@ -139,7 +140,7 @@ type CheckResponse struct {
 const HoldsFull = "full"
 
 // Warning is a soft limit that is exceeded (soft_limit_exceeded), or a hard limit that cannot count a call because
-// its model has no price (model_unpriced).
+// its model has no price (model_unpriced) or its tokens have no cost (cost_unknown).
 type Warning struct {
 	Code       string `json:"code"`
 	Entity     string `json:"entity"`
@@ -147,6 +148,9 @@ type Warning struct {
 	Limit      int64  `json:"limit"`
 	Used       int64  `json:"used"`
 }
+
+// WarningCostUnknown is the code of a Warning that a check has tokens without a model, or only their total.
+const WarningCostUnknown = "cost_unknown"
 
 // Denial is the assignment that had no room. Used + Reserved + Requested > Limit.
 type Denial struct {
@@ -163,6 +167,9 @@ type Denial struct {
 	Standing   int64      `json:"standing,omitempty" doc:"of a standing check: the part of reserved that standing reservations hold"`
 	Requested  int64      `json:"requested"`
 	ResetsAt   *time.Time `json:"resets_at"` // nil: never
+
+	Own      int64 `json:"own,omitempty" doc:"if a reservation could not grow: the part of reserved that it holds itself"`
+	Decimals int   `json:"decimals,omitempty" doc:"of the capability's amounts"`
 
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
 	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`

@@ -9,17 +9,21 @@ import (
 // maxUnpricedLogged bounds the models that are logged in an hour. A gateway's callers choose the names.
 const maxUnpricedLogged = 100
 
-// unpricedLog logs each model that a decision warns of as unpriced once an hour.
+// unpricedLog logs each model that a decision warns of as unpriced, or as without a cost, once an hour.
 type unpricedLog struct {
 	mu     sync.Mutex
 	since  time.Time
 	models map[string]bool
 }
 
-func (l *unpricedLog) note(model string, d *CheckResponse) {
+func (l *unpricedLog) note(log *slog.Logger, model string, d *CheckResponse) {
 	for _, w := range d.Warnings {
 		if w.Code == string(CodeModelUnpriced) && l.isNew(model) {
-			slog.Warn("bursar: a model has no price, so a hard budget cannot count its calls; correct the name, or add a price with `bursar prices set`",
+			log.Warn("bursar: a model has no price, so a hard budget cannot count its calls; correct the name, or add a price with `bursar prices set`",
+				"model", model, "entity", w.Entity, "capability", w.Capability)
+		}
+		if w.Code == WarningCostUnknown && l.isNew(model) {
+			log.Warn("bursar: a hard budget cannot count the cost of a check's tokens; give a model, input_tokens and output_tokens",
 				"model", model, "entity", w.Entity, "capability", w.Capability)
 		}
 	}

@@ -14,6 +14,7 @@ type Client struct {
 	caller   *caller
 	opts     Options
 	open     openReservations
+	commits  commitQueue
 	unpriced unpricedLog
 }
 
@@ -29,14 +30,15 @@ func New(o Options) (*Client, error) {
 	return &Client{caller: c, opts: o}, nil
 }
 
-// Close releases the reservations that are still open, repeats the commits that have failed, and logs what no node
-// confirms in time. It leaves a reservation alone that has OnExpiry, or whose ID, Event or Detach was called: another
-// process may end it. Then it ends background work and closes idle connections. It does not interrupt calls under way,
-// and a later Commit still charges. Close recorders first.
+// Close releases the reservations that are still open, sends the queued commits for up to about IngestTimeout, and logs
+// what no node confirms in time. It leaves a reservation alone that has OnExpiry, or whose ID, Event or Detach was
+// called: another process may end it. Then it ends background work and closes idle connections. It does not interrupt
+// calls under way, and a later Commit still charges. Close recorders first.
 func (c *Client) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), c.opts.Timeout)
 	defer cancel()
 	c.open.end(ctx)
+	c.closeCommits()
 	c.caller.releaser.close()
 	c.caller.close()
 }
@@ -63,7 +65,8 @@ func (c *Client) Check(ctx context.Context, req CheckRequest) (*CheckResponse, e
 	if err != nil {
 		return nil, err
 	}
-	c.unpriced.note(req.Model, d)
+	d.fillMessage()
+	c.unpriced.note(c.log(), req.Model, d)
 	return d, nil
 }
 
@@ -96,7 +99,8 @@ func (c *Client) Checks(ctx context.Context, reqs []CheckRequest) ([]CheckRespon
 		return nil, err
 	}
 	for i := range reqs {
-		c.unpriced.note(reqs[i].Model, &list.Items[i])
+		list.Items[i].fillMessage()
+		c.unpriced.note(c.log(), reqs[i].Model, &list.Items[i])
 	}
 	return list.Items, nil
 }
@@ -159,7 +163,7 @@ func degraded() *CheckResponse {
 // which it is first received.
 //
 // Events that were recorded before are counted in Duplicates. Rejected lists events that were
-// refused one by one, which is no error.
+// refused one by one, which is logged and is no error.
 func (c *Client) Ingest(ctx context.Context, events []Event) (*IngestResponse, error) {
 	encoded := make([][]byte, len(events))
 	for i := range events {
@@ -172,7 +176,16 @@ func (c *Client) Ingest(ctx context.Context, events []Event) (*IngestResponse, e
 		}
 		encoded[i] = b
 	}
-	return c.ingest(ctx, encoded, "")
+	resp, err := c.ingest(ctx, encoded, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, why := range resp.Rejected {
+		if why.Index >= 0 && why.Index < len(events) {
+			c.logRejected(events[why.Index], why)
+		}
+	}
+	return resp, nil
 }
 
 // seal gives the event an id and a time, if it has none. It must not change after that, because the
@@ -242,6 +255,7 @@ func (c *Client) ExtendReservation(ctx context.Context, id string, ttl time.Dura
 func (c *Client) GrowReservation(ctx context.Context, id string, ttl time.Duration, add Usage, step int64) (*CheckResponse, error) {
 	d := new(CheckResponse)
 	err := c.post(ctx, c.reservationRequest(id, "extend", d), ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add, Step: step})
+	d.fillMessage()
 	return d, err
 }
 

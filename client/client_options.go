@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
@@ -49,6 +50,13 @@ type Options struct {
 	// MaxTries bounds the tries of one call. Default: 3, or the number of endpoints if that is
 	// more, but at most 5.
 	MaxTries int
+	// MaxQueuedCommits bounds the commits that wait in memory because no node has confirmed them. Together they may
+	// take 2 KiB for each. Default: 20,000.
+	MaxQueuedCommits int
+
+	// UsageLog gets the events that were rejected or dropped, and the checks that a budget cannot count.
+	// Default: slog.Default().
+	UsageLog *slog.Logger
 
 	// HTTPClient replaces the default one, which keeps up to 256 idle connections to each node. Its
 	// Timeout should be zero, because the client sets timeouts itself.
@@ -62,6 +70,7 @@ const (
 	waitSlack               = 500 * time.Millisecond // for the way, beyond a check's WaitMS
 	defaultIngestTimeout    = 20 * time.Second
 	defaultIngestTryTimeout = 5 * time.Second
+	defaultMaxQueuedCommits = 20_000
 	defaultMaxTries         = 3
 	maxDefaultTries         = 5
 	maxConnsPerNode         = 256
@@ -73,6 +82,7 @@ func (o Options) withDefaults() Options {
 	o.TryTimeout = orDefault(o.TryTimeout, defaultTryTimeout)
 	o.IngestTimeout = orDefault(o.IngestTimeout, defaultIngestTimeout)
 	o.IngestTryTimeout = orDefault(o.IngestTryTimeout, defaultIngestTryTimeout)
+	o.MaxQueuedCommits = orDefault(o.MaxQueuedCommits, defaultMaxQueuedCommits)
 	o.MaxTries = orDefault(o.MaxTries, triesFor(len(o.Endpoints)))
 	return o
 }

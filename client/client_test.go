@@ -272,7 +272,7 @@ func TestADeniedReserveIsADeniedError(t *testing.T) {
 	if !ok || !errors.Is(err, client.ErrDenied) || d.Decision.DeniedBy.Entity != "team-a" {
 		t.Fatalf("error is %v", err)
 	}
-	if want := "denied: budget_exhausted: tokens of team-a: limit 10, used 10, reserved 0, requested 1"; err.Error() != want {
+	if want := "denied: budget_exhausted: Monthly budget exceeded for team team-a: 10 tokens of 10 tokens used. It resets on 2030-01-01 at 00:00 UTC."; err.Error() != want {
 		t.Errorf("error text %q, want %q", err, want)
 	}
 }

@@ -137,9 +137,9 @@ package client
 // A file has the API's JSON for its subject, which the servers share, and the methods that send it.
 //
 //	client*.go       Client and its Options
-//	check*.go        checks, decisions and quotes
-//	event.go         events, their parts, and ingests
-//	reservation*.go  Reserve, Commit, Release, Extend; releases for which no caller waits
+//	check*.go        checks, decisions and quotes, and the sentence of a refusal
+//	event*.go        events, their parts, and the log of those that are lost
+//	reservation*.go  Reserve, Commit, Release, Extend; commits and releases for which no caller waits
 //	recorder*.go     Recorder
 //	holder.go        Holder: a key's balance and child keys, at a gateway
 //	errors.go        Problem and the other errors

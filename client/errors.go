@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -50,6 +51,8 @@ var (
 	ErrDenied = errors.New("denied")
 	// ErrRejected: an event was refused, and would be refused again. See RejectedError.
 	ErrRejected = errors.New("the event was rejected")
+	// ErrQueued: no node has confirmed a Commit yet, and the client sends its event in the background.
+	ErrQueued = errors.New("the usage is queued, and will be sent in the background")
 	// ErrClosed: the client or recorder is closed.
 	ErrClosed = errors.New("closed")
 )
@@ -111,12 +114,7 @@ type DeniedError struct {
 }
 
 func (e *DeniedError) Error() string {
-	d := e.Decision.DeniedBy
-	if d == nil {
-		return "denied: " + string(e.Decision.Code)
-	}
-	return fmt.Sprintf("denied: %s: %s of %s: limit %d, used %d, reserved %d, requested %d",
-		e.Decision.Code, d.Capability, d.Entity, d.Limit, d.Used, d.Reserved, d.Requested)
+	return "denied: " + string(e.Decision.Code) + ": " + cmp.Or(e.Decision.Message, RefusalMessage(e.Decision))
 }
 
 // Is matches ErrDenied.

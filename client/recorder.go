@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 )
@@ -42,7 +41,7 @@ type RecorderOptions struct {
 	// OnRecorded is called with the id of each acknowledged event.
 	OnRecorded func(id string)
 	// OnRejected is called for each event that Bursar has refused for good. Each sender makes one
-	// call at a time. Default: it logs an error with the event's id and the reason, by log/slog.
+	// call at a time. Default: it logs an error with the event's id, account and entities, and the reason.
 	OnRejected func(Event, Rejection)
 	// OnFailure is called when a batch could not be sent and will be sent again. Default: it logs
 	// the first failure of each batch.
@@ -120,7 +119,7 @@ func (c *Client) NewRecorder(o RecorderOptions) *Recorder {
 	o.FlushEvery = orDefault(o.FlushEvery, defaultFlushEvery)
 	o.Senders = orDefault(o.Senders, defaultSenders)
 	if o.OnRejected == nil {
-		o.OnRejected = logRejected
+		o.OnRejected = c.logRejected
 	}
 	r := &Recorder{
 		client: c, opts: o,
@@ -133,10 +132,6 @@ func (c *Client) NewRecorder(o RecorderOptions) *Recorder {
 	r.ctx, r.abandon = context.WithCancel(context.Background())
 	go r.run()
 	return r
-}
-
-func logRejected(e Event, why Rejection) {
-	slog.Error("bursar: event rejected", "event_id", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail)
 }
 
 // Record takes an event and returns. If the event has no id, it gets one, and the present time. If
@@ -289,8 +284,9 @@ func (r *Recorder) Close(ctx context.Context) error {
 	if len(r.unsent) == 0 {
 		return nil
 	}
-	slog.Error("bursar: the recorder is closed with events unsent", "events", len(r.unsent), "error", cause) // a deferred Close drops its error
-	return &UnsentError{Events: r.client.unseal(r.unsent), Cause: cause}
+	unsent := &UnsentError{Events: r.client.unseal(r.unsent), Cause: cause}
+	r.client.logUnsent(unsent) // a deferred Close drops its error
+	return unsent
 }
 
 // unseal decodes events that this client encoded itself.

@@ -20,13 +20,13 @@ type Reservation struct {
 	decision *CheckResponse
 	granted  time.Time
 	idRead   atomic.Bool // the program may have given the id to another process
+	queued   bool        // the client's recorder has taken the event; under the mutex of its commitQueue
 
-	mu       sync.Mutex
-	expires  time.Time
-	event    *Event // set by the first Event or Commit
-	done     bool   // the event is recorded
-	detached bool   // the client's Close leaves it alone
-	grown    Usage  // what has been added to the request's usage
+	mu      sync.Mutex
+	expires time.Time
+	event   *Event // set by the first Event or Commit
+	done    bool   // the event is recorded
+	grown   Usage  // what has been added to the request's usage
 
 	growing sync.Mutex // one Grow at a time: their steps are in order
 	step    int64      // of the latest Grow
@@ -62,17 +62,7 @@ func (c *Client) Reserve(ctx context.Context, req CheckRequest, ttl time.Duratio
 
 // Detach keeps the reservation when the client closes, for somebody else to end by its id.
 func (r *Reservation) Detach() {
-	r.mu.Lock()
-	r.detached = true
-	r.mu.Unlock()
 	r.client.open.remove(r)
-}
-
-// sealed returns the event that Event or Commit has fixed, or nil.
-func (r *Reservation) sealed() *Event {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.event
 }
 
 // ID returns the reservation's id. It is empty if nothing is held: under FailOpen, or if no budget
@@ -104,9 +94,14 @@ func (r *Reservation) Event(used Usage) Event {
 }
 
 // Commit records what the call has used. That amount is charged, and the rest of the hold is free.
-// It charges even if the hold has expired. If it fails, call it again: it sends the same event
-// under the same id, so nothing is charged twice. Errors: those of Ingest, and *RejectedError, after
-// which the hold is released unless it has OnExpiry.
+// It charges even if the hold has expired. nil means that Bursar has the event on disk.
+//
+// If no node confirms the event, also because ctx has ended, the client goes on sending it in the background until Close.
+// The error then matches ErrQueued as well as its cause, and needs no action. After any other error the usage is logged
+// and may not be recorded: the queue is full (ErrRecorderFull), the client is closed (ErrClosed), or the event is invalid
+// (*RejectedError or *Problem), which releases the hold unless it has OnExpiry.
+//
+// A repeated Commit sends the same event under the same id, so nothing is charged twice.
 func (r *Reservation) Commit(ctx context.Context, used Usage) error {
 	return r.CommitEvent(ctx, Event{Usage: used})
 }
@@ -116,29 +111,35 @@ func (r *Reservation) Commit(ctx context.Context, used Usage) error {
 func (r *Reservation) CommitEvent(ctx context.Context, e Event) error {
 	sealed := r.seal(e)
 	r.mu.Lock()
-	done, detached := r.done, r.detached
+	done := r.done
 	r.mu.Unlock()
 	if done {
 		return nil
 	}
 	r.client.open.remove(r)
 	resp, err := r.client.Ingest(ctx, []Event{*sealed})
-	if err != nil {
-		if !detached {
-			r.client.open.add(r)
-		}
+	switch {
+	case refusesBody(err):
+		r.client.logDropped(*sealed, err)
+		r.releaseRejected()
 		return err
-	}
-	if len(resp.Rejected) > 0 {
-		if r.ID() != "" && r.request.OnExpiry == nil { // otherwise the reserved amount stands in for the event
-			r.client.caller.releaser.later(r.ID(), r.ExpiresAt())
-		}
+	case err != nil:
+		return r.queue(sealed, err)
+	case len(resp.Rejected) > 0:
+		r.releaseRejected()
 		return &RejectedError{Rejection: resp.Rejected[0]}
 	}
 	r.mu.Lock()
 	r.done = true
 	r.mu.Unlock()
 	return nil
+}
+
+// releaseRejected frees the hold of an event that was rejected.
+func (r *Reservation) releaseRejected() {
+	if r.ID() != "" && r.request.OnExpiry == nil { // otherwise the reserved amount stands in for the event
+		r.client.caller.releaser.later(r.ID(), r.ExpiresAt())
+	}
 }
 
 // seal fixes the event at the first call.
@@ -259,6 +260,7 @@ func (r *Reservation) growWithRemaining(ctx context.Context, req ExtendRequest) 
 		return nil, err
 	}
 	if !d.Allowed {
+		d.fillMessage()
 		return nil, &DeniedError{Decision: d}
 	}
 	r.mu.Lock()

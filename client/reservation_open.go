@@ -14,7 +14,7 @@ const (
 	closeWorkers   = 16 // reservations that Close ends at once
 )
 
-// openReservations are those that Close has to end: nobody has released them, or their Commit has failed.
+// openReservations are those that Close has to end: nobody has committed or released them.
 type openReservations struct {
 	mu      sync.Mutex
 	all     map[*Reservation]struct{}
@@ -30,13 +30,7 @@ func (o *openReservations) add(r *Reservation) {
 	}
 	if len(o.all) >= max(o.sweepAt, minOpenToSweep) {
 		now := time.Now()
-		maps.DeleteFunc(o.all, func(r *Reservation, _ struct{}) bool {
-			expired := r.ExpiresAt().Before(now)
-			if e := r.sealed(); expired && e != nil {
-				logUncommitted(e, ErrReservationExpired)
-			}
-			return expired
-		})
+		maps.DeleteFunc(o.all, func(r *Reservation, _ struct{}) bool { return r.ExpiresAt().Before(now) })
 		o.sweepAt = 2 * len(o.all)
 	}
 	o.all[r] = struct{}{}
@@ -51,14 +45,14 @@ func (o *openReservations) remove(r *Reservation) bool {
 	return open
 }
 
-// end repeats the commits that have failed, and releases the reservations that nobody else can end, until ctx ends.
+// end releases the reservations that nobody else can end, until ctx ends.
 func (o *openReservations) end(ctx context.Context) {
 	o.mu.Lock()
 	open := slices.Collect(maps.Keys(o.all))
 	o.all = nil
 	o.mu.Unlock()
 	all := len(open)
-	open = slices.DeleteFunc(open, func(r *Reservation) bool { return r.idRead.Load() && r.sealed() == nil })
+	open = slices.DeleteFunc(open, func(r *Reservation) bool { return r.idRead.Load() })
 	if left := all - len(open); left > 0 {
 		slog.Warn("bursar: reservations whose ids were read stay until they are ended or expire; call Release or Detach before Close", "count", left)
 	}
@@ -66,19 +60,11 @@ func (o *openReservations) end(ctx context.Context) {
 	for share := range slices.Chunk(open, len(open)/closeWorkers+1) {
 		workers.Go(func() {
 			for _, r := range share {
-				if e := r.sealed(); e != nil {
-					if err := r.CommitEvent(ctx, *e); err != nil {
-						logUncommitted(e, err)
-					}
-				} else if err := r.Release(ctx); err != nil {
+				if err := r.Release(ctx); err != nil {
 					logUnreleased(r.ID(), err)
 				}
 			}
 		})
 	}
 	workers.Wait()
-}
-
-func logUncommitted(e *Event, why error) {
-	slog.Error("bursar: the usage of a reservation whose commit failed may not be recorded", "event_id", e.ID, "usage", e.Usage, "error", why)
 }

@@ -191,7 +191,7 @@ func (s *governedStream) coverEvent() error {
 func (s *governedStream) refusal() []byte {
 	kind, message := provider.NoDecision, "Bursar could not decide in time whether this response may continue."
 	if denied, ok := errors.AsType[*DeniedError](s.g.stopped); ok {
-		kind, message = kindOf(denied.Decision.Code), "The response ends here. "+explain(denied.Decision)
+		kind, message = kindOf(denied.Decision.Code), "The response ends here. "+RefusalMessage(denied.Decision)
 	}
 	if errors.Is(s.g.stopped, errInterrupted) {
 		message = interruptedMessage

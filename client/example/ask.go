@@ -22,7 +22,7 @@ func (a *app) ask(w http.ResponseWriter, r *http.Request) {
 		Usage: client.Usage{"input_tokens": maxInputTokens(prompt), "output_tokens": maxOutputTokens},
 	}, time.Minute)
 	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
-		http.Error(w, denied.Error(), http.StatusTooManyRequests)
+		http.Error(w, denied.Decision.Message, http.StatusTooManyRequests)
 		return
 	}
 	if err != nil { // no decision: the call must not be made
@@ -37,7 +37,8 @@ func (a *app) ask(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "The model has failed.", http.StatusBadGateway)
 		return
 	}
-	if err := reservation.Commit(ctx, used); err != nil {
+	err = reservation.Commit(ctx, used)
+	if err != nil && !errors.Is(err, client.ErrQueued) { // a queued commit is sent in the background
 		slog.Error("cannot record usage", "user", signedInUser(r), "usage", used, "error", err)
 	}
 	fmt.Fprintln(w, text)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	_ "time/tzdata" // a refusal has its budget's local time, also on a machine without time zones
 
 	"github.com/alecthomas/kong"
 

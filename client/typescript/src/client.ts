@@ -1,7 +1,7 @@
 import { Core } from "./core.js";
 import { stringifyJSON } from "./json.js";
 import { Nodes } from "./nodes.js";
-import { newEventID } from "./recorder.js";
+import { decode, describeRejection, newEventID } from "./recorder.js";
 import { inBlock, reserve, type Reservation, type ReserveOptions } from "./reservation.js";
 import type { CheckRequest, Decision, IngestResponse, Rejection, UsageEvent } from "./wire.js";
 
@@ -40,7 +40,7 @@ export class Client {
     }
     const {
       log = (message: string) => console.warn(`bursar: ${message}`),
-      onRejected = (_: UsageEvent, why: Rejection) => log(`event ${why.id} was rejected: ${why.code}: ${why.detail}`),
+      onRejected = (event: UsageEvent, why: Rejection) => log(describeRejection(event, why)),
     } = options;
     const nodes = new Nodes(options.endpoints, options.token, options.fetch, "data");
     const failOpen = options.failOpen === true;
@@ -87,7 +87,10 @@ export class Client {
     if (!events.every((event) => event.id)) {
       throw new TypeError("id: each event needs one, so that a retry counts once; use newEventID()");
     }
-    return this.#core.recorder.ingest(events.map(stringifyJSON), this.#ingestTimeoutMs);
+    const sent = events.map(stringifyJSON);
+    const response = await this.#core.recorder.ingest(sent, this.#ingestTimeoutMs);
+    for (const why of response.rejected ?? []) this.#core.options.log(describeRejection(decode(sent[why.index]!), why));
+    return response;
   }
 
   /** Queues an event for the background and returns its id. Throws RecorderFullError. */

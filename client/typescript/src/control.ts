@@ -351,6 +351,7 @@ export type CheckResponse = {
   "index"?: Integer;
   "key"?: string;
   "lists_providers"?: boolean;
+  "message"?: string;
   "observed_guardrails"?: Array<string> | null;
   "owner"?: string;
   "policy"?: string;
@@ -522,6 +523,7 @@ export type Denial = {
   "cadence": Cadence;
   "capability": string;
   "credit_remaining"?: Integer;
+  "decimals"?: Integer;
   "default"?: string;
   "entity": string;
   "limit": Integer;
@@ -530,6 +532,7 @@ export type Denial = {
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
   "overdraft"?: Integer;
+  "own"?: Integer;
   "raised"?: Integer;
   "requested": Integer;
   "reserved": Integer;
@@ -1865,6 +1868,7 @@ export type RefusedBudget = {
   "cadence": Cadence;
   "capability": string;
   "credit_remaining"?: Integer;
+  "decimals"?: Integer;
   "default"?: string;
   "entity": string;
   "limit": Integer;
@@ -1873,6 +1877,7 @@ export type RefusedBudget = {
   "next_expiry"?: CreditEvent;
   "next_renewal"?: CreditEvent;
   "overdraft"?: Integer;
+  "own"?: Integer;
   "raised"?: Integer;
   "requested": Integer;
   "reserved": Integer;
@@ -2507,7 +2512,7 @@ export type Warning = {
   "used": Integer;
 };
 
-export type WarningCode = "model_unpriced" | "soft_limit_exceeded";
+export type WarningCode = "cost_unknown" | "model_unpriced" | "soft_limit_exceeded";
 
 export type Write = {
   "body"?: unknown;

@@ -52,13 +52,16 @@ export class Core {
       timeoutMs: Math.max(this.options.timeoutMs, request.wait_ms ? 2 * (request.wait_ms + 500) : 0),
       once: request.reserve_ttl_ms !== undefined,
     });
-    const unpriced = decision.warnings?.find((warning) => warning.code === "model_unpriced");
+    const unpriced = decision.warnings?.find((warning) => warning.code === "model_unpriced" || warning.code === "cost_unknown");
     if (unpriced && !this.#unpriced.has(request.model)) {
       if (this.#unpriced.size >= maxUnpricedModels) this.#unpriced.clear();
       this.#unpriced.add(request.model);
+      const budget = `the hard budget of ${JSON.stringify(unpriced.entity)}`;
       this.options.log(
-        `model ${JSON.stringify(request.model)} has no price, so the hard budget of ${JSON.stringify(unpriced.entity)} ` +
-          "does not count its calls: correct the name, or add a price with `bursar prices set`",
+        unpriced.code === "cost_unknown"
+          ? `a check's tokens have no cost that ${budget} could count: give a model, input_tokens and output_tokens`
+          : `model ${JSON.stringify(request.model)} has no price, so ${budget} ` +
+              "does not count its calls: correct the name, or add a price with `bursar prices set`",
       );
     }
     return decision;
@@ -157,7 +160,9 @@ export class Core {
   }
 
   #logUnsent(occasion: string): void {
-    if (this.recorder.queued > 0) this.options.log(`${occasion} with ${this.recorder.queued} events unsent`);
+    for (const [caller, count] of this.recorder.queuedByCaller()) {
+      this.options.log(`${occasion} with ${count} events unsent (${caller})`);
+    }
     if (this.#lostChecks.size > 0) this.#logLostChecks(this.#lostChecks.size);
   }
 

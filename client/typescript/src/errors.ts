@@ -45,10 +45,7 @@ export class DeniedError extends BursarError {
   readonly code: DecisionCode;
 
   constructor(readonly decision: Decision) {
-    const by = decision.denied_by;
-    const why = by
-      ? `${by.capability} of ${by.entity}: limit ${by.limit}, used ${by.used}, reserved ${by.reserved}, requested ${by.requested}`
-      : decision.detail;
+    const why = decision.message ?? decision.detail; // a node of 0.6.0 sends no message
     super(why ? `${decision.code}: ${why}` : decision.code);
     this.code = decision.code;
   }

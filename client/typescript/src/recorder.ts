@@ -28,7 +28,16 @@ export function newEventID(): string {
   return Date.now().toString(16).padStart(12, "0") + random.join("");
 }
 
-const decode = (event: string) => parseJSON(event) as UsageEvent;
+export const decode = (event: string) => parseJSON(event) as UsageEvent;
+
+/** Names an event's caller for the log. Its key may be a secret, and is left out. */
+export function whose(event: UsageEvent): string {
+  return `account ${JSON.stringify(event.account ?? null)}, entities ${JSON.stringify(event.entities ?? [])}`;
+}
+
+export function describeRejection(event: UsageEvent, why: Rejection): string {
+  return `event ${why.id} was rejected: ${why.code}: ${why.detail} (${whose(event)})`;
+}
 
 /**
  * Invariant: an event that `add` has taken stays in the queue, with the same text, until Bursar has acknowledged or
@@ -53,6 +62,16 @@ export class Recorder {
 
   get queued(): number {
     return this.#queue.length;
+  }
+
+  /** Counts the queued events by whose they are. */
+  queuedByCaller(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const event of this.#queue) {
+      const caller = whose(decode(event.text));
+      counts.set(caller, (counts.get(caller) ?? 0) + 1);
+    }
+    return counts;
   }
 
   get closed(): boolean {

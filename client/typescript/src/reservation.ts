@@ -1,7 +1,7 @@
 import { isDecision, type Core, type Open } from "./core.js";
 import { BursarError, DeniedError, ProblemError, RejectedError, UnavailableError } from "./errors.js";
 import { stringifyJSON } from "./json.js";
-import { newEventID, settlementRoom } from "./recorder.js";
+import { decode, describeRejection, newEventID, settlementRoom, whose } from "./recorder.js";
 import { fieldsOf, read, type Fields } from "./usage.js";
 import type { Caller, CheckRequest, Decision, EventDetails, Pricing, ProviderUsage, Usage, UsageEvent } from "./wire.js";
 
@@ -261,7 +261,7 @@ export class Reservation {
     try {
       this.#core.recorder.add(event, room);
     } catch (error) {
-      this.#core.options.log(`the usage of event ${this.eventID} is not recorded: ${String(error)}`);
+      this.#core.options.log(`the usage of event ${this.eventID} is not recorded: ${String(error)} (${whose(decode(event))})`);
       throw error;
     }
   }
@@ -288,6 +288,7 @@ export class Reservation {
       throw error;
     });
     if (!rejection) return;
+    options.log(describeRejection(decode(event), rejection));
     if (!this.#options.chargeOnExpiry && !this.#charged) await this.#release(); // otherwise the reserved amount stands in
     throw new RejectedError(rejection);
   }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"log/slog"
 	"maps"
 	"os"
 	"slices"
@@ -128,7 +129,8 @@ func (f *dataFlags) with(k *kong.Context, do func(s *Conn, c *client.Client) err
 		return UsageError{err}
 	}
 	return withAdmin(f.Admin, &f.TokenFlags, f.Output, k, func(s *Conn) error {
-		c, err := client.New(client.Options{Endpoints: WithScheme(f.Endpoint), Token: token})
+		silent := slog.New(slog.DiscardHandler) // the commands print warnings and rejections themselves
+		c, err := client.New(client.Options{Endpoints: WithScheme(f.Endpoint), Token: token, UsageLog: silent})
 		if err != nil {
 			return UsageError{fmt.Errorf("--endpoint: %w", err)}
 		}

@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 import weakref
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Protocol, TypedDict
@@ -31,6 +31,14 @@ MAX_LOST_CHECKS = 10_000  # waiting for their release
 MAX_UNPRICED_MODELS = 1_000  # remembered, so that each is logged once
 MIN_HOLDS_TO_SWEEP = 1_024
 
+# What is logged, with the model and the entity, for each warning that a hard budget cannot count a check.
+UNCOUNTED = {
+    "model_unpriced": "model %r has no price, so the hard budget of %r does not count its calls: "
+    "correct the name, or add a price with `bursar prices set`",
+    "cost_unknown": "tokens of model %r have no cost that the hard budget of %r could count: "
+    "give a model, input_tokens and output_tokens",
+}
+
 
 class Options(TypedDict, total=False):
     """Settings of a client. Times are in seconds."""
@@ -49,8 +57,13 @@ class Options(TypedDict, total=False):
     """Called for each event of the recorder that Bursar rejects. Default: log an error."""
 
 
-def _log_rejection(_: Event, why: Rejection) -> None:
-    log.error("event %s was rejected: %s: %s", why["id"], why["code"], why["detail"])
+def whose(event: Event) -> str:
+    """Names an event's caller for the log. Its key may be a secret, and is left out."""
+    return f"account {event.get('account')!r}, entities {event.get('entities', [])!r}"
+
+
+def log_rejection(event: Event, why: Rejection) -> None:
+    log.error("event %s was rejected: %s: %s (%s)", why["id"], why["code"], why["detail"], whose(event))
 
 
 def is_decision(response: Mapping[str, Any]) -> bool:
@@ -85,7 +98,7 @@ class Core:
         self.ingest_timeout = options.get("ingest_timeout", 10.0)
         self.closed = False
         self._fail_open = options.get("fail_open", False)
-        self._on_rejected = options.get("on_rejected", _log_rejection)
+        self._on_rejected = options.get("on_rejected", log_rejection)
         self._owner = owner
         self._lock = threading.Lock()
         self._holds: set[Hold] = set()  # that have not ended
@@ -110,21 +123,16 @@ class Core:
         post = Request("POST", "/v1/check", encode(request), headers, repeatable="reserve_ttl_ms" not in request)
         decision: Decision = yield from self.nodes.send(post, reader(is_decision), timeout)
         for warning in decision.get("warnings") or []:
-            if warning["code"] == "model_unpriced":
-                self._log_unpriced(str(request.get("model")), warning["entity"])
+            if warning["code"] in UNCOUNTED:
+                self._log_unpriced(UNCOUNTED[warning["code"]], str(request.get("model")), warning["entity"])
         return decision
 
-    def _log_unpriced(self, model: str, entity: str) -> None:
+    def _log_unpriced(self, message: str, model: str, entity: str) -> None:
         if model not in self._unpriced:
             if len(self._unpriced) >= MAX_UNPRICED_MODELS:
                 self._unpriced.clear()
             self._unpriced.add(model)
-            log.warning(
-                "model %r has no price, so the hard budget of %r does not count its calls: "
-                "correct the name, or add a price with `bursar prices set`",
-                model,
-                entity,
-            )
+            log.warning(message, model, entity)
 
     def release_check(self, check_id: str) -> Steps[bool]:
         """Frees what a check whose response was lost has reserved. Returns False if no node responds."""
@@ -196,7 +204,10 @@ class Core:
     def ingest(self, events: Sequence[Event]) -> Steps[IngestResponse]:
         if not all(event.get("id") for event in events):
             raise ValueError("id: each event needs one, so that a retry counts once; use new_event_id()")
-        return self._ingest([encode(event) for event in events], self.ingest_timeout)
+        response = yield from self._ingest([encode(event) for event in events], self.ingest_timeout)
+        for why in response.get("rejected") or []:
+            log_rejection(events[why["index"]], why)
+        return response
 
     def _ingest(self, events: list[bytes], timeout: float) -> Steps[IngestResponse]:
         def fits(r: Mapping[str, Any]) -> bool:
@@ -281,8 +292,8 @@ class Core:
         return True
 
     def _log_unsent(self, occasion: str) -> None:
-        if self.backlog:
-            log.error("%s with %d events unsent", occasion, len(self.backlog))
+        for caller, count in Counter(map(whose, self.backlog.events())).items():
+            log.error("%s with %d events unsent (%s)", occasion, count, caller)
         if self._lost_checks:
             _log_lost_checks(len(self._lost_checks))
 

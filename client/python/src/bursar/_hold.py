@@ -5,6 +5,7 @@ delivered at once goes to the recorder, so a settled hold is never released. If 
 before its caller does, what the caller reports beyond that is a second event.
 """
 
+import json
 import math
 import secrets
 import threading
@@ -18,7 +19,7 @@ from urllib.parse import quote
 
 from . import _usage
 from ._backlog import SETTLEMENT_ROOM, encode, new_event_id, now
-from ._core import Core, is_decision, log
+from ._core import Core, is_decision, log, log_rejection, whose
 from ._nodes import Steps
 from .errors import BursarError, DeniedError, ProblemError, RejectedError, UnavailableError
 from .wire import Caller, CheckRequest, Decision, EventDetails, Part, Pricing, ProviderUsage, Usage
@@ -218,7 +219,7 @@ class Hold:
         try:
             self._core.enqueue(event, room)
         except BursarError as error:
-            log.error("the usage of event %s is not recorded: %s", self.event_id, error)
+            log.error("the usage of event %s is not recorded: %s (%s)", self.event_id, error, whose(json.loads(event)))
             raise
 
     def _settle(self, event: bytes) -> Steps[None]:
@@ -233,6 +234,7 @@ class Hold:
                 return
             raise
         if rejections:
+            log_rejection(json.loads(event), rejections[0])
             if not self._charge_on_expiry and self._charged is None:  # otherwise the reserved amount stands in
                 yield from self._release()
             raise RejectedError(rejections[0])

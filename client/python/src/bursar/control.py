@@ -224,6 +224,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "cadence": Cadence,
     "capability": str,
     "credit_remaining": NotRequired[int],
+    "decimals": NotRequired[int],
     "default": NotRequired[str],
     "entity": str,
     "limit": int,
@@ -232,6 +233,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
     "overdraft": NotRequired[int],
+    "own": NotRequired[int],
     "raised": NotRequired[int],
     "requested": int,
     "reserved": int,
@@ -541,6 +543,7 @@ Denial = TypedDict("Denial", {
     "cadence": Cadence,
     "capability": str,
     "credit_remaining": NotRequired[int],
+    "decimals": NotRequired[int],
     "default": NotRequired[str],
     "entity": str,
     "limit": int,
@@ -549,6 +552,7 @@ Denial = TypedDict("Denial", {
     "next_expiry": NotRequired[CreditEvent],
     "next_renewal": NotRequired[CreditEvent],
     "overdraft": NotRequired[int],
+    "own": NotRequired[int],
     "raised": NotRequired[int],
     "requested": int,
     "reserved": int,
@@ -566,7 +570,7 @@ ToolLists = TypedDict("ToolLists", {
     "block": NotRequired[list[str]],
 })
 
-WarningCode = Literal["model_unpriced", "soft_limit_exceeded"]
+WarningCode = Literal["cost_unknown", "model_unpriced", "soft_limit_exceeded"]
 
 Warning = TypedDict("Warning", {
     "capability": str,
@@ -597,6 +601,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "index": NotRequired[int],
     "key": NotRequired[str],
     "lists_providers": NotRequired[bool],
+    "message": NotRequired[str],
     "observed_guardrails": NotRequired[list[str] | None],
     "owner": NotRequired[str],
     "policy": NotRequired[str],

@@ -43,12 +43,7 @@ class DeniedError(BursarError):
     def __init__(self, decision: Decision) -> None:
         self.decision = decision
         self.code = decision["code"]
-        why = decision.get("detail")
-        if by := decision.get("denied_by"):
-            why = (
-                f"{by['capability']} of {by['entity']}: limit {by['limit']}, used {by['used']}, "
-                f"reserved {by['reserved']}, requested {by['requested']}"
-            )
+        why = decision.get("message") or decision.get("detail")  # a node of 0.6.0 sends no message
         super().__init__(f"{self.code}: {why}" if why else self.code)
 
 

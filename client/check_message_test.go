@@ -4,6 +4,7 @@ import (
 	"math"
 	"testing"
 	"time"
+	_ "time/tzdata"
 )
 
 func TestARefusalNamesItsBudgetInWords(t *testing.T) {
@@ -25,6 +26,15 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 		"Daily budget exceeded for key laptop: $0.00 of $20.00 used. This request needs $9,223,372,036.85, which is more than the whole budget.": func(why *CheckResponse, d *Denial) {
 			why.Code, d.Used, d.Requested = CodeExceedsLimit, 0, math.MaxInt64
 		},
+		"Monthly budget exceeded for key laptop: $19.94 of $20.00 used. It resets on 2027-01-01 at 00:00 Asia/Tokyo.": func(_ *CheckResponse, d *Denial) {
+			d.Cadence, d.ResetsAt, d.Requested = Cadence{Every: "month", Timezone: "Asia/Tokyo"}, new(midnight.Add(-9*time.Hour)), 1
+		},
+		"Daily budget exceeded for key laptop: $19.00 of $20.00 used, and $1.00 reserved. It resets at 00:00 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
+			d.Used, d.Reserved, d.Own, d.Cadence.Timezone = 0, 2000*cent, 1900*cent, "Unknown/Zone"
+		},
+		"Daily budget exceeded for key laptop: 9.95 eur of 10 eur used. It resets at 00:00 UTC. This request needs 0.25 eur.": func(_ *CheckResponse, d *Denial) {
+			d.Capability, d.Decimals, d.Used, d.Limit, d.Requested = "eur", 2, 995, 1000, 25
+		},
 		"Too many subjects to give this request a budget: it is full.": func(why *CheckResponse, _ *Denial) {
 			*why = CheckResponse{Code: CodeTooManySubjects, Detail: "it is full"}
 		},
@@ -33,8 +43,8 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 			Entity: "key_1", Name: "laptop", Type: "key", Capability: "usd", Cadence: Cadence{Every: "day"},
 			Limit: 2000 * cent, Used: 1994*cent - 1, Requested: 6*cent + 2, ResetsAt: &midnight,
 		}}
-		if change(why, why.DeniedBy); explain(why) != want {
-			t.Errorf("\n got %s\nwant %s", explain(why), want)
+		if change(why, why.DeniedBy); RefusalMessage(why) != want {
+			t.Errorf("\n got %s\nwant %s", RefusalMessage(why), want)
 		}
 	}
 }

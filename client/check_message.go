@@ -1,0 +1,212 @@
+package client
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+// RefusalMessage says why a call was refused, whose budget it was and when that resets. Nodes and gateways word
+// their refusals with it. An application reads CheckResponse.Message.
+func RefusalMessage(why *CheckResponse) string {
+	d := why.DeniedBy
+	mayBeToken := why.Code == CodeKeyUnknown || why.Code == CodeKeyExpired
+	switch {
+	case why.Detail == stillReservedAhead:
+		return stillReservedAhead
+	case why.Foreign: // the key's holder may not read that entity
+		return "A limit or a policy of an entity that this request names refuses it."
+	case d == nil && why.Policy != "" && why.Detail != "":
+		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
+	case why.Code == CodeKeyDisabled && why.Detail != "":
+		return "This API key is disabled, because " + why.Detail + "."
+	case mayBeToken && why.Detail != "":
+		return "This token is refused: " + why.Detail + "."
+	case why.Code == CodeTooManySubjects && why.Detail != "":
+		return "Too many subjects to give this request a budget: " + why.Detail + "."
+	case d == nil && why.Code == CodeModelUnpriced && why.Detail != "":
+		return why.Detail
+	case d == nil:
+		return cmp.Or(reasons[why.Code], "Bursar refuses this call: "+string(why.Code)+".")
+	}
+	return explainBudget(why)
+}
+
+// fillMessage words a refusal that has no message, as from a node of 0.6.0.
+func (r *CheckResponse) fillMessage() {
+	if !r.Allowed && r.Code != "" && r.Message == "" {
+		r.Message = RefusalMessage(r)
+	}
+}
+
+// reasons are refusals without numbers, in a sentence for the one who called.
+var reasons = map[Code]string{
+	CodeKeyUnknown:     "Bursar does not know this API key. Use a Bursar key, which begins with bk_.",
+	CodeKeyRevoked:     "This API key has been revoked.",
+	CodeKeyExpired:     "This API key has expired.",
+	CodeKeyDisabled:    "This API key is disabled.",
+	CodeAccountFrozen:  "The account is frozen.",
+	CodeEntityArchived: "The entity that this request is for is archived.",
+	CodeModelBlocked:   "This API key may not use this model.",
+	CodeToolBlocked:    "This API key may not use this tool.",
+	CodeIPBlocked:      "This API key may not be used from this address.",
+	CodeMemberBlocked:  "This API key may not be used for this member.",
+	CodeRateLimited:    "Rate or concurrency limit exceeded.",
+}
+
+// budgetPeriods are cadences as they stand before the word "budget".
+var budgetPeriods = map[string]string{
+	"minute": "per-minute", "hour": "hourly", "day": "daily", "week": "weekly", "month": "monthly", "quarter": "quarterly", "year": "yearly",
+}
+
+// explainBudget says which budget has refused a call, how full it is, and what the caller can do:
+//
+//	Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.07.
+func explainBudget(why *CheckResponse) string {
+	d := why.DeniedBy
+	if d.Capability == "usd" && len(why.Derived) > 0 { // who pays in credits does not learn the cost
+		return "A spending limit of this service has been reached."
+	}
+	if d.CreditRemaining != nil {
+		return explainCredits(why)
+	}
+	amount := func(n int64) string { return why.amount(roundedUp(d.Capability, n)) }
+	title := strings.TrimSpace(budgetPeriods[string(d.Cadence.Every)] + " budget")
+	if d.Cadence.Count > 1 {
+		title = fmt.Sprintf("%d-%s budget", d.Cadence.Count, d.Cadence.Every)
+	}
+	if d.Unallocated {
+		title = "unallocated " + strings.ToLower(title)
+	}
+	if len(d.Models) > 0 {
+		title += " on " + strings.Join(d.Models, ", ")
+	}
+	// A stream that is cut has used what it holds.
+	used, reserved := d.Used+d.Own, d.Reserved-d.Own
+	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(used), why.limit(d.Limit))
+	if reserved > 0 {
+		s += ", and " + amount(reserved) + " reserved"
+	}
+	needs := why.needs(amount)
+	switch {
+	case why.Code == CodeExceedsLimit && needs == "":
+		s += "."
+	case why.Code == CodeExceedsLimit:
+		s += needs + ", which is more than the whole budget."
+	case d.ResetsAt != nil:
+		s += ". It resets " + resetTime(d) + needs + "."
+	default:
+		s += needs + "."
+	}
+	if lackedWaitingPlace(why) {
+		s += " " + noWaitingPlace + ". Retry the request."
+	} else if why.Detail != "" { // a gateway says what has become of its request for more
+		return s + " " + why.Detail
+	}
+	if why.RequestURL != "" {
+		s += " Request more: " + why.RequestURL
+	}
+	return s
+}
+
+// needs says how much the request needs. A call of unknown cost asks for the smallest unit, which is no amount to show.
+func (r *CheckResponse) needs(amount func(int64) string) string {
+	d := r.DeniedBy
+	mayBeUnknown := r.followsCost(d.Capability) || strings.HasSuffix(d.Capability, "tokens")
+	if mayBeUnknown && d.Requested == 1 {
+		return ""
+	}
+	return ". This request needs " + amount(d.Requested)
+}
+
+// spender names whose budget it is, as "key laptop" or "end user u-17".
+func (d *Denial) spender() string {
+	kind, name := d.Type, cmp.Or(d.Name, d.Entity)
+	if d.Subject != "" {
+		kind, name, _ = strings.Cut(d.Subject, ":")
+	}
+	return strings.TrimSpace(strings.ReplaceAll(kind, "_", " ") + " " + name)
+}
+
+// resetTime leaves the date out if the period is at most a day.
+func resetTime(d *Denial) string {
+	at, layout := *d.ResetsAt, "at 15:04"
+	if at.Second() != 0 {
+		layout = "at " + time.TimeOnly
+	}
+	if inADay := map[string]int{"minute": 24 * 60, "hour": 24, "day": 1}[d.Cadence.Every]; max(1, d.Cadence.Count) > inADay {
+		layout = "on " + time.DateOnly + " " + layout
+	}
+	return d.localTime(at, layout)
+}
+
+// zones has the time zones that were found, by name, because loading one reads a file. There are some hundreds at most.
+var zones sync.Map
+
+// localTime writes a time in the budget's time zone, and names that. If this machine lacks the zone, it uses UTC.
+func (d *Denial) localTime(at time.Time, layout string) string {
+	zone := time.UTC
+	if known, ok := zones.Load(d.Cadence.Timezone); ok {
+		zone = known.(*time.Location)
+	} else if loaded, err := time.LoadLocation(d.Cadence.Timezone); err == nil {
+		zone = loaded
+		zones.Store(d.Cadence.Timezone, zone)
+	}
+	return at.In(zone).Format(layout) + " " + zone.String()
+}
+
+// roundedUp rounds dollars up to the last digit that FormatAmount shows. So the amounts of a
+// refusal still add up to more than its limit.
+func roundedUp(capability string, n int64) int64 {
+	if capability != "usd" || n <= 0 {
+		return n
+	}
+	unit := dollarStep(n)
+	return max(n, (n-1)/unit*unit+unit) // the largest amounts would overflow
+}
+
+// amount is FormatAmount, for the budget that has refused. Nodes of 0.6.0 give only a derived capability's decimals.
+func (r *CheckResponse) amount(n int64) string {
+	d := r.DeniedBy
+	return FormatAmount(d.Capability, n, cmp.Or(d.Decimals, r.Derived[d.Capability]))
+}
+
+// limit is amount, but never rounded: the other amounts of a refusal must add up to more.
+func (r *CheckResponse) limit(n int64) string {
+	if r.DeniedBy.Capability == "usd" {
+		return dollarSign(grouped(n, usdDecimals, 2))
+	}
+	return r.amount(n)
+}
+
+// explainCredits is explainBudget for a budget with credit grants. Its limit and usage are sums since it was
+// created, so the text has the balance instead:
+//
+//	Not enough credits for end user u-17: 12 credits left. This request needs 20 credits. 1,000 credits will be added on 2027-01-01 at 00:00 UTC.
+func explainCredits(why *CheckResponse) string {
+	const layout = "on " + time.DateOnly + " at 15:04"
+	d := why.DeniedBy
+	amount := func(n int64) string { return why.limit(n) }
+	s := fmt.Sprintf("Not enough credits for %s: %s left", d.spender(), amount(max(0, *d.CreditRemaining-d.Own)))
+	if d.Overdraft != nil && *d.Overdraft > 0 {
+		s = fmt.Sprintf("Not enough credits for %s: the balance is overdrawn by %s", d.spender(), amount(*d.Overdraft))
+	}
+	if reserved := d.Reserved - d.Own; reserved > 0 {
+		s += ", with " + amount(reserved) + " reserved"
+	}
+	s += why.needs(amount) + "."
+	expiry, renewal := d.NextExpiry, d.NextRenewal
+	renewsFirst := expiry != nil && renewal != nil && !expiry.At.Before(renewal.At)
+	if expiry != nil && !renewsFirst {
+		s += fmt.Sprintf(" %s will expire %s.", amount(expiry.Amount), d.localTime(expiry.At, layout))
+	}
+	if renewal != nil {
+		s += fmt.Sprintf(" %s will be added %s.", amount(renewal.Amount), d.localTime(renewal.At, layout))
+	}
+	if why.Detail != "" {
+		s += " " + why.Detail
+	}
+	return s
+}

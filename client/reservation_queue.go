@@ -1,0 +1,73 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+)
+
+// The hazard: the provider has billed a call, and its Commit fails because the user has left or the cluster is away.
+// The caller is rarely there to try again, so the client's own recorder takes the event over.
+
+// queuedCommitBytes is the memory that the queue may take for each of Options.MaxQueuedCommits.
+const queuedCommitBytes = 2 << 10
+
+// commitQueue has the recorder of unconfirmed commits, which starts with the first of them.
+type commitQueue struct {
+	mu       sync.Mutex
+	recorder *Recorder
+	closed   bool
+}
+
+// queue hands the event of a failed Commit to the recorder, once, and returns the Commit's error.
+func (r *Reservation) queue(e *Event, failure error) error {
+	q := &r.client.commits
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var err error
+	switch {
+	case q.closed:
+		err = fmt.Errorf("the client is %w", ErrClosed)
+	case !r.queued:
+		err = r.client.commitRecorder().Record(context.Background(), *e)
+	}
+	if err != nil {
+		r.client.logDropped(*e, err)
+		return fmt.Errorf("%w; the usage is not queued: %w", failure, err)
+	}
+	r.queued = true
+	return fmt.Errorf("%w; %w", failure, ErrQueued)
+}
+
+// commitRecorder returns the recorder, which never blocks. commits.mu is held.
+func (c *Client) commitRecorder() *Recorder {
+	if c.commits.recorder == nil {
+		events := c.opts.MaxQueuedCommits
+		c.commits.recorder = c.NewRecorder(RecorderOptions{
+			MaxEvents: events,
+			MaxBytes:  max(maxIngestBytes, events*queuedCommitBytes),
+			WhenFull:  Refuse,
+		})
+	}
+	return c.commits.recorder
+}
+
+// closeCommits sends the queued commits, and logs each that no node confirms in time.
+func (c *Client) closeCommits() {
+	c.commits.mu.Lock()
+	c.commits.closed = true
+	recorder := c.commits.recorder
+	c.commits.mu.Unlock()
+	if recorder == nil {
+		return
+	}
+	// After an outage the recorder may pause for resendMax before it tries again.
+	ctx, cancel := context.WithTimeout(context.Background(), max(c.opts.IngestTimeout, resendMax+c.opts.TryTimeout))
+	defer cancel()
+	if unsent, ok := errors.AsType[*UnsentError](recorder.Close(ctx)); ok {
+		for _, e := range unsent.Events {
+			c.logDropped(e, unsent.Cause)
+		}
+	}
+}

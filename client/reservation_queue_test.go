@@ -1,0 +1,37 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+func TestUnconfirmedCommitsReachTheLedgerOnceWhileTheClientIsOpen(t *testing.T) {
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		const calls = 1_100
+		c := newClient(t, nodes, func(o *client.Options) { o.WhenAway, o.MaxQueuedCommits = client.FailOpen, calls })
+		nodes[0].misbehave(always(fault{status: 503}))
+		left, leave := context.WithCancel(t.Context())
+		leave()
+		var ids []string
+		for range calls {
+			r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, time.Minute)
+			if err != nil {
+				t.Fatal(err)
+			}
+			e := client.Event{ID: client.NewEventID(), Usage: client.Usage{"tokens": 1}}
+			for range 2 { // the repeat must take no second place in the queue
+				if err := r.CommitEvent(left, e); !errors.Is(err, client.ErrQueued) || !errors.Is(err, context.Canceled) {
+					t.Fatalf("commit %d: %v", len(ids), err)
+				}
+			}
+			ids = append(ids, e.ID)
+		}
+		nodes[0].misbehave(always(fault{}))
+		time.Sleep(time.Minute)
+		nodes[0].cluster.checkBooks(t, ids)
+	})
+}
