@@ -133,6 +133,9 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		d.Allowed, d.Code = true, CodeOK
 		return nil
 	}
+	if err := e.findUnknown(c, d, sc, now); err != nil {
+		return err
+	}
 	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err
 	}
@@ -140,6 +143,9 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		if refused, err := e.judgeUnpriced(c, d, sc, now); refused || err != nil {
 			return err
 		}
+	}
+	if err := e.warnOfTokensWithoutCost(c, d, sc, now); err != nil {
+		return err
 	}
 	d.Code = CodeOK
 	if len(sc.targets) == 0 {

@@ -16,7 +16,7 @@ type Call struct {
 	Account    []byte // optional with a key, because a key has an account
 	Within     string // the account that the caller's token covers; empty: all
 	Entities   [][]byte
-	Usage      []Usage // ascending by capability, without repeats; never empty, because a call without usage counts as one request
+	Usage      []Usage // ascending by capability, without repeats; never empty after DefaultUsage
 	Key        []byte  // an API key's secret; with it, Entities may be empty
 	Model      []byte
 	Alias      []byte     // the name by which the caller has reached Model; only policies look at it
@@ -49,6 +49,17 @@ type Call struct {
 	asked  bool     // nobody makes the call: see Ask
 	needed needed   // so far
 	probe  bool     // it leaves out values of subjects that have no place yet; see tryWithoutPlace
+
+	noUsage bool // its caller has given none; see DefaultUsage
+}
+
+var defaultUsage = []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
+
+// DefaultUsage makes a call without usage count as one request, whose cost and tokens are unknown.
+func (c *Call) DefaultUsage() {
+	if len(c.Usage) == 0 {
+		c.Usage, c.noUsage = defaultUsage, true
+	}
 }
 
 // name returns what the checks of a call share that is tried until it passes, as a gateway's is; empty: each check is final.
@@ -145,6 +156,8 @@ type Decision struct {
 	RequestURL string `msgpack:",omitempty"` // where the key's member can request more
 	Fallback   string `msgpack:",omitempty"` // the model that a policy names to try instead
 	Standing   int64  `msgpack:"-"`          // of a standing check: the part of Denied.Reserved that standing reservations hold
+	Own        int64  `msgpack:",omitempty"` // of a growth: the part of Denied.Reserved that its own reservation holds
+	Decimals   uint8  `msgpack:",omitempty"` // of the budget's capability
 
 	Priced          bool `msgpack:",omitempty"` // of an allowed call: a quote of it would be complete
 	CostlyReasoning bool `msgpack:",omitempty"` // of an allowed call: its output would cost more as reasoning
@@ -193,6 +206,8 @@ type Row struct {
 	Start, End int64 // of the period; End fsm.Forever: never resets
 	Allowed    bool
 	Unpriced   bool `msgpack:",omitempty"` // of a warning: this hard limit cannot count the call
+
+	CostUnknown bool `msgpack:",omitempty"` // of a warning: the call's tokens have no cost that this hard limit could count
 
 	Credits *CreditBalance `msgpack:",omitempty"` // of a refusal by a budget with credit grants
 }

@@ -21,6 +21,7 @@ func (e *Enforcer) decide(ctx context.Context, c *Call, d *Decision, sc *scratch
 	wall := e.c.Wall(at)
 	now := c.periodsAt(wall)
 	sc.place(e, now)
+	sc.requireSomethingLeft(wall)
 	if !sc.creditsExpired(wall) && !e.needsRow(c, sc.targets, now) && sc.fit(e, c.ReserveTTL > 0) {
 		return e.grant(c, d, sc, ap, now)
 	}

@@ -40,7 +40,9 @@ func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 			}
 			continue
 		}
-		d.remain(t, &sc.usage[t.use], max(0, left))
+		if u := &sc.usage[t.use]; !u.unstated { // a proxy hands these amounts on, so they are only those that it asked about
+			d.remain(t, u, max(0, left))
+		}
 		if kind == room.Soft && t.exceeds(c, left) {
 			d.Warnings = append(d.Warnings, t.row(e))
 		}
@@ -108,6 +110,9 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
 	}
 	d.Denied, d.Requested = row, t.amount
+	if c.growth != nil {
+		d.Own = min(row.Reserved, c.growth.holdsOf(t.item.meter.num))
+	}
 	if onlyReserved := t.amount <= saturate.Sub(p.limit, p.used); c.stands && c.growth == nil && onlyReserved {
 		d.Standing = min(row.Reserved, e.standingOn(t.slot.key))
 	}
@@ -183,6 +188,9 @@ func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	// A member requests no more for an end user, a session or a child key.
 	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember
 	e.m.View(func(v *fsm.View) {
+		if capability := v.Capability(a.Capability); capability != nil {
+			d.Decimals = capability.Decimals
+		}
 		if en := v.Entity(a.Account, a.Entity); en != nil {
 			d.DeniedName = en.Name
 			ofMember = ofMember && access.Of(v).Key(a.Account, en.Parent) == nil

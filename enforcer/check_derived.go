@@ -42,6 +42,9 @@ func (e *Enforcer) derivedBy(unit uint32) *fsm.Capability {
 	return nil
 }
 
+// followsCost reports whether a unit is usd, or derived from it.
+func (e *Enforcer) followsCost(unit uint32) bool { return unit == unitUSD || e.derivedBy(unit) != nil }
+
 // deriveCall adds the derived amounts of a check.
 func (e *Enforcer) deriveCall(c *Call, sc *scratch) error {
 	if sc.find(unitUSD) < 0 {

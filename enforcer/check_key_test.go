@@ -38,11 +38,13 @@ func TestAKeyStandsForItsEntity(t *testing.T) {
 		{"beside entities", tokenAcme, `{"account":"acme","entities":["bob"],"key":"` + secret + `","usage":{"tokens":1}}`, `{"allowed":true,"code":"ok","remaining":{"tokens":1000},"warnings":[],"index":I}`},
 		{"entities without an account", tokenAcme, `{"entities":["bob"],"key":"` + secret + `"}`, `{"allowed":true,"code":"ok","remaining":{"requests":2},"warnings":[],"index":I}`},
 		{"explained", tokenAll, `{"key":"` + secret + `","usage":{"cached_tokens":1},"explain":true}`, `{"allowed":true,"code":"ungoverned","account":"acme","key":"key_1","remaining":{},"warnings":[],"chain":[],"index":I}`},
-		{"over its own budget", tokenAll, `{"key":"` + secret + `","usage":{"requests":3}}`, `{"allowed":false,"code":"exceeds_limit","denied_by":{"entity":"key_1","name":"key_1","type":"key","capability":"requests","scope":[],` +
+		{"over its own budget", tokenAll, `{"key":"` + secret + `","usage":{"requests":3}}`, `{"allowed":false,"code":"exceeds_limit",` +
+			`"message":"Daily budget exceeded for key key_1: 0 requests of 2 requests used. This request needs 3 requests, which is more than the whole budget.",` +
+			`"denied_by":{"entity":"key_1","name":"key_1","type":"key","capability":"requests","scope":[],` +
 			`"cadence":{"every":"day","timezone":"UTC"},"limit":2,"used":0,"reserved":0,"requested":3,"resets_at":"T"},"index":I}`},
-		{"of another account than is named", tokenAll, `{"account":"acme","entities":["alice"],"key":"` + foreign + `"}`, `{"allowed":false,"code":"key_unknown","index":I}`},
-		{"of an account that the token does not cover", tokenAcme, `{"key":"` + foreign + `"}`, `{"allowed":false,"code":"key_unknown","index":I}`},
-		{"of nobody", tokenAll, `{"key":"` + access.NewSecret([32]byte{9}) + `"}`, `{"allowed":false,"code":"key_unknown","index":I}`},
+		{"of another account than is named", tokenAll, `{"account":"acme","entities":["alice"],"key":"` + foreign + `"}`, unknownKeyRefusal},
+		{"of an account that the token does not cover", tokenAcme, `{"key":"` + foreign + `"}`, unknownKeyRefusal},
+		{"of nobody", tokenAll, `{"key":"` + access.NewSecret([32]byte{9}) + `"}`, unknownKeyRefusal},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			a := n.do("POST", "/v1/check", tc.token, tc.body)

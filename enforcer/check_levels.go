@@ -88,6 +88,11 @@ type planItem struct {
 	shown    atomic.Pointer[fsm.Assignment] // cached once a decision has shown it
 }
 
+// refuses reports whether the budget can refuse a call.
+func (it *planItem) refuses() bool {
+	return it.terms.Enforcement == fsm.Hard && !it.terms.Unlimited && !it.observed
+}
+
 // catalog is the compiled configuration, account by account.
 type catalog struct {
 	accounts      *lookup[accountRef]

@@ -24,6 +24,7 @@ type target struct {
 	use    uint16 // index in scratch.usage of the capability that it charges
 
 	reserved bool // its level is one of the reservation that the event settles
+	unknown  bool // the check does not know all that it will charge; see check_unknown.go
 }
 
 // scratch is the working memory of one decision, pooled.
@@ -32,6 +33,7 @@ type scratch struct {
 	path    []*compiled // the chains of all entities that the call names, one after the other
 	named   []int       // where each of these chains begins in path
 	targets []target
+	unknown []unknownPart
 	seen    map[uint64]struct{} // assignments that are among targets already, for calls with several entities
 	holds   []hold.Placed
 	claims  []rate.Claim // what the call costs of the rate limits in its policies
@@ -79,6 +81,8 @@ type unitAmount struct {
 	unit   uint32
 	amount int64
 	shown  int // 1 + index in Decision.Remaining; 0: no limited assignment seen yet
+
+	unstated bool // the call does not have it; the entry only serves a budget that counts an unknown amount
 }
 
 var scratchPool = sync.Pool{New: func() any { return &scratch{seen: make(map[uint64]struct{})} }}
@@ -90,6 +94,7 @@ func getScratch() *scratch { return scratchPool.Get().(*scratch) }
 func putScratch(sc *scratch) {
 	clear(sc.seen)
 	sc.logged = 0
+	sc.unknown = sc.unknown[:0]
 	sc.claims, sc.ties, sc.watched, sc.watchedBy = sc.claims[:0], sc.ties[:0], sc.watched[:0], sc.watchedBy[:0]
 	sc.guarded, sc.bound, sc.claimed, sc.facts = false, sc.bound[:0], sc.claimed[:0], policy.Facts{}
 	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
@@ -158,14 +163,26 @@ func (sc *scratch) addEntity(e *Enforcer, c *catalog, ap *accountPlans, entity [
 
 // match collects the assignments that a call charges, each once, with their amounts. It is the one place that
 // says so, for a check, a growth and an event. A growth gets what the whole grown call needs beyond its holds.
-func (sc *scratch) match(e *Enforcer) error {
+func (sc *scratch) match(e *Enforcer) (err error) {
 	single := len(sc.named) == 1 && !sc.reserved.added
 	for list, levels := range [...][]*compiled{sc.values, sc.path} { // a refusal names the caller's own budget first
 		for n, at := range levels {
 			for i := range at.items {
 				it := &at.items[i]
 				u := sc.find(it.unit)
-				if u < 0 && !it.listed || (it.scoped && !sc.inChain(it.terms.Scope)) || it.rest && sc.hasAllocation(at, it.terms) {
+				stated, unknown := u >= 0 && !sc.usage[u].unstated, false
+				if len(sc.unknown) > 0 {
+					if unknown, err = sc.countsUnknown(e, it); err != nil {
+						return err
+					}
+				}
+				if !stated && !unknown && !it.listed {
+					continue
+				}
+				if it.scoped && !sc.inChain(it.terms.Scope) {
+					continue
+				}
+				if it.rest && sc.hasAllocation(at, it.terms) {
 					continue
 				}
 				if !single {
@@ -182,14 +199,21 @@ func (sc *scratch) match(e *Enforcer) error {
 					continue // it was made while the call ran, and begins empty
 				}
 				var amount int64
-				if !it.listed {
+				if it.listed {
+					var listed bool
+					if amount, listed, err = sc.share(e, it); err != nil {
+						return err
+					}
+					hasAmount := stated || amount > 0
+					stated = listed && hasAmount
+				} else if stated {
 					amount = sc.usage[u].amount
-				} else if share, listed, err := sc.share(e, it); err != nil {
-					return err
-				} else if amount = share; !listed || u < 0 && amount == 0 {
+				}
+				if !stated && !unknown {
 					continue
-				} else if u < 0 {
-					u, sc.usage = len(sc.usage), append(sc.usage, unitAmount{unit: it.unit})
+				}
+				if u < 0 {
+					u, sc.usage = len(sc.usage), append(sc.usage, unitAmount{unit: it.unit, unstated: !stated})
 				}
 				if sc.growth != nil {
 					amount = max(0, amount-sc.growth.holdsOf(it.meter.num))
@@ -201,6 +225,7 @@ func (sc *scratch) match(e *Enforcer) error {
 				sc.targets = append(sc.targets, target{})
 				t := &sc.targets[len(sc.targets)-1]
 				t.item, t.level, t.amount, t.use, t.reserved = it, at, amount, uint16(u), reserved
+				t.unknown = unknown
 			}
 		}
 	}
@@ -215,6 +240,14 @@ func (sc *scratch) find(unit uint32) int {
 		}
 	}
 	return -1
+}
+
+// amountOf returns how much the call uses of a capability.
+func (sc *scratch) amountOf(unit uint32) int64 {
+	if u := sc.find(unit); u >= 0 {
+		return sc.usage[u].amount
+	}
+	return 0
 }
 
 // inChain reports whether every id of a scope is in the call's chain.

@@ -47,7 +47,7 @@ func (sc *scratch) shareOfCall(e *Enforcer, book *price.Book, it *planItem, c *C
 	models := it.terms.Models
 	for n := 0; n <= c.others(); n++ {
 		p := c.candidate(n)
-		if !sc.lists(book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return sc.lists(book, models, name) }) {
+		if !sc.listsPart(book, models, &p) {
 			continue
 		}
 		uses, ok, err := e.partUses(book, &p, it, c.periodsAt(0))
@@ -61,6 +61,12 @@ func (sc *scratch) shareOfCall(e *Enforcer, book *price.Book, it *planItem, c *C
 		}
 	}
 	return min(amount, fsm.MaxAmount), listed, nil
+}
+
+// listsPart reports whether a part's model is listed, or a name that prices it.
+func (sc *scratch) listsPart(book *price.Book, models fsm.Models, p *CallPart) bool {
+	lists := func(name []byte) bool { return sc.lists(book, models, name) }
+	return lists(p.Model) || slices.ContainsFunc(p.Conditions.PriceAs, lists)
 }
 
 // lists reports whether a model is listed under any of the names that policies know it by.

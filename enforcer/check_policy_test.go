@@ -51,7 +51,8 @@ func TestPoliciesAreAskedInTurn(t *testing.T) {
 		{"m1", "b-key", "key_1"}, {"m2", "c-alice", "alice"}, {"m3", "a-team", "team"}, {"m4", "d-root", "acme"}, {"m5", "floor", "acme"}, {"m6", "", ""},
 	} {
 		a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"model":%q}`, secret, tc.model))
-		want := fmt.Sprintf(`{"allowed":false,"code":"model_blocked","policy":%q,"bound_to":%q,"detail":"model \"%s\" is blocked","index":I}`, tc.policy, tc.bound, tc.model)
+		want := fmt.Sprintf(`{"allowed":false,"code":"model_blocked","policy":%q,"bound_to":%q,`+
+			`"message":"The policy \"%[1]s\" refuses this call: model \"%[3]s\" is blocked.","detail":"model \"%[3]s\" is blocked","index":I}`, tc.policy, tc.bound, tc.model)
 		if tc.policy == "" {
 			want = `{"allowed":true,"code":"ok","remaining":{"requests":100},"warnings":[],"index":I}`
 		}

@@ -29,9 +29,11 @@ func TestCheckAnswersInTheContractsShape(t *testing.T) {
 		{"with an event for the case that nobody reports", `{"account":"acme","entities":["alice"],"reserve_ttl_ms":60000,"on_expiry":{"event_id":"evt-1"}}`,
 			`{"allowed":true,"code":"ok","reservation":"R","expires_at":"T","remaining":{"requests":99},"warnings":[],"index":I}`},
 		{"never fits", `{"account":"acme","entities":["alice"],"usage":{"tokens":1001}}`,
-			`{"allowed":false,"code":"exceeds_limit","denied_by":{"entity":"team","type":"team","capability":"tokens","scope":[],` +
+			`{"allowed":false,"code":"exceeds_limit",` +
+				`"message":"Monthly budget exceeded for team team: 0 tokens of 1,000 tokens used. This request needs 1,001 tokens, which is more than the whole budget.",` +
+				`"denied_by":{"entity":"team","type":"team","capability":"tokens","scope":[],` +
 				`"cadence":{"every":"month","timezone":"UTC"},"limit":1000,"used":0,"reserved":0,"requested":1001,"resets_at":"T"},"index":I}`},
-		{"key", `{"key":"bk_x"}`, `{"allowed":false,"code":"key_unknown","index":I}`},
+		{"key", `{"key":"bk_x"}`, unknownKeyRefusal},
 		{"explain", `{"account":"acme","entities":["alice"],"usage":{"tokens":1},"explain":true}`,
 			`{"allowed":true,"code":"ok","remaining":{"tokens":1000},"warnings":[],"chain":[{"entity":"team","type":"team","parent":"acme",` +
 				`"capability":"tokens","scope":[],"cadence":{"every":"month","timezone":"UTC"},"enforcement":"hard","limit":1000,"used":0,` +
@@ -53,12 +55,17 @@ var (
 	maskTime  = regexp.MustCompile(`"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?Z"`)
 	maskIndex = regexp.MustCompile(`"index":[1-9]\d*`)
 	maskRetry = regexp.MustCompile(`"retry_after_ms":[1-9]\d*`)
+	maskDate  = regexp.MustCompile(`on \d{4}-\d\d-01`)
 	maskRsv   = regexp.MustCompile(`"rsv_[0-9a-f]{36}"`)
 )
+
+const unknownKeyRefusal = `{"allowed":false,"code":"key_unknown",` +
+	`"message":"Bursar does not know this API key. Use a Bursar key, which begins with bk_.","index":I}`
 
 // mask replaces what differs from run to run.
 func mask(s string) string {
 	s = maskTime.ReplaceAllString(s, `"T"`)
+	s = maskDate.ReplaceAllString(s, "on D")
 	s = maskIndex.ReplaceAllString(s, `"index":I`)
 	s = maskRetry.ReplaceAllString(s, `"retry_after_ms":N`)
 	return maskRsv.ReplaceAllString(s, `"R"`)
@@ -73,7 +80,9 @@ func TestReserveSettlesAndTheRestIsFree(t *testing.T) {
 	}
 	rsv := a.json["reservation"].(string)
 	denied := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":600},"reserve_ttl_ms":60000}`)
-	want := `{"allowed":false,"code":"budget_exhausted","retry_after_ms":N,"denied_by":{"entity":"team","type":"team","capability":"tokens","scope":[],` +
+	want := `{"allowed":false,"code":"budget_exhausted","retry_after_ms":N,` +
+		`"message":"Monthly budget exceeded for team team: 0 tokens of 1,000 tokens used, and 600 tokens reserved. It resets on D at 00:00 UTC. This request needs 600 tokens.",` +
+		`"denied_by":{"entity":"team","type":"team","capability":"tokens","scope":[],` +
 		`"cadence":{"every":"month","timezone":"UTC"},"limit":1000,"used":0,"reserved":600,"requested":600,"resets_at":"T"},"index":I}`
 	if d := cmp.Diff(want, mask(denied.text)); d != "" {
 		t.Fatal(d)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -57,11 +56,10 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 			for i := range at.items {
 				it := &at.items[i]
 				terms := it.terms
-				if terms.Enforcement != fsm.Hard || terms.Unlimited || it.observed || it.unit != unitUSD && e.derivedBy(it.unit) == nil {
+				if !it.refuses() || !e.followsCost(it.unit) {
 					continue
 				}
-				listed := !it.listed || sc.lists(book, terms.Models, p.Model) ||
-					slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return sc.lists(book, terms.Models, name) })
+				listed := !it.listed || sc.listsPart(book, terms.Models, p)
 				if !listed || it.scoped && !sc.inChain(terms.Scope) {
 					continue
 				}

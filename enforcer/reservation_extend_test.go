@@ -18,8 +18,10 @@ func TestAHoldGrowsAsFarAsThereIsRoom(t *testing.T) {
 	n := newSoloNode(t)
 	id := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"requests":1,"tokens":600},"reserve_ttl_ms":60000}`).json["reservation"].(string)
 	grow := func(body string) response { return n.post("/v1/reservations/"+id+"/extend", body) }
-	refusal := `{"allowed":false,"code":"budget_exhausted","retry_after_ms":N,"denied_by":{"entity":"team","type":"team","capability":"tokens","scope":[],` +
-		`"cadence":{"every":"month","timezone":"UTC"},"limit":1000,"used":0,"reserved":900,"requested":%d,"resets_at":"T"},"index":I}`
+	refusal := `{"allowed":false,"code":"budget_exhausted","retry_after_ms":N,` +
+		`"message":"Monthly budget exceeded for team team: 900 tokens of 1,000 tokens used. It resets on D at 00:00 UTC. This request needs %d tokens.",` +
+		`"denied_by":{"entity":"team","type":"team","capability":"tokens","scope":[],` +
+		`"cadence":{"every":"month","timezone":"UTC"},"limit":1000,"used":0,"reserved":900,"requested":%[1]d,"resets_at":"T","own":900},"index":I}`
 	for _, tc := range []struct{ name, body, want string }{
 		{"there is room", `{"ttl_ms":60000,"add":{"tokens":300}}`, `{"allowed":true,"remaining":{"tokens":100},"expires_at":"T"}`},
 		{"there is none", `{"ttl_ms":60000,"add":{"tokens":101}}`, fmt.Sprintf(refusal, 101)},
@@ -54,7 +56,7 @@ func TestAHoldGrowsAsFarAsThereIsRoom(t *testing.T) {
 		t.Errorf("what no capability is called: %d %s", a.status, a.text)
 	}
 	n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
-	if a := n.post("/v1/reservations/"+live+"/extend", `{"ttl_ms":60000,"add":{"tokens":1}}`); mask(a.text) != `{"allowed":false,"code":"account_frozen","index":I}` {
+	if a := n.post("/v1/reservations/"+live+"/extend", `{"ttl_ms":60000,"add":{"tokens":1}}`); mask(a.text) != `{"allowed":false,"code":"account_frozen","message":"The account is frozen.","index":I}` {
 		t.Errorf("the call of a frozen account goes on: %s", a.text)
 	}
 }

@@ -103,6 +103,7 @@ func (s *server) authorized(r *request) *problem {
 		return p
 	}
 	c := enforcer.Call{Within: account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
+	c.DefaultUsage()
 	c.Subjects = r.parser.subjectsHeader(h.Peek(headerSubjects))
 	if text := h.Peek(headerIP); len(text) > 0 {
 		var ok bool
@@ -171,10 +172,10 @@ func (p *requestParser) header(h *fasthttp.RequestHeader, name string, limit int
 	return text
 }
 
-// usageHeader reads amounts as a proxy writes them, into ascending order. Without any, a call is one request.
+// usageHeader reads amounts as a proxy writes them, into ascending order.
 func (p *requestParser) usageHeader(text []byte) []enforcer.Usage {
 	if len(text) == 0 {
-		return oneRequest
+		return nil
 	}
 	p.amounts = p.amounts[:0]
 	for more := true; more; {

@@ -3,7 +3,9 @@ package server
 import (
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -234,9 +236,12 @@ func (w *encoder) granted(d *enforcer.Decision) {
 		r := &d.Warnings[i]
 		w.item()
 		w.begin(true)
-		if r.Unpriced {
+		switch {
+		case r.Unpriced:
 			w.stringField("code", string(enforcer.CodeModelUnpriced))
-		} else {
+		case r.CostUnknown:
+			w.stringField("code", client.WarningCostUnknown)
+		default:
 			w.stringField("code", "soft_limit_exceeded")
 		}
 		w.stringField("entity", r.Assignment.Entity)
@@ -271,6 +276,7 @@ func (w *encoder) refused(d *enforcer.Decision) {
 		w.stringField("policy", d.Policy)
 		w.stringField("bound_to", d.BoundTo)
 	}
+	w.stringField("message", wire.Verdict(d).Message)
 	w.optional("detail", d.Detail)
 	w.optional("request_url", d.RequestURL)
 	w.optional("fallback", d.Fallback)
@@ -294,6 +300,8 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	w.part("standing", d.Standing)
 	w.intField("requested", d.Requested)
 	w.resetsAt(d.Denied.End)
+	w.part("own", d.Own)
+	w.part("decimals", int64(d.Decimals))
 	if c := d.Denied.Credits; c != nil {
 		w.intField("credit_remaining", c.Remaining)
 		w.intField("overdraft", c.Overdraft)

@@ -253,7 +253,7 @@ paths:
         - proxyToken: []
       parameters:
         - {name: X-Api-Key, in: header, schema: {type: string}, description: 'The API key, if `Authorization` does not have it.'}
-        - {name: X-Bursar-Usage, in: header, schema: {type: string}, description: 'Amounts, as `requests=1,tokens=1200`. Default: one request.'}
+        - {name: X-Bursar-Usage, in: header, schema: {type: string}, description: 'Amounts, as `requests=1,tokens=1200`. Default: one request of unknown cost.'}
         - {name: X-Bursar-Model, in: header, schema: {type: string, maxLength: ${modelBytes}}, description: The model to be called.}
         - {name: X-Bursar-IP, in: header, schema: {type: string}, description: The user's IPv4 or IPv6 address.}
         - {name: X-Bursar-Member, in: header, schema: {type: string, maxLength: ${memberBytes}}, description: The person who makes the call.}
@@ -365,7 +365,7 @@ components:
           items: {type: string, minLength: 1, maxLength: ${idBytes}}
           description: Ids of the entities that the call is for. Their budgets and those of all their ancestors apply. An unknown id counts as a child of the account.
         key: {type: string, minLength: 1, maxLength: ${keyBytes}, description: An API key (bk_…). It implies an account and an entity.}
-        usage: {$ref: '#/components/schemas/Usage', description: 'What the call is expected to use. Default: one request.'}
+        usage: {$ref: '#/components/schemas/Usage', description: 'What the call is expected to use. Default: one request of unknown cost, which needs something left in each hard budget for money, credits or tokens.'}
         model: &model {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The model. Unless `usage` has `usd`, the cost comes from its prices.'}
         alias: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The name by which the caller has reached the model. Policies compare it with their `alias:NAME` items.'}
         provider: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'The id of the provider that the call is sent to. Policies compare it with their lists of providers.'}
@@ -495,6 +495,7 @@ components:
         retry_after_ms: {type: integer, format: int64, description: 'If denied, when a retry may succeed.'}
         policy: {type: string, description: The policy that denied the call.}
         bound_to: {type: string, description: The entity or key through which that policy applies.}
+        message: {type: string, description: 'Of a denial: the sentence that the gateway shows to a person. Its wording may change.'}
         detail: {type: string, description: 'The reason for the denial, for people.'}
         request_url: {type: string, description: Where the key's owner can request a raise.}
         fallback: {type: string, description: A model that a policy names to try instead.}
@@ -565,7 +566,9 @@ components:
       properties:
         name: {type: string, description: The entity's name.}
         limit: {type: integer, format: int64, description: 'The limit, with `raised`.'}
-        requested: {type: integer, format: int64, description: The amount that did not fit.}
+        requested: {type: integer, format: int64, description: The amount that did not fit; 1 if the amount is unknown.}
+        own: {type: integer, format: int64, description: 'If a reservation could not grow: the part of `reserved` that it holds itself.'}
+        decimals: {type: integer, description: "Of the capability's amounts. Default: 0."}
         standing: {type: integer, format: int64, description: 'If a `standing` check is refused only because of reservations: the part of `reserved` that is known to be standing. Ask again if the call would fit beside that.'}
         credit_remaining: {type: integer, format: int64, description: 'Of a budget with credit grants: what is left of them, `reserved` included.'}
         overdraft: {type: integer, format: int64, description: 'Of a budget with credit grants: usage beyond them, which the next grant pays.'}
@@ -632,6 +635,7 @@ components:
       x-enumDescriptions:
         soft_limit_exceeded: A soft limit is exceeded.
         model_unpriced: The model, its service tier or its speed has no price, so this hard limit cannot count the call.
+        cost_unknown: The check has tokens without a model, or only their total, so this hard limit cannot count their cost.
 
     QuoteRequest:
       type: object

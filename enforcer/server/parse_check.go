@@ -101,9 +101,7 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	if len(p.problems) == before {
 		p.modelOfCall(c)
 	}
-	if len(c.Usage) == 0 {
-		c.Usage = oneRequest
-	}
+	c.DefaultUsage()
 	if len(p.problems) > before {
 		return
 	}
@@ -121,9 +119,6 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 		p.problem("entities", "is required unless key is set: name 1 to %d", fsm.MaxCallEntities)
 	}
 }
-
-// oneRequest is the usage of a call that gives none.
-var oneRequest = []enforcer.Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
 
 func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	switch bit {

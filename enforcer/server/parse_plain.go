@@ -31,9 +31,7 @@ func (p *requestParser) plainCheck(body []byte, c *enforcer.Call) bool {
 			break
 		}
 	}
-	if len(c.Usage) == 0 {
-		c.Usage = oneRequest
-	}
+	c.DefaultUsage()
 	const who = checkAccount | checkEntities
 	return s.take('}') && s.next() == 0 && len(s.rest) == 0 && (seen&who == who || seen&checkKey != 0)
 }

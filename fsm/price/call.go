@@ -34,6 +34,7 @@ type Cost struct {
 	Layer Layer  // of that entry
 	Name  int    // the name that found the entry: an index into PriceAs, or its length for Model
 
+	Free    bool // no usage of the model costs anything
 	StandIn bool // the model has no price, and the entry is that of the relative which the call names
 
 	Complete bool  // all usage has a price; what has none costs nothing
@@ -88,6 +89,7 @@ func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
 		return Cost{}, nil
 	}
 	t := tally{Cost: Cost{Model: m.Name, Layer: m.layer, Name: name, Complete: q.odd == 0}, factor: c.Factor}
+	t.Free = m.free()
 	if borrows {
 		t.StandIn = true
 		mark(d, "stand_in", "")

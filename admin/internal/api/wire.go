@@ -46,19 +46,6 @@ func OrNone[T any](s []T) []T {
 	return s
 }
 
-// WireCadence converts a cadence for the wire, where it always has a time zone.
-func WireCadence(x fsm.Cadence) client.Cadence {
-	c := client.Cadence{Every: string(x.Every), Count: int(x.Count), Timezone: x.Timezone}
-	if c.Timezone == "" {
-		c.Timezone = "UTC"
-	}
-	if x.Anchored {
-		t := Moment(x.Anchor)
-		c.Anchor = &t
-	}
-	return c
-}
-
 // DomainCadence converts a cadence for the state machine.
 func DomainCadence(x client.Cadence) fsm.Cadence {
 	c := fsm.Cadence{Every: fsm.Every(x.Every), Count: int32(x.Count), Timezone: x.Timezone}.Normal() // the schema bounds the count

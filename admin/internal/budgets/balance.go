@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -153,10 +154,10 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes) client.Balance {
 	r.budget = r.budget.WithCreditsAt(at)
 	b := client.Balance{
 		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: api.OrNone(x.Scope),
-		Cadence: api.WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
+		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
-		CreditBalance: WireCreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
+		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 	}
 	if r.end != fsm.Forever {
 		t := api.Moment(r.end)

@@ -5,13 +5,14 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 func wireAssignment(x *fsm.Assignment) client.Assignment {
 	return client.Assignment{
 		ID: x.ID, Entity: x.Entity, Capability: x.Capability, Limit: wireLimit(x.Limit, x.Unlimited),
-		Cadence: api.WireCadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
+		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Mode: string(x.Mode),
 		Scope: api.OrNone(x.Scope), AlertThresholds: api.OrNone(x.Thresholds), Backfill: x.Backfill, Policy: x.Policy, CarryOver: wireCarryOver(x),
 		Models: x.Models, Subject: x.Subject, Default: x.Default, GuaranteeAllocations: x.Guarantee, LowBalance: x.LowBalance,
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
@@ -60,7 +61,7 @@ func wireLimit(limit int64, unlimited bool) *int64 {
 // WireBudget converts a budget to the shorter form that keys, policies and defaults have.
 func WireBudget(b *fsm.Assignment) client.Budget {
 	return client.Budget{
-		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: api.WireCadence(b.Cadence),
+		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wire.Cadence(b.Cadence),
 		Enforcement: string(b.Enforcement), AlertThresholds: api.OrNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -212,23 +212,12 @@ func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 		x.EndsAt = api.MomentOrNull(g.Until)
 	}
 	if g.Renews != nil {
-		x.Renews = new(api.WireCadence(*g.Renews))
+		x.Renews = new(wire.Cadence(*g.Renews))
 	}
 	if g.WillRenew() {
 		x.RenewsAt = api.MomentOrNull(g.Until)
 	}
 	return x
-}
-
-// WireCreditBalance converts what a budget has of its credit grants. b is nil if it has had none.
-func WireCreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
-	if b == nil {
-		return client.CreditBalance{}
-	}
-	return client.CreditBalance{
-		CreditRemaining: &b.Remaining, Overdraft: &b.Overdraft,
-		NextExpiry: wireCreditEvent(b.ExpiresAt, b.Expiring), NextRenewal: wireCreditEvent(b.RenewsAt, b.Renewing),
-	}
 }
 
 // maxOwnGrants bounds the history in a key's or a member's own balance.
@@ -238,11 +227,4 @@ const maxOwnGrants = 20
 func (h *Handlers) ownGrants(x *fsm.Assignment) ([]client.CreditGrant, error) {
 	grants, _, err := h.Machine().ListCreditGrants(x.Account, x.ID, api.Now(), 0, maxOwnGrants)
 	return api.ListOf(grants, "", wireCreditGrant).Items, err
-}
-
-func wireCreditEvent(at, amount int64) *client.CreditEvent {
-	if amount == 0 {
-		return nil
-	}
-	return &client.CreditEvent{At: api.Moment(at), Amount: amount}
 }

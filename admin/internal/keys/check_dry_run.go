@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -57,9 +57,7 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 		}
 		call.Usage = append(call.Usage, enforcer.Usage{Capability: []byte(capability), Amount: amount})
 	}
-	if len(call.Usage) == 0 {
-		call.Usage = []enforcer.Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
-	}
+	call.DefaultUsage()
 	d, err := h.ask(ctx, call)
 	if wrong, ok := errors.AsType[*enforcer.RequestError](err); ok {
 		return nil, api.InvalidField(wrong.Field, "%s", wrong.Message)
@@ -77,30 +75,19 @@ func (h *Handlers) askCheck(ctx context.Context, in *askInput) (*api.Response[cl
 }
 
 func wireDecision(d *enforcer.Decision) client.CheckResponse {
-	out := client.CheckResponse{
-		Allowed: d.Allowed, Code: client.Code(d.Code), RetryAfterMS: d.RetryAfter, Policy: d.Policy, BoundTo: d.BoundTo, Detail: d.Detail, Index: d.Index,
-		Fallback: d.Fallback,
-	}
+	out := wire.Verdict(d)
 	for _, r := range d.Remaining {
 		if out.Remaining == nil {
 			out.Remaining = client.Usage{}
 		}
 		out.Remaining[r.Capability] = r.Amount
 	}
-	if a := d.Denied.Assignment; a != nil {
-		out.DeniedBy = &client.Denial{
-			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: api.OrNone(a.Scope), Cadence: api.WireCadence(a.Cadence),
-			Models: a.Models, Subject: a.Subject, Default: a.Default, Unallocated: a.RestOf != 0,
-			Limit: d.Denied.Limit, Used: d.Denied.Used, Reserved: d.Denied.Reserved, Requested: d.Requested, ResetsAt: endOrNull(d.Denied.End),
-			CreditBalance: budgets.WireCreditBalance(d.Denied.Credits),
-		}
-	}
 	for i := range d.Chain {
 		r := &d.Chain[i]
 		row := client.ChainRow{
 			Entity: r.Assignment.Entity, Type: r.EntityType, Parent: api.OrNull(r.Parent), Capability: r.Assignment.Capability, Scope: api.OrNone(r.Assignment.Scope),
 			Models: r.Assignment.Models, Subject: r.Assignment.Subject, Default: r.Assignment.Default, Unallocated: r.Assignment.RestOf != 0,
-			Cadence: api.WireCadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
+			Cadence: wire.Cadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
 			PeriodStart: api.Moment(r.Start), ResetsAt: endOrNull(r.End), Allowed: r.Allowed,
 		}
 		if !r.Assignment.Unlimited {

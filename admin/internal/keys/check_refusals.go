@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/admin/internal/budgets"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -78,8 +78,8 @@ func WireRefusal(x *enforcer.NodeRefusal, node string) client.RefusedCheck {
 		out.DeniedBy = &client.RefusedBudget{Assignment: d.Assignment.ConfiguredID(), Denial: client.Denial{
 			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: api.OrNone(d.Assignment.Scope),
 			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default, Unallocated: d.Assignment.RestOf != 0,
-			Cadence: api.WireCadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
-			ResetsAt: endOrNull(d.ResetsAt), CreditBalance: budgets.WireCreditBalance(d.Credits),
+			Cadence: wire.Cadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
+			ResetsAt: endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
 		}}
 	}
 	return out

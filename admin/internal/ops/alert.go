@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/deliver"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
@@ -88,7 +89,7 @@ func wireAlert(x *fsm.Alert) client.Alert {
 	if b == nil {
 		return a
 	}
-	cadence, start := api.WireCadence(b.Cadence), api.Moment(b.Start)
+	cadence, start := wire.Cadence(b.Cadence), api.Moment(b.Start)
 	a.Assignment, a.Capability, a.Scope, a.Cadence, a.Enforcement = b.Assignment, b.Capability, b.Scope, &cadence, string(b.Enforcement)
 	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
 	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, api.MomentOrNull(b.ExhaustedAt)

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/admin/internal/members"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/fold"
@@ -190,7 +191,7 @@ func (r *spendRow) addLimit(v *fsm.View) {
 		}
 		start, _ := h.Cadence.Period(api.Now())
 		if b := v.Budget(h.Assignment, start); r.Limit == nil || b.Limit-b.Used < *r.Limit-*r.Used {
-			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, api.WireCadence(h.Cadence).Every
+			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, wire.Cadence(h.Cadence).Every
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/members"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -117,7 +118,7 @@ func (n *namer) budget(x *fsm.Assignment) client.Name {
 	if holder.Kind == "" {
 		return holder
 	}
-	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: api.WireCadence(x.Cadence).Period()}
+	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: wire.Cadence(x.Cadence).Period()}
 	name.Subject, _, _ = strings.Cut(x.Subject, ":") // the value may be none of the caller's business
 	if len(x.Models) > 0 {
 		name.Models = new([]string(x.Models))

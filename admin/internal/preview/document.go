@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -86,7 +87,7 @@ func measureOf(o object) *fsm.Assignment {
 
 // measureName names what a budget counts, without its time zone and anchor: usd/month@claude-*.
 func measureName(a *fsm.Assignment) string {
-	name := a.Capability + "/" + api.WireCadence(a.Cadence).Period()
+	name := a.Capability + "/" + wire.Cadence(a.Cadence).Period()
 	if len(a.Models) > 0 {
 		name += "@" + strings.Join(a.Models, ",")
 	}
@@ -96,7 +97,7 @@ func measureName(a *fsm.Assignment) string {
 // budgetName names a budget by all that identifies it: usd/month (Europe/Berlin) of web.
 func budgetName(a *fsm.Assignment) string {
 	name := measureName(a)
-	if zone := api.WireCadence(a.Cadence).Timezone; zone != "UTC" {
+	if zone := wire.Cadence(a.Cadence).Timezone; zone != "UTC" {
 		name += " (" + zone + ")"
 	}
 	if a.Cadence.Anchored {

@@ -114,6 +114,23 @@ func (t *tenant) reserve(s step) {
 	}
 }
 
+// checkWithoutUsage checks a call without stating its usage, and does not make it.
+func (t *tenant) checkWithoutUsage(s step) {
+	r := t.newReservation(s)
+	if r == nil {
+		return
+	}
+	r.request.Usage = nil
+	var d *client.CheckResponse
+	var err error
+	r.Admitted = t.timed(func() { d, err = r.client.Check(context.Background(), r.request) })
+	if err == nil && !d.Allowed {
+		err = &client.DeniedError{Decision: d}
+	}
+	least := oracle.Usage{Requests: 1, Tokens: 1, USD: 1, Credits: 1}
+	r.AllowedWithoutUsage = r.decided("check", r.Admitted, least, err)
+}
+
 func (r *reservation) expiry(asked oracle.Span, ttl time.Duration) oracle.Span {
 	const precision = 2 * time.Millisecond
 	return oracle.Span{From: max(r.expires.From, asked.From+ttl-precision), To: max(r.expires.To, asked.To+ttl)}

@@ -58,6 +58,7 @@ var verbs = map[string]verb{
 
 	// direct.go
 	"reserve": {"NAME ENTITY|KEY", callerOptions + usageOptions + "model ttl on_expiry node", (*tenant).reserve},
+	"ask":     {"NAME ENTITY|KEY", callerOptions + "model node", (*tenant).checkWithoutUsage},
 	"grow":    {"NAME", usageOptions + "times node", (*tenant).grow},
 	"extend":  {"NAME TTL", "node", (*tenant).extend},
 	"settle":  {"NAME", "percent bare end_user node", (*tenant).settle},

@@ -76,6 +76,8 @@ type Call struct {
 	Refunded bool    // an administrator has corrected its event downwards
 	Settled  Span    // of the event
 	Bills    map[string]Bill
+
+	AllowedWithoutUsage bool // its check stated no usage, and was allowed
 }
 
 // amount returns how much of a metric u is for this call.

@@ -43,9 +43,29 @@ func (j *judge) unreserved(p budgetPeriod, t Time) (sum int64) {
 	return sum
 }
 
+// checkSomethingWasLeft reports the checks without usage that were allowed when every node knew that p was spent.
+func (j *judge) checkSomethingWasLeft(p budgetPeriod) {
+	for _, c := range j.Calls {
+		inPeriod := p.period.From <= c.Admitted.From && c.Admitted.To < p.period.To
+		if !c.AllowedWithoutUsage || !inPeriod || !j.always(c.Admitted, c.concerns(p.Budget)) {
+			continue
+		}
+		var used int64
+		for other, charged := range j.charges[p] {
+			if j.faults.DoneBy(other.Settled.To) <= c.Admitted.From {
+				used += charged.least
+			}
+		}
+		if limit := j.mostLimit(p, c.Admitted); used >= limit {
+			j.report(Overspend, "%v has allowed %s without usage, with %d of %d used", p, c.Name, used, limit)
+		}
+	}
+}
+
 func (j *judge) checkLimits() {
 	periods := slices.SortedFunc(maps.Keys(j.charges), func(x, y budgetPeriod) int { return cmp.Compare(x.String(), y.String()) })
 	for _, p := range periods {
+		j.checkSomethingWasLeft(p)
 		var times []Time
 		for c := range j.charges[p] {
 			for _, g := range c.Grants {

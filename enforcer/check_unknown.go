@@ -1,0 +1,177 @@
+package enforcer
+
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// The hazard: a check that does not say what its call will cost asks for 0, which fits even an overdrawn budget.
+//
+// So an unknown amount needs something left in each hard budget that would count it. While the node's replica shows
+// something left, the check asks for nothing: it reserves nothing there, and needs no lease and no other node. Otherwise it
+// asks for the smallest unit, and is refused with the usual proof. Nothing here allocates.
+
+// unknownPart is a model of a check, or a check without a model, whose amounts are not all known.
+type unknownPart struct {
+	candidate int // as Call.candidate numbers them
+	cost      bool
+	tokens    bool
+}
+
+// statedUsage says what kind of amounts a part gives.
+type statedUsage uint8
+
+const (
+	statesZero       statedUsage = iota // all its amounts are 0
+	statesOther                         // only metrics that no price depends on, such as requests
+	statesTokenTotal                    // tokens, but not how many are input and output
+	statesPriceable                     // an amount that can have a price
+	statesCost                          // usd
+)
+
+func statedBy(usage []Usage) (stated statedUsage) {
+	usesSomething := false
+	for _, u := range usage {
+		usesSomething = usesSomething || u.Amount > 0
+		switch {
+		case string(u.Capability) == fsm.CapUSD:
+			return statesCost
+		case string(u.Capability) == fsm.CapTokens && u.Amount > 0:
+			stated = max(stated, statesTokenTotal)
+		case string(u.Capability) == fsm.CapTokens, price.UsageOf(u.Capability) != 0:
+			stated = statesPriceable
+		}
+	}
+	if !usesSomething {
+		return statesZero
+	}
+	return max(stated, statesOther)
+}
+
+// findUnknown notes the parts of a check whose amounts are unknown. Errors: ErrUnavailable, *RequestError.
+func (e *Enforcer) findUnknown(c *Call, d *Decision, sc *scratch, now int64) error {
+	if sc.priced && c.others() == 0 && sc.amountOf(unitUSD) > 0 {
+		return nil // the usual check is priced only once
+	}
+	for n := 0; n <= c.others(); n++ {
+		unknown, err := e.unknownOf(c, n, d.AllowUnpriced, now)
+		if err != nil {
+			return err
+		}
+		if unknown.cost {
+			sc.priced = false
+		}
+		if unknown.cost || unknown.tokens {
+			sc.unknown = append(sc.unknown, unknown)
+		}
+	}
+	return nil
+}
+
+// unknownOf says what is unknown of one candidate of a check.
+func (e *Enforcer) unknownOf(c *Call, n int, allowUnpriced bool, now int64) (unknownPart, error) {
+	p, unknown := c.candidate(n), unknownPart{candidate: n}
+	statesNothing := c.noUsage && len(c.Parts) == 0
+	unknown.tokens = statesNothing && len(c.Tool) == 0
+	if len(p.Model) == 0 {
+		unknown.cost = statesNothing
+		return unknown, nil
+	}
+	stated := statedBy(p.Usage)
+	partsHaveTheUsage := stated == statesOther && len(c.Parts) > 0
+	if stated == statesZero || stated == statesCost || partsHaveTheUsage {
+		return unknown, nil
+	}
+	prices, err := e.pricesAt(now)
+	if err != nil {
+		return unknown, err
+	}
+	cost, err := e.partCost(prices.book, &p, false)
+	switch {
+	case err != nil:
+		return unknown, errCost()
+	case cost.Free, cost.Nano > 0:
+	case cost.Model == "", !cost.Complete: // a policy may have put calls without a price outside the budgets
+		unknown.cost = !allowUnpriced
+	default:
+		unknown.cost = stated != statesPriceable
+	}
+	if unknown.cost && stated != statesPriceable {
+		unknown.tokens = len(c.Tool) == 0
+	}
+	return unknown, nil
+}
+
+// countsUnknown reports whether a budget is hard, and would count an amount that the check does not know.
+// Errors: ErrUnavailable.
+func (sc *scratch) countsUnknown(e *Enforcer, it *planItem) (bool, error) {
+	if !it.refuses() {
+		return false, nil
+	}
+	countsTokens := it.unit == unitTokens || it.unit == unitInput || it.unit == unitOutput
+	for _, unknown := range sc.unknown {
+		p := sc.call.candidate(unknown.candidate)
+		lacksAmount := unknown.cost && e.followsCost(it.unit)
+		if countsTokens {
+			lacksAmount = unknown.tokens
+		}
+		if _, given := givenOf(p.Usage, it.terms.Capability); given || !lacksAmount {
+			continue
+		}
+		if !it.listed {
+			return true, nil
+		}
+		prices, err := e.pricesAt(e.now())
+		if err != nil {
+			return false, err
+		}
+		if len(p.Model) > 0 && sc.listsPart(prices.book, it.terms.Models, &p) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// requireSomethingLeft asks for the smallest unit of each budget that counts an unknown amount and may have nothing left.
+func (sc *scratch) requireSomethingLeft(now int64) {
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		if !t.unknown {
+			continue
+		}
+		if t.slot.Remaining() <= 0 || t.slot.CreditsExpired(now) {
+			t.amount = max(t.amount, 1)
+		}
+	}
+}
+
+// warnOfTokensWithoutCost warns if a hard budget that follows cost cannot count a check's tokens, because the check names
+// no model or only their total. Errors: ErrUnavailable.
+func (e *Enforcer) warnOfTokensWithoutCost(c *Call, d *Decision, sc *scratch, now int64) error {
+	hasCost := sc.priced || sc.amountOf(unitUSD) > 0
+	warnedOfPrice := len(d.Warnings) > 0
+	if hasCost || warnedOfPrice || sc.amountOf(unitTokens) == 0 {
+		return nil
+	}
+	if _, given := usdOf(c.Usage); given {
+		return nil
+	}
+	if len(c.Model) > 0 && statedBy(c.Usage) != statesTokenTotal {
+		return nil
+	}
+	prices, err := e.pricesAt(now)
+	if err != nil {
+		return err
+	}
+	p := c.own()
+	t, ok := e.costBudget(sc, prices.book, &p, now)
+	if !ok {
+		return nil
+	}
+	if _, given := givenOf(c.Usage, t.item.terms.Capability); !given {
+		row := t.row(e)
+		row.CostUnknown = true
+		d.Warnings = append(d.Warnings, row)
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package wire
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Verdict converts whether a call is allowed and, if not, why. It leaves out what only an allowed call has, and the chain.
+func Verdict(d *enforcer.Decision) client.CheckResponse {
+	out := client.CheckResponse{Allowed: d.Allowed, Code: client.Code(d.Code), Index: d.Index}
+	if d.Allowed {
+		return out
+	}
+	out.Policy, out.BoundTo, out.Detail = d.Policy, d.BoundTo, d.Detail
+	out.RetryAfterMS, out.RequestURL, out.Fallback = d.RetryAfter, d.RequestURL, d.Fallback
+	out.DeniedBy, out.Foreign = denial(d), d.Foreign
+	for _, derived := range d.Derived {
+		if out.Derived == nil {
+			out.Derived = map[string]int{}
+		}
+		out.Derived[derived.Capability] = int(derived.Decimals)
+	}
+	out.Message = client.RefusalMessage(&out)
+	return out
+}
+
+// denial returns nil unless a budget has refused.
+func denial(d *enforcer.Decision) *client.Denial {
+	row, a := &d.Denied, d.Denied.Assignment
+	if a == nil {
+		return nil
+	}
+	out := &client.Denial{
+		Entity: a.Entity, Name: d.DeniedName, Type: row.EntityType, Subject: a.Subject,
+		Capability: a.Capability, Decimals: int(d.Decimals), Cadence: Cadence(a.Cadence),
+		Scope: append([]string{}, a.Scope...), Models: a.Models, Default: a.Default, Unallocated: a.RestOf != 0,
+		Limit: row.Limit, Raised: row.Raised, Used: row.Used, Reserved: row.Reserved, Own: d.Own, Requested: d.Requested,
+		CreditBalance: CreditBalance(row.Credits),
+	}
+	if row.End != fsm.Forever {
+		out.ResetsAt = new(time.UnixMilli(row.End).UTC())
+	}
+	return out
+}
+
+// Cadence converts a cadence, which on the wire always has a time zone.
+func Cadence(x fsm.Cadence) client.Cadence {
+	c := client.Cadence{Every: string(x.Every), Count: int(x.Count), Timezone: cmp.Or(x.Timezone, "UTC")}
+	if x.Anchored {
+		c.Anchor = new(time.UnixMilli(x.Anchor).UTC())
+	}
+	return c
+}
+
+// CreditBalance converts what a budget has of its credit grants. b is nil if it has had none.
+func CreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
+	if b == nil {
+		return client.CreditBalance{}
+	}
+	return client.CreditBalance{
+		CreditRemaining: &b.Remaining, Overdraft: &b.Overdraft,
+		NextExpiry: creditEvent(b.ExpiresAt, b.Expiring), NextRenewal: creditEvent(b.RenewsAt, b.Renewing),
+	}
+}
+
+func creditEvent(at, amount int64) *client.CreditEvent {
+	if amount == 0 {
+		return nil
+	}
+	return &client.CreditEvent{At: time.UnixMilli(at).UTC(), Amount: amount}
+}
