@@ -5,6 +5,7 @@ The argument is sync or async.
 
 import asyncio
 import json
+import logging
 import multiprocessing
 import sys
 import time
@@ -18,8 +19,28 @@ class ProviderError(Exception):
     pass
 
 
-def outcome_of(error):
-    names = {ProviderError: "failed", bursar.UnavailableError: "unavailable", bursar.RecorderFullError: "full"}
+class Log(logging.StreamHandler):
+    """Keeps the lines for the next result. Those of an exit are read from standard error."""
+
+    def __init__(self):
+        super().__init__()
+        self.lines = []
+
+    def emit(self, record):
+        self.lines.append(record.getMessage())
+        super().emit(record)
+
+
+def outcome_of(error, result):
+    result["error"] = str(error)
+    names = {
+        ProviderError: "failed",
+        asyncio.CancelledError: "cancelled",
+        KeyboardInterrupt: "cancelled",
+        bursar.UnavailableError: "unavailable",
+        bursar.RecorderFullError: "full",
+        bursar.UnsentError: "unsent",
+    }
     return names.get(type(error)) or getattr(error, "code", repr(error))
 
 
@@ -116,6 +137,8 @@ class Sync:
                         reservation.grow(add)
                     if step.get("extend"):
                         reservation.extend()
+                    if step.get("cancel"):
+                        raise KeyboardInterrupt
                     return finish(reservation, step)
             case "hold":
                 report(self.client.reserve(ttl=step["ttl_ms"] / 1000, **step["request"]), step, result)
@@ -130,7 +153,7 @@ class Sync:
             case "ingest":
                 return ingested(self.client.ingest([step["event"]]), step, result)
             case "close":
-                self.client.close(60)
+                self.client.close(step.get("timeout_ms", 60_000) / 1000)
 
     def attempt(self, step, result):
         try:
@@ -138,8 +161,8 @@ class Sync:
             if step.get("in") == "invocation":
                 self.client.flush(60)
             return outcome
-        except Exception as error:
-            return outcome_of(error)
+        except (Exception, KeyboardInterrupt) as error:
+            return outcome_of(error, result)
 
     without_loop = attempt
 
@@ -162,6 +185,9 @@ class Async:
                         await reservation.grow(add)
                     if step.get("extend"):
                         await reservation.extend()
+                    if step.get("cancel"):
+                        asyncio.current_task().cancel()
+                        await asyncio.sleep(60)
                     return finish(reservation, step)
             case "hold":
                 report(await self.client.reserve(ttl=step["ttl_ms"] / 1000, **step["request"]), step, result)
@@ -176,7 +202,7 @@ class Async:
             case "ingest":
                 return ingested(await self.client.ingest([step["event"]]), step, result)
             case "close":
-                await self.client.close(60)
+                await self.client.close(step.get("timeout_ms", 60_000) / 1000)
 
     async def attempt(self, step, result):
         try:
@@ -184,8 +210,8 @@ class Async:
             if step.get("in") == "invocation":
                 await self.client.flush(60)
             return outcome
-        except Exception as error:
-            return outcome_of(error)
+        except (Exception, asyncio.CancelledError) as error:
+            return outcome_of(error, result)
 
     def without_loop(self, step, result):
         return asyncio.run(self.attempt(step, result))
@@ -205,10 +231,14 @@ class Async:
 
 
 async def main():
+    log = Log()
+    logging.getLogger("bursar").addHandler(log)
     while line := await asyncio.to_thread(sys.stdin.readline):
         step, result = json.loads(line), {"ids": []}
         pooled = step.get("in") == "pool"
         outcomes = await (asyncio.to_thread(in_pool, step, result) if pooled else DRIVER.perform(step, result))
+        lines, log.lines = log.lines, []
+        result["log"] = "\n".join(lines)
         print(json.dumps({**result, "outcomes": Counter(outcomes)}), flush=True)
 
 

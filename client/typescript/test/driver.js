@@ -14,6 +14,13 @@ class ProviderError extends Error {}
 let client;
 let opening; // the step that has made it
 
+const logged = []; // since the last result; the lines of an exit are read from standard error
+
+function log(line) {
+  logged.push(line);
+  process.stderr.write(line + "\n");
+}
+
 function report(reservation, step, result) {
   const usage = step.report ?? step.provider_usage;
   if (!usage) return;
@@ -25,7 +32,7 @@ const verbs = {
   open(step) {
     opening = step;
     const { endpoints, token, fail_open: failOpen, max_events: maxEvents, timeout_ms: timeoutMs } = step;
-    client = new bursar.Client({ endpoints, token, failOpen, maxEvents, timeoutMs, ingestTimeoutMs: timeoutMs });
+    client = new bursar.Client({ endpoints, token, failOpen, maxEvents, timeoutMs, ingestTimeoutMs: timeoutMs, log });
   },
   async check(step, result) {
     const decision = await client.check(step.request);
@@ -37,6 +44,7 @@ const verbs = {
       report(reservation, step, result);
       for (const add of step.grow ?? []) await reservation.grow(add);
       if (step.extend) await reservation.extend();
+      if (step.cancel) globalThis.AbortSignal.abort().throwIfAborted();
       if (step.fail) throw new ProviderError();
       return reservation.decision.degraded ? "degraded" : "ok";
     };
@@ -70,11 +78,13 @@ const verbs = {
     if (response.rejected.length > 0) return response.rejected[0].code;
     result.ids.push(step.event.id);
   },
-  close: () => client.close(60_000),
+  close: (step) => client.close(step.timeout_ms ?? 60_000),
 };
 
 function outcomeOf(error) {
   if (error instanceof ProviderError) return "failed";
+  if (error.name === "AbortError") return "cancelled";
+  if (error instanceof bursar.UnsentError) return "unsent";
   if (error instanceof bursar.UnavailableError) return "unavailable";
   if (error instanceof bursar.RecorderFullError) return "full";
   return error instanceof bursar.BursarError && error.code ? error.code : String(error);
@@ -91,6 +101,7 @@ async function perform(step) {
         if (step.in === "invocation") await client.flush(60_000);
         count(outcome, 1);
       } catch (error) {
+        result.error = error.message;
         count(outcomeOf(error), 1);
       }
     }
@@ -104,6 +115,7 @@ async function perform(step) {
   };
   if (step.stall_ms) setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, step.stall_ms), 100);
   await Promise.all(Array.from({ length: step.workers ?? 1 }, step.in === "pool" ? workInThread : work));
+  result.log = logged.splice(0).join("\n");
   return result;
 }
 

@@ -3,16 +3,21 @@ package clients
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
 type goDriver struct {
 	client   *client.Client
 	recorder *client.Recorder
+	log      e2e.LockedBuffer
+	logged   int // bytes of log that results have had
 
 	mu     sync.Mutex
 	result result
@@ -33,10 +38,10 @@ func (g *goDriver) do(s step) (result, error) {
 				if err == nil && s.In == "invocation" {
 					err = g.recorder.Flush(ctx)
 				}
-				if err != nil {
-					outcome = outcomeOf(err)
-				}
 				g.mu.Lock()
+				if err != nil {
+					outcome, g.result.Error = outcomeOf(err), err.Error()
+				}
 				g.result.Outcomes[outcome]++
 				if id != "" {
 					g.result.IDs = append(g.result.IDs, id)
@@ -46,6 +51,8 @@ func (g *goDriver) do(s step) (result, error) {
 		})
 	}
 	workers.Wait()
+	g.result.Log = g.log.String()[g.logged:]
+	g.logged += len(g.result.Log)
 	return g.result, nil
 }
 
@@ -93,9 +100,20 @@ func (g *goDriver) once(ctx context.Context, s step) (outcome, id string, err er
 		}
 		return "ok", s.Event.ID, err
 	default:
-		defer g.client.Close()
-		return "ok", "", g.recorder.Close(ctx)
+		return g.close(ctx)
 	}
+}
+
+// close reads its outcome from the log, because Client.Close returns nothing.
+func (g *goDriver) close(ctx context.Context) (outcome, id string, err error) {
+	if err = g.recorder.Close(ctx); errors.Is(err, client.ErrClosed) {
+		return "ok", "", nil
+	}
+	g.client.Close()
+	if strings.Contains(g.log.String()[g.logged:], "events unsent") {
+		return "unsent", "", err
+	}
+	return "ok", "", err
 }
 
 func (g *goDriver) open(s step) (err error) {
@@ -103,6 +121,8 @@ func (g *goDriver) open(s step) (err error) {
 	o := client.Options{
 		Endpoints: s.Endpoints, Token: s.Token,
 		Timeout: timeout, TryTimeout: timeout / 2, IngestTimeout: timeout, IngestTryTimeout: timeout / 2,
+		MaxQueuedCommits: 2 * s.MaxEvents, // as the other clients' settlements have
+		UsageLog:         slog.New(slog.NewTextHandler(&g.log, nil)),
 	}
 	if s.FailOpen {
 		o.WhenAway = client.FailOpen
@@ -119,7 +139,13 @@ func (g *goDriver) call(ctx context.Context, s step) (outcome, id string, err er
 	if err != nil {
 		return "", "", err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	defer r.Release(ctx)
+	if s.Cancel {
+		cancel()
+		err = errors.New("cancelled")
+	}
 	for _, add := range s.Grow {
 		if err == nil {
 			err = r.Grow(ctx, ttl, add)
@@ -136,9 +162,9 @@ func (g *goDriver) call(ctx context.Context, s step) (outcome, id string, err er
 		id = r.Event(nil).ID
 	}
 	if s.Report != nil {
-		e := r.Event(s.Report)
-		if id = e.ID; r.Commit(ctx, s.Report) != nil {
-			err = errors.Join(err, g.recorder.Record(ctx, e))
+		id = client.NewEventID()
+		if failure := r.CommitEvent(ctx, client.Event{ID: id, Usage: s.Report}); !errors.Is(failure, client.ErrQueued) {
+			err = errors.Join(err, failure)
 		}
 	}
 	return codeOf(r.Decision(), "ok"), id, err
@@ -152,11 +178,14 @@ func codeOf(d *client.CheckResponse, otherwise string) string {
 }
 
 func outcomeOf(err error) string {
+	if errors.Is(err, client.ErrRecorderFull) {
+		return "full"
+	}
 	if errors.Is(err, client.ErrUnavailable) {
 		return "unavailable"
 	}
-	if errors.Is(err, client.ErrRecorderFull) {
-		return "full"
+	if rejected, ok := errors.AsType[*client.RejectedError](err); ok {
+		return rejected.Rejection.Code
 	}
 	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
 		return string(denied.Decision.Code)

@@ -10,12 +10,14 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
 // scenario has a new client and a team of its own, with a hard limit on tokens. When its steps are
@@ -26,12 +28,14 @@ type scenario struct {
 	Used  int64          // at the end
 	Line  map[string]any // fields of each ledger line
 	Steps []step
+	Logs  bool // the client logs usage that it loses, with the account and the team
 
 	ByKey     bool  `json:"by_key"` // calls name a key instead of the team
 	FailOpen  bool  `json:"fail_open"`
 	MaxEvents int   `json:"max_events"`
 	TimeoutMS int64 `json:"timeout_ms"` // default: more than a busy machine needs
 	Token     string
+	Slow      bool // it waits for seconds, so only a run at full length has it
 	Exit      bool // the program ends without closing its client; Go has no hook for that, and closes
 
 	DeadEndpoints int                 `json:"dead_endpoints"`
@@ -48,6 +52,7 @@ type scenario struct {
 //	abandon       reserve Request with a charge on expiry, and never end it
 //	record        Event, with the recorder
 //	ingest        Event
+//	await         nothing, until the ledger has all events; the client stays open
 //	admin         see admin_test.go
 //
 // In says where each time runs:
@@ -65,6 +70,7 @@ type step struct {
 	Grow    []client.Usage       `json:"grow,omitempty"`
 	Extend  bool                 `json:"extend,omitempty"`
 	Fail    bool                 `json:"fail,omitempty"`
+	Cancel  bool                 `json:"cancel,omitempty"` // the caller is cancelled after its report
 
 	In            string          `json:"in,omitempty"`
 	StallMS       int64           `json:"stall_ms,omitempty"`       // other code blocks the event loop, if there is one, during the step
@@ -76,8 +82,10 @@ type step struct {
 	MaxEvents int      `json:"max_events,omitempty"`
 	TimeoutMS int64    `json:"timeout_ms,omitempty"`
 
-	Outage    bool           `json:"outage,omitempty"` // every node responds 503 meanwhile
-	Want      map[string]int `json:"want,omitempty"`   // outcomes; default: one "ok"
+	Lost      bool           `json:"lost,omitempty"`    // the step's events must not reach the ledger
+	Message   string         `json:"message,omitempty"` // of the refusal, with TEAM for the team
+	Outage    bool           `json:"outage,omitempty"`  // every node responds 503 meanwhile
+	Want      map[string]int `json:"want,omitempty"`    // outcomes; default: one "ok"
 	Remaining client.Usage   `json:"remaining,omitempty"`
 }
 
@@ -86,6 +94,8 @@ type result struct {
 	Outcomes  map[string]int // by a decision's or an error's code, or "failed", "unavailable", "degraded" or "full"
 	IDs       []string       // of the events that must reach the ledger
 	Remaining client.Usage   // of a check
+	Error     string         // the text of the latest error
+	Log       string         // what the client has logged since the step before
 }
 
 func TestScenarios(t *testing.T) {
@@ -111,6 +121,9 @@ func TestScenarios(t *testing.T) {
 	for i, s := range scenarios {
 		s.Token = cmp.Or(s.Token, token.Token)
 		t.Run(s.Name, func(t *testing.T) {
+			if s.Slow && !suite.Full() {
+				t.Skip("runs with BURSAR_FULL=1")
+			}
 			var runs []*run
 			for _, d := range drivers {
 				if s.Exit && d.again != nil {
@@ -144,17 +157,19 @@ func create(c *e2e.Cluster, path string, body, created any) {
 // run is one scenario in one language.
 type run struct {
 	scenario
+	cluster   *e2e.Cluster
 	driver    driver
 	team      string
 	caller    client.CheckRequest
 	front     *front
 	endpoints []string
 	ids       map[string]bool
+	log       string
 	err       error
 }
 
 func newRun(c *e2e.Cluster, s scenario, d driver, team string) *run {
-	r := &run{scenario: s, driver: d, team: team, ids: map[string]bool{}, front: newFront(s.Faults)}
+	r := &run{scenario: s, cluster: c, driver: d, team: team, ids: map[string]bool{}, front: newFront(s.Faults)}
 	const account = "/v1/accounts/" + e2e.Account
 	c.Put(0, account+"/entities", client.Entities{Entities: []client.Entity{{ID: team, Type: "team"}}})
 	c.Put(0, account+"/assignments", client.Assignments{Assignments: []client.Assignment{{
@@ -201,6 +216,10 @@ func (r *run) steps() error {
 }
 
 func (r *run) expect(s step) error {
+	if s.Do == "await" {
+		r.front.outage.Store(false)
+		return e2e.Retry(r.cluster.T.Context(), e2e.ReadyWithin, r.everyNodeIsExact)
+	}
 	got, err := r.do(s)
 	if s.Want == nil {
 		s.Want = map[string]int{"ok": 1}
@@ -210,6 +229,8 @@ func (r *run) expect(s step) error {
 		return err
 	case !maps.Equal(got.Outcomes, s.Want):
 		return fmt.Errorf("%s: got %v, want %v", s.Do, got.Outcomes, s.Want)
+	case !strings.HasSuffix(got.Error, strings.ReplaceAll(s.Message, "TEAM", r.team)):
+		return fmt.Errorf("%s: the error is %q, want %q", s.Do, got.Error, s.Message)
 	case s.Remaining != nil && !maps.Equal(got.Remaining, s.Remaining):
 		return fmt.Errorf("%s: remaining %v, want %v", s.Do, got.Remaining, s.Remaining)
 	}
@@ -236,8 +257,11 @@ func (r *run) do(s step) (result, error) {
 	r.front.outage.Store(s.Outage)
 	got, err := r.driver.do(s)
 	for _, id := range got.IDs {
-		r.ids[id] = true
+		if !s.Lost {
+			r.ids[id] = true
+		}
 	}
+	r.log += got.Log
 	return got, err
 }
 
@@ -246,10 +270,17 @@ func (r *run) verify(c *e2e.Cluster) {
 	if r.err != nil {
 		t.Fatal(r.err)
 	}
+	namesCaller := strings.Contains(r.log, e2e.Account) && strings.Contains(r.log, r.team)
+	if r.Logs && !namesCaller {
+		t.Errorf("the log does not say whose usage is lost: %q", r.log)
+	}
+	if r.ByKey && strings.Contains(r.log, r.caller.Key) {
+		t.Error("the log has the key's secret")
+	}
 	if left := r.front.unused(); len(left) > 0 {
 		t.Errorf("no request met the faults %v", left)
 	}
-	e2e.Eventually(t, e2e.ReadyWithin, func() error { return r.ledgerIsExact(c) })
+	e2e.Eventually(t, e2e.ReadyWithin, func() error { return r.ledgerIsExact(c, 0) })
 	// The rest of the budget fits, and one more token does not: nothing else is held.
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
 		rest := r.Limit - r.Used
@@ -265,9 +296,18 @@ func (r *run) verify(c *e2e.Cluster) {
 	})
 }
 
-func (r *run) ledgerIsExact(c *e2e.Cluster) error {
+func (r *run) everyNodeIsExact() error {
+	for node := range r.cluster.Nodes {
+		if err := r.ledgerIsExact(r.cluster, node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) ledgerIsExact(c *e2e.Cluster, node int) error {
 	var used int64
-	ledger := c.Ledger(0)
+	ledger := c.Ledger(node)
 	for id := range r.ids {
 		if len(ledger[id]) != 1 || !slices.Contains(ledger[id][0].Chain, r.team) {
 			return fmt.Errorf("event %s should have one line of %s, and has %+v", id, r.team, ledger[id])
