@@ -17,13 +17,13 @@ func TestUnconfirmedCommitsReachTheLedgerOnceWhileTheClientIsOpen(t *testing.T) 
 		left, leave := context.WithCancel(t.Context())
 		leave()
 		var ids []string
-		for range calls {
+		for call := range calls {
 			r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, time.Minute)
 			if err != nil {
 				t.Fatal(err)
 			}
 			e := client.Event{ID: client.NewEventID(), Usage: client.Usage{"tokens": 1}}
-			for range 2 { // the repeat must take no second place in the queue
+			for range 1 + call%2 { // a repeat must take no second place in the queue
 				if err := r.CommitEvent(left, e); !errors.Is(err, client.ErrQueued) || !errors.Is(err, context.Canceled) {
 					t.Fatalf("commit %d: %v", len(ids), err)
 				}

@@ -160,6 +160,7 @@ type Decision struct {
 	Decimals   uint8  `msgpack:",omitempty"` // of the budget's capability
 
 	Priced          bool `msgpack:",omitempty"` // of an allowed call: a quote of it would be complete
+	UsageUnpriced   bool `msgpack:"-"`          // its models have prices, but no cost follows from its usage
 	CostlyReasoning bool `msgpack:",omitempty"` // of an allowed call: its output would cost more as reasoning
 
 	Strict             bool `msgpack:",omitempty"` // a strict policy applies; also of a refusal

@@ -58,8 +58,8 @@ func (e *Enforcer) findUnknown(c *Call, d *Decision, sc *scratch, now int64) err
 		if err != nil {
 			return err
 		}
-		if unknown.cost {
-			sc.priced = false
+		if unknown.cost && sc.priced {
+			sc.priced, d.UsageUnpriced = false, true
 		}
 		if unknown.cost || unknown.tokens {
 			sc.unknown = append(sc.unknown, unknown)

@@ -257,8 +257,8 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	if d.Ample {
 		w.boolField("ample", true)
 	}
-	if d.Priced {
-		w.boolField("priced", true)
+	if d.Priced || d.UsageUnpriced { // released programs find the field whenever the model has a price
+		w.boolField("priced", d.Priced)
 	}
 }
 
