@@ -51,7 +51,8 @@ func (src *source) public() []*types.Package {
 
 func isPublic(p *types.Package) bool {
 	folders := strings.Split(below(p.Path()), "/")
-	return folders[0] == "client" && !slices.Contains(folders, "internal") && p.Scope().Len() > 0
+	importable := p.Name() != "main" && !slices.Contains(folders, "internal")
+	return folders[0] == "client" && importable && p.Scope().Len() > 0
 }
 
 func (src *source) describe(s surface) {
