@@ -3,6 +3,7 @@ package enforcer
 import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // The hazard: a check that does not say what its call will cost asks for 0, which fits even an overdrawn budget.
@@ -31,19 +32,24 @@ const (
 
 func statedBy(usage []Usage) (stated statedUsage) {
 	usesSomething := false
+	var total, priceable int64
 	for _, u := range usage {
 		usesSomething = usesSomething || u.Amount > 0
 		switch {
 		case string(u.Capability) == fsm.CapUSD:
 			return statesCost
 		case string(u.Capability) == fsm.CapTokens && u.Amount > 0:
-			stated = max(stated, statesTokenTotal)
+			total = u.Amount
 		case string(u.Capability) == fsm.CapTokens, price.UsageOf(u.Capability) != 0:
 			stated = statesPriceable
+			priceable = saturate.Add(priceable, u.Amount)
 		}
 	}
 	if !usesSomething {
 		return statesZero
+	}
+	if total > priceable { // a program may send every field, with 0 for what it does not know
+		return statesTokenTotal
 	}
 	return max(stated, statesOther)
 }
@@ -148,7 +154,10 @@ func (sc *scratch) requireSomethingLeft(now int64) {
 // warnOfTokensWithoutCost warns if a hard budget that follows cost cannot count a check's tokens, because the check names
 // no model or only their total. Errors: ErrUnavailable.
 func (e *Enforcer) warnOfTokensWithoutCost(c *Call, d *Decision, sc *scratch, now int64) error {
-	hasCost := sc.priced || sc.amountOf(unitUSD) > 0
+	hasCost := sc.priced
+	if sc.amountOf(unitUSD) > 0 {
+		hasCost = sc.amountOf(unitTokens)-sc.amountOf(unitInput) <= sc.amountOf(unitOutput) // the rest of a total has no price
+	}
 	warnedOfPrice := len(d.Warnings) > 0
 	if hasCost || warnedOfPrice || sc.amountOf(unitTokens) == 0 {
 		return nil

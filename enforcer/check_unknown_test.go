@@ -123,3 +123,25 @@ func TestARefusedGrowthCountsItsOwnAmountAsUsed(t *testing.T) {
 		t.Errorf("%s, want %s", a.text, want)
 	}
 }
+
+func TestATotalBeyondItsInputAndOutputHasAnUnknownCost(t *testing.T) {
+	t.Parallel()
+	n := nodeWithBudget(t, fsm.CapUSD)
+	warns := map[string]bool{
+		`"model":"small","usage":{"tokens":9000,"input_tokens":0}`:                true,
+		`"model":"small","usage":{"tokens":9000,"cached_tokens":0}`:               true,
+		`"model":"small","usage":{"tokens":9000,"input_tokens":1}`:                true,
+		`"model":"small","usage":{"tokens":9,"input_tokens":8,"output_tokens":1}`: false,
+	}
+	for check, want := range warns {
+		if a := n.checkOf(check); strings.Contains(a.text, `"code":"cost_unknown"`) != want {
+			t.Errorf("%s: %s, want a warning: %v", check, a.text, want)
+		}
+	}
+	n.record("all", `"usage":{"usd":1000}`)
+	for check := range warns {
+		if a := n.checkOf(check); a.code() != "budget_exhausted" {
+			t.Errorf("with nothing left, %s: %s", check, a.text)
+		}
+	}
+}
