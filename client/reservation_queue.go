@@ -18,6 +18,8 @@ type commitQueue struct {
 	mu       sync.Mutex
 	recorder *Recorder
 	closed   bool
+
+	waiting sync.Map // the *Reservation of each event in the recorder, by the event's id
 }
 
 // queue hands the event of a failed Commit to the recorder, once, and returns the Commit's error.
@@ -30,9 +32,11 @@ func (r *Reservation) queue(e *Event, failure error) error {
 	case q.closed:
 		err = fmt.Errorf("the client is %w", ErrClosed)
 	case !r.queued:
+		q.waiting.Store(e.ID, r)
 		err = r.client.commitRecorder().Record(context.Background(), *e)
 	}
 	if err != nil {
+		q.waiting.Delete(e.ID)
 		r.client.logDropped(*e, err)
 		return fmt.Errorf("%w; the usage is not queued: %w", failure, err)
 	}
@@ -45,12 +49,22 @@ func (c *Client) commitRecorder() *Recorder {
 	if c.commits.recorder == nil {
 		events := c.opts.MaxQueuedCommits
 		c.commits.recorder = c.NewRecorder(RecorderOptions{
-			MaxEvents: events,
-			MaxBytes:  max(maxIngestBytes, events*queuedCommitBytes),
-			WhenFull:  Refuse,
+			MaxEvents:  events,
+			MaxBytes:   max(maxIngestBytes, events*queuedCommitBytes),
+			WhenFull:   Refuse,
+			OnRecorded: func(id string) { c.commits.waiting.Delete(id) },
+			OnRejected: c.commitRejected,
 		})
 	}
 	return c.commits.recorder
+}
+
+// commitRejected ends a queued commit as Commit ends one that is rejected at once.
+func (c *Client) commitRejected(e Event, why Rejection) {
+	c.logRejected(e, why)
+	if r, ok := c.commits.waiting.LoadAndDelete(e.ID); ok {
+		r.(*Reservation).releaseRejected()
+	}
 }
 
 // closeCommits sends the queued commits, and logs each that no node confirms in time.

@@ -35,3 +35,26 @@ func TestUnconfirmedCommitsReachTheLedgerOnceWhileTheClientIsOpen(t *testing.T) 
 		nodes[0].cluster.checkBooks(t, ids)
 	})
 }
+
+func TestAQueuedCommitThatIsRejectedFreesItsReservation(t *testing.T) {
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		c := newClient(t, nodes, func(*client.Options) {})
+		cluster := nodes[0].cluster
+		cluster.reject = func(map[string]any) string { return "unknown_capability" }
+		r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, time.Hour)
+		if err != nil {
+			t.Fatal(err)
+		}
+		left, leave := context.WithCancel(t.Context())
+		leave()
+		if err := r.Commit(left, client.Usage{"typo": 1}); !errors.Is(err, client.ErrQueued) {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		cluster.mu.Lock()
+		defer cluster.mu.Unlock()
+		if len(cluster.released) != 1 {
+			t.Errorf("released %v, want the one reservation", cluster.released)
+		}
+	})
+}
