@@ -3,6 +3,7 @@ package provider
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"strings"
 )
 
@@ -27,10 +28,14 @@ func (r *Request) LiteLLMCustomer() string {
 	return cmp.Or(user, litellmUser, metadataUser, strings.TrimSpace(r.safetyID))
 }
 
-// userInMetadata returns the user_id of a request's metadata, unless it is Claude Code's object.
+// olderClaudeCodeID is what Claude Code sent before its JSON object, as public recordings of its requests show.
+var olderClaudeCodeID = regexp.MustCompile(`^user_[0-9a-f]{64}_account_[0-9a-f-]*_session_`)
+
+// userInMetadata returns the user_id of a request's metadata, unless it is Claude Code's, which differs for each session.
 func userInMetadata(metadata []byte) string {
 	id := customerID(member(decodedObject(metadata), "user_id"))
-	if strings.HasPrefix(id, "{") && json.Valid([]byte(id)) {
+	isObject := strings.HasPrefix(id, "{") && json.Valid([]byte(id))
+	if isObject || olderClaudeCodeID.MatchString(id) {
 		return ""
 	}
 	return id
