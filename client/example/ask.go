@@ -22,7 +22,11 @@ func (a *app) ask(w http.ResponseWriter, r *http.Request) {
 		Usage: client.Usage{"input_tokens": maxInputTokens(prompt), "output_tokens": maxOutputTokens},
 	}, time.Minute)
 	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
-		http.Error(w, denied.Decision.Message, http.StatusTooManyRequests)
+		message := denied.Decision.Message
+		if by := denied.Decision.DeniedBy; by != nil && by.Entity == account { // your own budget is not for customers to see
+			message = "This feature is paused."
+		}
+		http.Error(w, message, http.StatusTooManyRequests)
 		return
 	}
 	if err != nil { // no decision: the call must not be made
