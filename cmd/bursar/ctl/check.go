@@ -22,7 +22,7 @@ type callFlags struct {
 	Entities []string `arg:"" optional:"" name:"entity" help:"Entities that make the call."`
 
 	Key    string            `help:"The caller's API key, instead of account and entities." placeholder:"bk_…"`
-	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; one request if omitted." placeholder:"CAPABILITY=AMOUNT"`
+	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; if omitted, one request of unknown cost." placeholder:"CAPABILITY=AMOUNT"`
 	Raw    bool              `help:"Amounts are integers in the smallest unit."`
 	Model  string            `help:"Model that is called."`
 	Member string            `help:"Member that the call is made for."`
@@ -107,14 +107,18 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	}
 	fmt.Fprintf(s.Out, "%s: %s\n", verdict, d.Code)
 	if n := d.DeniedBy; n != nil {
-		writeDenial(ctx, s, n)
+		costUnknown := n.Capability == "usd" && n.Requested == 1 // the smallest unit is no amount to show
+		if !costUnknown {
+			writeDenial(ctx, s, n)
+		}
+		fmt.Fprintf(s.Out, "message: %s\n", visible(d.Message))
 	}
 	if d.Policy != "" {
 		fmt.Fprintf(s.Out, "policy: %s at %s\n", visible(d.Policy), visible(d.BoundTo))
 	}
 	if d.Detail != "" {
 		fmt.Fprintf(s.Out, "why: %s\n", visible(d.Detail))
-	} else if d.Code == client.CodeUngoverned {
+	} else if d.Code == client.CodeUngoverned && len(d.Warnings) == 0 {
 		fmt.Fprintln(s.Out, "why: no budget applies; if one should, compare the entity IDs with bursar tree")
 	}
 	if d.Reservation != "" {
