@@ -17,7 +17,7 @@
 //
 //	decision, err := c.Check(ctx, client.CheckRequest{
 //		Account: "acme", Entities: []string{"alice"},
-//		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500}, // an estimate
+//		Model: "gpt-4o", Usage: client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 500}, // an estimate
 //	})
 //	if err != nil {
 //		return err // no decision: the call must not be made
@@ -28,7 +28,7 @@
 //	// call the model
 //	result, err := c.Ingest(context.WithoutCancel(ctx), []client.Event{{
 //		ID: reply.ID, Account: "acme", Entities: []string{"alice"}, // an id counts once
-//		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 400},
+//		Model: "gpt-4o", Usage: client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 400},
 //	}})
 //	if err != nil {
 //		return err // send the same event again
@@ -48,7 +48,7 @@
 //
 //	r, err := c.Reserve(ctx, client.CheckRequest{
 //		Account: "acme", Entities: []string{"alice"},
-//		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500},
+//		Model: "gpt-4o", Usage: client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 500},
 //	}, time.Minute)
 //	if err != nil {
 //		return err // a *DeniedError, or no decision: the call must not be made

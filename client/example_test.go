@@ -51,7 +51,7 @@ func Example() {
 
 	r, err := c.Reserve(ctx, client.CheckRequest{
 		Account: "acme", Entities: []string{"alice"},
-		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500},
+		Model: "gpt-4o", Usage: client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 500},
 	}, time.Minute)
 	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
 		fmt.Println(denied.Decision.Code, denied)
@@ -106,7 +106,7 @@ func ExampleOptions_failOpen() {
 	defer c.Close()
 	d, err := c.Check(context.Background(), client.CheckRequest{
 		Account: "acme", Entities: []string{"alice"},
-		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 500},
+		Model: "gpt-4o", Usage: client.Usage{"requests": 1, "input_tokens": 800, "output_tokens": 500},
 	})
 	fmt.Println(d.Allowed, d.Degraded, d.Code, err)
 	// Output: true true unavailable <nil>

@@ -19,7 +19,7 @@ func (a *app) ask(w http.ResponseWriter, r *http.Request) {
 	prompt := r.FormValue("prompt")
 	reservation, err := a.bursar.Reserve(r.Context(), client.CheckRequest{
 		Account: account, Entities: []string{signedInUser(r)}, Model: "gpt-4o",
-		Usage: client.Usage{"input_tokens": maxInputTokens(prompt), "output_tokens": maxOutputTokens},
+		Usage: client.Usage{"requests": 1, "input_tokens": maxInputTokens(prompt), "output_tokens": maxOutputTokens},
 	}, time.Minute)
 	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
 		message := denied.Decision.Message

@@ -245,3 +245,17 @@ func TestTheApplicationStopsAUserAtTheirBudget(t *testing.T) {
 		return nil
 	})
 }
+
+// A budget for requests refuses only a call that names them.
+func TestEveryExampleCountsItsRequest(t *testing.T) {
+	usage := regexp.MustCompile(`\{[^{}]*input_tokens[^{}]*\}`)
+	for _, language := range []string{"go", "python", "ts"} {
+		for _, e := range examplesIn(t, language) {
+			for _, amounts := range usage.FindAllString(e.code, -1) {
+				if !strings.Contains(amounts, "requests") {
+					t.Errorf("%s: %s", e.page, amounts)
+				}
+			}
+		}
+	}
+}
