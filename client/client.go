@@ -30,10 +30,10 @@ func New(o Options) (*Client, error) {
 	return &Client{caller: c, opts: o}, nil
 }
 
-// Close releases the reservations that are still open, sends the queued commits for up to about IngestTimeout, and logs
-// what no node confirms in time. It leaves a reservation alone that has OnExpiry, or whose ID, Event or Detach was
-// called: another process may end it. Then it ends background work and closes idle connections. It does not interrupt
-// calls under way, and a later Commit still charges. Close recorders first.
+// Close releases the reservations that are still open, waits for commits under way, sends the queued ones for up to about
+// IngestTimeout, and logs what no node confirms in time. It leaves a reservation alone that has OnExpiry, or whose ID, Event
+// or Detach was called: another process may end it. Then it ends background work and closes idle connections. It does not
+// interrupt calls under way, and a later Commit still charges. A second Close waits for the first. Close recorders first.
 func (c *Client) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), c.opts.Timeout)
 	defer cancel()

@@ -97,6 +97,7 @@ func (r *Reservation) Event(used Usage) Event {
 // It charges even if the hold has expired. nil means that Bursar has the event on disk.
 //
 // If no node confirms the event, also because ctx has ended, the client goes on sending it in the background until Close.
+// A degraded reservation waits only TryTimeout for that.
 // The error then matches ErrQueued as well as its cause, and needs no action. After any other error the usage is logged
 // and may not be recorded: the queue is full (ErrRecorderFull), the client is closed (ErrClosed), or the event is invalid
 // (*RejectedError or *Problem), which releases the hold unless it has OnExpiry.
@@ -116,7 +117,13 @@ func (r *Reservation) CommitEvent(ctx context.Context, e Event) error {
 	if done {
 		return nil
 	}
+	defer r.client.commits.begin()()
 	r.client.open.remove(r)
+	if r.Degraded() { // the cluster was away a moment ago, and the caller has waited for it once
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.client.opts.TryTimeout)
+		defer cancel()
+	}
 	resp, err := r.client.Ingest(ctx, []Event{*sealed})
 	switch {
 	case refusesBody(err):

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 )
 
@@ -18,8 +20,28 @@ type commitQueue struct {
 	mu       sync.Mutex
 	recorder *Recorder
 	closed   bool
+	drained  chan struct{} // made by the first Close, and closed when that has sent or logged every commit
+
+	sending map[chan struct{}]struct{} // one for each Commit under way, closed at its end
 
 	waiting sync.Map // the *Reservation of each event in the recorder, by the event's id
+}
+
+// begin notes a Commit for which Close has to wait, and returns what ends it.
+func (q *commitQueue) begin() (end func()) {
+	ended := make(chan struct{})
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.sending == nil {
+		q.sending = map[chan struct{}]struct{}{}
+	}
+	q.sending[ended] = struct{}{}
+	return func() {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		delete(q.sending, ended)
+		close(ended)
+	}
 }
 
 // queue hands the event of a failed Commit to the recorder, once, and returns the Commit's error.
@@ -69,10 +91,24 @@ func (c *Client) commitRejected(e Event, why Rejection) {
 
 // closeCommits sends the queued commits, and logs each that no node confirms in time.
 func (c *Client) closeCommits() {
-	c.commits.mu.Lock()
-	c.commits.closed = true
-	recorder := c.commits.recorder
-	c.commits.mu.Unlock()
+	q := &c.commits
+	q.mu.Lock()
+	if first := q.drained; first != nil {
+		q.mu.Unlock()
+		<-first
+		return
+	}
+	q.drained = make(chan struct{})
+	defer close(q.drained)
+	underWay := slices.Collect(maps.Keys(q.sending))
+	q.mu.Unlock()
+	for _, ended := range underWay {
+		<-ended // within IngestTimeout
+	}
+	q.mu.Lock()
+	q.closed = true
+	recorder := q.recorder
+	q.mu.Unlock()
 	if recorder == nil {
 		return
 	}

@@ -58,3 +58,47 @@ func TestAQueuedCommitThatIsRejectedFreesItsReservation(t *testing.T) {
 		}
 	})
 }
+
+func TestEveryCloseWaitsForCommitsUnderWayAndQueued(t *testing.T) {
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		c := newClient(t, nodes, func(*client.Options) {})
+		var reservations []*client.Reservation
+		for range 2 {
+			r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, time.Minute)
+			if err != nil {
+				t.Fatal(err)
+			}
+			reservations = append(reservations, r)
+		}
+		nodes[0].misbehave(always(fault{status: 503}))
+		var ids []string
+		for i, r := range reservations {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i)*time.Second) // the first is queued at once
+			defer cancel()
+			ids = append(ids, r.Event(client.Usage{"tokens": 1}).ID)
+			go r.Commit(ctx, nil)
+		}
+		time.Sleep(time.Millisecond)
+		go c.Close()
+		time.Sleep(time.Millisecond)
+		time.AfterFunc(2*time.Second, func() { nodes[0].misbehave(always(fault{})) })
+		c.Close()
+		nodes[0].cluster.checkBooks(t, ids)
+	})
+}
+
+func TestADegradedCommitWaitsForOneTry(t *testing.T) {
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		c := newClient(t, nodes, func(o *client.Options) { o.WhenAway, o.TryTimeout = client.FailOpen, time.Second })
+		nodes[0].misbehave(always(fault{delay: time.Minute}))
+		r, err := c.Reserve(t.Context(), client.CheckRequest{Account: "acme", Entities: []string{"alice"}}, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		if err := r.Commit(t.Context(), client.Usage{"tokens": 1}); !errors.Is(err, client.ErrQueued) || time.Since(began) > time.Second {
+			t.Errorf("%v after %v, want ErrQueued after a second", err, time.Since(began))
+		}
+		nodes[0].misbehave(always(fault{}))
+	})
+}
