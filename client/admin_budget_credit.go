@@ -49,8 +49,9 @@ type CreditBalance struct {
 
 // CreditEvent is an amount of credits that will expire or be granted.
 type CreditEvent struct {
-	At     time.Time `json:"at"`
-	Amount int64     `json:"amount"`
+	At       time.Time `json:"at"`
+	Amount   int64     `json:"amount"`
+	Timezone string    `json:"timezone,omitempty" doc:"In which to show the time: the renewing grant's, or else the account's. Absent: UTC."`
 }
 
 // CreditAlert is the Details of an alert about a budget with credit grants, such as credit.low.

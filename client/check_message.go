@@ -139,20 +139,20 @@ func resetTime(d *Denial) string {
 	if inADay := map[string]int{"minute": 24 * 60, "hour": 24, "day": 1}[d.Cadence.Every]; max(1, d.Cadence.Count) > inADay {
 		layout = "on " + time.DateOnly + " " + layout
 	}
-	return d.localTime(at, layout)
+	return localTime(at, d.Cadence.Timezone, layout)
 }
 
 // zones has the time zones that were found, by name, because loading one reads a file. There are some hundreds at most.
 var zones sync.Map
 
-// localTime writes a time in the budget's time zone, and names that. If this machine lacks the zone, it uses UTC.
-func (d *Denial) localTime(at time.Time, layout string) string {
+// localTime writes a time in a time zone, and names that. If this machine lacks the zone, it uses UTC.
+func localTime(at time.Time, name, layout string) string {
 	zone := time.UTC
-	if known, ok := zones.Load(d.Cadence.Timezone); ok {
+	if known, ok := zones.Load(name); ok {
 		zone = known.(*time.Location)
-	} else if loaded, err := time.LoadLocation(d.Cadence.Timezone); err == nil {
+	} else if loaded, err := time.LoadLocation(name); err == nil {
 		zone = loaded
-		zones.Store(d.Cadence.Timezone, zone)
+		zones.Store(name, zone)
 	}
 	return at.In(zone).Format(layout) + " " + zone.String()
 }
@@ -200,10 +200,10 @@ func explainCredits(why *CheckResponse) string {
 	expiry, renewal := d.NextExpiry, d.NextRenewal
 	renewsFirst := expiry != nil && renewal != nil && !expiry.At.Before(renewal.At)
 	if expiry != nil && !renewsFirst {
-		s += fmt.Sprintf(" %s will expire %s.", amount(expiry.Amount), d.localTime(expiry.At, layout))
+		s += fmt.Sprintf(" %s will expire %s.", amount(expiry.Amount), localTime(expiry.At, expiry.Timezone, layout))
 	}
 	if renewal != nil {
-		s += fmt.Sprintf(" %s will be added %s.", amount(renewal.Amount), d.localTime(renewal.At, layout))
+		s += fmt.Sprintf(" %s will be added %s.", amount(renewal.Amount), localTime(renewal.At, renewal.Timezone, layout))
 	}
 	if why.Detail != "" {
 		s += " " + why.Detail

@@ -56,10 +56,13 @@ func TestARefusalForCreditsHasTheBalanceAndNoLifetimeSums(t *testing.T) {
 		who + "12 credits left" + needs:                       {CreditRemaining: new(int64(12))},
 		who + "the balance is overdrawn by 3 credits" + needs: {CreditRemaining: new(int64(0)), Overdraft: new(int64(3))},
 		who + "12 credits left" + needs + " 1,000 credits will be added on 2027-01-01 at 00:00 UTC.": {
-			CreditRemaining: new(int64(12)), NextExpiry: &CreditEvent{first, 12}, NextRenewal: &CreditEvent{first, 1000},
+			CreditRemaining: new(int64(12)), NextExpiry: &CreditEvent{At: first, Amount: 12}, NextRenewal: &CreditEvent{At: first, Amount: 1000},
+		},
+		who + "12 credits left" + needs + " 7 credits will be added on 2027-01-01 at 05:30 Asia/Kolkata.": {
+			CreditRemaining: new(int64(12)), NextRenewal: &CreditEvent{At: first, Amount: 7, Timezone: "Asia/Kolkata"},
 		},
 		who + "12 credits left" + needs + " 5 credits will expire on 2027-01-01 at 00:00 UTC. 1,000 credits will be added on 2027-02-01 at 00:00 UTC.": {
-			CreditRemaining: new(int64(12)), NextExpiry: &CreditEvent{first, 5}, NextRenewal: &CreditEvent{second, 1000},
+			CreditRemaining: new(int64(12)), NextExpiry: &CreditEvent{At: first, Amount: 5}, NextRenewal: &CreditEvent{At: second, Amount: 1000},
 		},
 	} {
 		d := &Denial{Subject: "end_user:u-17", Capability: "credits", Limit: 90_012, Used: 90_000, Requested: 20, CreditBalance: b}

@@ -140,6 +140,8 @@ type CreditBalance struct {
 	Remaining, Overdraft int64
 	ExpiresAt, Expiring  int64
 	RenewsAt, Renewing   int64
+
+	ExpiryZone, RenewalZone string `msgpack:",omitempty"` // empty: UTC
 }
 
 // CreditBalanceOf returns the credits of a budget as of a time, or nil if it has had no grant.
@@ -152,5 +154,6 @@ func CreditBalanceOf(b fsm.Budget, now int64) *CreditBalance {
 	x.Remaining, x.Overdraft = b.CreditBalance()
 	x.ExpiresAt, x.Expiring = b.Credits.NextExpiry()
 	x.RenewsAt, x.Renewing = b.Credits.NextRenewal()
+	x.ExpiryZone, x.RenewalZone = b.Credits.ZoneAt(x.ExpiresAt), b.Credits.ZoneAt(x.RenewsAt)
 	return &x
 }

@@ -245,6 +245,21 @@ func (c *Credits) NextRenewal() (at, amount int64) {
 	})
 }
 
+// ZoneAt returns the time zone in which people know a renewal or an expiry: that of the grant that renews then, or else the
+// account's. It is empty for UTC.
+func (c *Credits) ZoneAt(at int64) string {
+	zone := c.Timezone
+	for i := range c.Grants {
+		if g := &c.Grants[i]; g.Until == at && g.Renews != nil {
+			zone = g.Renews.Timezone
+		}
+	}
+	if zone == "UTC" {
+		return ""
+	}
+	return zone
+}
+
 // next returns the first Until of the grants that have an amount, and the sum of the amounts at that time.
 func (c *Credits) next(amountOf func(*CreditGrant) int64) (at, amount int64) {
 	at = Forever

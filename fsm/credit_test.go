@@ -567,3 +567,16 @@ func TestDrawingAtChangesEqualsDrawingAtEveryEvent(t *testing.T) {
 		sound(rt, w.m)
 	})
 }
+
+func TestARenewalIsShownInItsGrantsZoneAndAnExpiryInTheAccounts(t *testing.T) {
+	c := Credits{Timezone: "Europe/Berlin", Grants: []CreditGrant{
+		{Until: 1, CreditTerms: CreditTerms{Renews: &Cadence{Timezone: "Asia/Kolkata"}}},
+		{Until: 2},
+		{Until: 3, CreditTerms: CreditTerms{Renews: &Cadence{}}},
+	}}
+	for at, want := range map[int64]string{1: "Asia/Kolkata", 2: "Europe/Berlin", 3: ""} {
+		if got := c.ZoneAt(at); got != want {
+			t.Errorf("at %d: %q, want %q", at, got, want)
+		}
+	}
+}

@@ -305,13 +305,13 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	if c := d.Denied.Credits; c != nil {
 		w.intField("credit_remaining", c.Remaining)
 		w.intField("overdraft", c.Overdraft)
-		w.creditEvent("next_expiry", c.ExpiresAt, c.Expiring)
-		w.creditEvent("next_renewal", c.RenewsAt, c.Renewing)
+		w.creditEvent("next_expiry", c.ExpiresAt, c.Expiring, c.ExpiryZone)
+		w.creditEvent("next_renewal", c.RenewsAt, c.Renewing, c.RenewalZone)
 	}
 	w.end(true)
 }
 
-func (w *encoder) creditEvent(key string, at, amount int64) {
+func (w *encoder) creditEvent(key string, at, amount int64, zone string) {
 	if amount == 0 {
 		return
 	}
@@ -320,6 +320,7 @@ func (w *encoder) creditEvent(key string, at, amount int64) {
 	w.key("at")
 	w.time(at)
 	w.intField("amount", amount)
+	w.optional("timezone", zone)
 	w.end(true)
 }
 

@@ -596,6 +596,7 @@ components:
       properties:
         at: {type: string, format: date-time, description: When.}
         amount: {type: integer, format: int64, description: In the capability's smallest unit.}
+        timezone: {type: string, description: "In which to show the time: the renewing grant's, or else the account's. Absent: UTC."}
 
     ChainRow:
       type: object

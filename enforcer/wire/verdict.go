@@ -63,13 +63,14 @@ func CreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 	}
 	return client.CreditBalance{
 		CreditRemaining: &b.Remaining, Overdraft: &b.Overdraft,
-		NextExpiry: creditEvent(b.ExpiresAt, b.Expiring), NextRenewal: creditEvent(b.RenewsAt, b.Renewing),
+		NextExpiry:  creditEvent(b.ExpiresAt, b.Expiring, b.ExpiryZone),
+		NextRenewal: creditEvent(b.RenewsAt, b.Renewing, b.RenewalZone),
 	}
 }
 
-func creditEvent(at, amount int64) *client.CreditEvent {
+func creditEvent(at, amount int64, zone string) *client.CreditEvent {
 	if amount == 0 {
 		return nil
 	}
-	return &client.CreditEvent{At: time.UnixMilli(at).UTC(), Amount: amount}
+	return &client.CreditEvent{At: time.UnixMilli(at).UTC(), Amount: amount, Timezone: zone}
 }

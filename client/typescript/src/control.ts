@@ -447,6 +447,7 @@ export type CreditDebit = {
 export type CreditEvent = {
   "amount": Integer;
   "at": string;
+  "timezone"?: string;
 };
 
 export type CreditGrant = {

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,7 +108,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	}
 	fmt.Fprintf(s.Out, "%s: %s\n", verdict, d.Code)
 	if n := d.DeniedBy; n != nil {
-		costUnknown := n.Capability == "usd" && n.Requested == 1 // the smallest unit is no amount to show
+		costUnknown := n.Requested == 1 && !strings.Contains(d.Message, "This request needs") // it has asked for the smallest unit
 		if !costUnknown {
 			writeDenial(ctx, s, n)
 		}
@@ -148,7 +149,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 }
 
 func writeDenial(ctx context.Context, s *Conn, n *client.Denial) {
-	decimals := s.decimals(ctx, n.Capability).Decimals
+	decimals := cmp.Or(n.Decimals, s.decimals(ctx, n.Capability).Decimals) // a service token cannot read capabilities
 	amount := func(x int64) string { return visible(client.FormatAmount(n.Capability, x, decimals)) }
 	if n.CreditRemaining != nil {
 		fmt.Fprintf(s.Out, "%s (%s) has too few credits: reserved %s, requested %s; %s\n",

@@ -61,6 +61,7 @@ CreditGrant = TypedDict("CreditGrant", {
 CreditEvent = TypedDict("CreditEvent", {
     "amount": int,
     "at": str,
+    "timezone": NotRequired[str],
 })
 
 Allowance = TypedDict("Allowance", {
