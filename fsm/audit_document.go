@@ -160,7 +160,9 @@ type nodeDocument struct {
 	AdmittedAt string `json:"admitted_at"`
 	RemovedAt  string `json:"removed_at,omitempty"`
 
-	SegmentsLost int `json:"segments_lost,omitempty"` // see RemoveNode
+	SegmentsLost int    `json:"segments_lost,omitempty"` // see RemoveNode
+	ReplacedBy   string `json:"replaced_by,omitempty"`
+	Removing     bool   `json:"removing,omitempty"`
 }
 
 func (n *Node) document() nodeDocument {
@@ -168,15 +170,20 @@ func (n *Node) document() nodeDocument {
 	if n.RemovedAt != 0 {
 		d.RemovedAt = timestamp(n.RemovedAt)
 	}
+	d.Removing = n.Removing
 	return d
 }
 
-// forfeitDocument is the "to" of a node.forfeit: how much of the node's leases was given up, and in
+// forfeitDocument is the "to" of a node.forfeit or node.free_leases: how much of the node's leases was given up, and in
 // how many budgets.
 type forfeitDocument struct {
 	ID      string `json:"id"`
 	Charge  bool   `json:"charge"`
 	Budgets int    `json:"budgets"`
+
+	// By capability, from Version8 on.
+	Charged map[string]int64 `json:"charged,omitempty"`
+	Freed   map[string]int64 `json:"freed,omitempty"`
 }
 
 // restoreDocument is the "from" and "to" of a cluster.restore.

@@ -20,7 +20,7 @@ func (t *txn) createAssignment(tn *tenant, a *Assignment, used int64) {
 		b := t.materializeNew(r)
 		if used > 0 {
 			t.noteDrawn(t.s.cached(b.Key), 0, used, 0)
-			b.beginWith(used, t.roster)
+			t.beginWith(r, b, used)
 			t.s.cached(b.Key).peak = used // its thresholds were passed before they were set
 			t.touch(b)
 		}
@@ -80,13 +80,13 @@ func (t *txn) storeAssignment(a *Assignment) *record {
 
 // beginWith sets what is spent already in a budget that this entry creates, and cuts its birth
 // slices to what is left.
-func (b *Budget) beginWith(used int64, r Roster) {
+func (t *txn) beginWith(r *record, b *Budget, used int64) {
 	b.Used = used
-	slice := Birth(b.Left(), r.Shares)
+	slice := min(Birth(b.Left(), t.roster.Shares), t.s.sliceCap(r, t.s.cached(b.Key)))
 	for _, l := range b.Leases {
 		b.addLease(l.Node, slice-l.Amount)
 	}
-	b.setLimit(b.Limit, r) // makes the budget tight if it is over the limit
+	b.setLimit(b.Limit, t.roster) // makes the budget tight if it is over the limit
 }
 
 // adopt gives the budget the terms of its assignment. If it is no longer leased, it loses its

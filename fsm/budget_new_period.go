@@ -26,7 +26,7 @@ func (s *state) derive(r *record, start int64) *cachedBudget {
 	if !b.Leased || start <= r.birthFrom() || s.settings == nil {
 		return b
 	}
-	slice := Birth(b.Limit, s.settings.Shares)
+	slice := s.birthSlice(r, b)
 	for _, n := range s.nodes {
 		if n.BornWith(start, s.settings.MaxStalenessMS) {
 			b.addLease(n.Num, slice)
@@ -79,15 +79,15 @@ func (t *txn) load(r *record, k BudgetKey) *cachedBudget {
 // the assignment existed.
 func (t *txn) materializeNew(r *record) *Budget {
 	start, _ := r.terms.Cadence.Period(t.s.now)
-	b := t.materialize(r, start)
+	b := t.materialized(r, start)
 	if b.Leased && t.s.settings != nil {
-		slice := Birth(b.Limit, t.s.settings.Shares)
+		slice := min(Birth(b.Limit, t.s.settings.Shares), t.s.sliceCap(r, b))
 		for _, n := range t.roster.Live {
 			b.addLease(n, slice)
 		}
-		t.touch(b)
+		t.touch(&b.Budget)
 	}
-	return b
+	return &b.Budget
 }
 
 // clockSlack is how far the clocks of two nodes may differ, in milliseconds, for everything that is

@@ -46,7 +46,7 @@ func TestPeriodsAreBornWithSlices(t *testing.T) {
 	if got, want := leases(b), "1:112 2:100 3:100"; got != want {
 		t.Errorf("materialized with leases %s, want %s", got, want)
 	}
-	if got, want := leases(r.budget(r.next(a))), "1:100 2:100 4:100"; got != want {
+	if got, want := leases(r.budget(r.next(a))), "1:100 4:100"; got != want {
 		t.Errorf("the period after it is born with %s, want %s", got, want)
 	}
 }

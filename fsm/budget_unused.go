@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 )
 
@@ -11,12 +12,13 @@ import (
 type seed struct {
 	start  int64
 	shares int64     // S of the birth slices
+	most   int64     // the slice, if it is less than Birth; otherwise 0
 	nodes  []NodeNum // with a birth slice, ascending
 }
 
 type seedKey struct {
-	start, shares int64
-	nodes         string // two bytes each
+	start, shares, most int64
+	nodes               string // two bytes each
 }
 
 // born makes the budget that r's seed stands for.
@@ -33,7 +35,7 @@ func (r *record) bornInto(b *Budget) {
 		Key: BudgetKey{Assignment: r.num, Start: r.seed.start}, Limit: r.limit, Unlimited: r.terms.Unlimited, Leased: r.leased(),
 		Leases: b.Leases[:0],
 	}
-	slice := Birth(r.limit, r.seed.shares)
+	slice := cmp.Or(r.seed.most, Birth(r.limit, r.seed.shares))
 	for _, n := range r.seed.nodes {
 		b.Leases = append(b.Leases, Lease{Node: n, Amount: slice})
 	}
@@ -46,13 +48,21 @@ func (r *record) asBorn(b *Budget, shares int64) bool {
 		b.Limit != r.limit || b.Unlimited != r.terms.Unlimited || b.Leased != r.leased() {
 		return false
 	}
-	slice := Birth(b.Limit, shares)
+	slice := cmp.Or(b.cappedSlice(shares), Birth(b.Limit, shares))
 	for _, l := range b.Leases {
 		if l.Amount != slice {
 			return false
 		}
 	}
 	return true
+}
+
+// cappedSlice returns the first lease of an unused budget if that is less than Birth, and otherwise 0.
+func (b *Budget) cappedSlice(shares int64) int64 {
+	if len(b.Leases) > 0 && b.Leases[0].Amount < Birth(b.Limit, shares) {
+		return b.Leases[0].Amount
+	}
+	return 0
 }
 
 // seedOf returns the seed that stands for b, a budget of r, or nil if b has been used.
@@ -70,7 +80,7 @@ func (s *state) seedOf(r *record, b *Budget) *seed {
 
 // newSeed returns a seed that stands for b, an unused budget.
 func newSeed(b *Budget, shares int64) *seed {
-	fresh := &seed{start: b.Key.Start, shares: shares, nodes: make([]NodeNum, len(b.Leases))}
+	fresh := &seed{start: b.Key.Start, shares: shares, most: b.cappedSlice(shares), nodes: make([]NodeNum, len(b.Leases))}
 	for i, l := range b.Leases {
 		fresh.nodes[i] = l.Node
 	}
@@ -87,12 +97,12 @@ func (s seeds) find(b *Budget, shares int64) *seed {
 	for _, l := range b.Leases {
 		nodes = binary.BigEndian.AppendUint16(nodes, uint16(l.Node))
 	}
-	return s[seedKey{b.Key.Start, shares, string(nodes)}]
+	return s[seedKey{b.Key.Start, shares, b.cappedSlice(shares), string(nodes)}]
 }
 
 // without returns a seed like another, without one node. It is shared if possible.
 func (s seeds) without(of *seed, n NodeNum) *seed {
-	fresh := &seed{start: of.start, shares: of.shares}
+	fresh := &seed{start: of.start, shares: of.shares, most: of.most}
 	for _, other := range of.nodes {
 		if other != n {
 			fresh.nodes = append(fresh.nodes, other)
@@ -110,7 +120,7 @@ func (f *seed) key() seedKey {
 	for _, n := range f.nodes {
 		nodes = binary.BigEndian.AppendUint16(nodes, uint16(n))
 	}
-	return seedKey{f.start, f.shares, string(nodes)}
+	return seedKey{f.start, f.shares, f.most, string(nodes)}
 }
 
 // add adds a seed. There are at most maxSharedTerms.

@@ -42,6 +42,7 @@ var commands = [...]entryKind{
 	kindRecoverNode:         on((*txn).applyRecoverNode),
 	kindDrainNode:           on((*txn).applyDrainNode),
 	kindForfeit:             on((*txn).applyForfeit),
+	kindFreeLeases:          on((*txn).applyFreeLeases),
 	kindBackup:              on((*txn).applyBackup),
 	kindRestore:             on((*txn).applyRestore),
 	kindEndDoubt:            on((*txn).applyEndDoubt),

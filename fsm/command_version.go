@@ -16,7 +16,7 @@ const (
 	Version5         // rows that any node can manage; docs/upgrading.md lists the rest
 	Version6         // segments that are written off, strict policies; docs/upgrading.md lists the rest
 	Version7         // members that move, who has set a binding; docs/upgrading.md lists the rest
-	Version8         // presets, stand-in prices, the origin of imported prices
+	Version8         // presets, stand-in prices, small slices, nodes that are replaced; docs/upgrading.md lists the rest
 
 	LatestVersion = Version8
 )
@@ -111,6 +111,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	}
 	s := *t.s.settings
 	s.Version = c.To
+	if from < Version8 && c.To >= Version8 {
+		t.capSlices(&s)
+	}
 	t.putSettings(&s)
 	if from == Version1 {
 		t.chainLegacyAudit()

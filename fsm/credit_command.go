@@ -85,7 +85,7 @@ func (t *txn) applyGrantCredits(c GrantCredits) *Error {
 	t.put(creditIDKey(c.Account, c.Assignment, g.ID), g.Seq)
 	t.put(creditGrantKey(c.Account, c.Assignment, g.Seq), &g)
 	t.keepCredits(r, b, x)
-	b.topUp(t.roster)
+	b.topUp(t.roster, t.s.sliceCap(r, b))
 	t.audit(actionCreditPut, c.Account, c.Assignment, nil, g.document())
 	return nil
 }

@@ -397,15 +397,23 @@ func TestAnEndUsersCreditsOutliveIdlenessAndTheirDefault(t *testing.T) {
 	}
 }
 
-func TestAForfeitSpendsTheCreditsThatAreLiveThen(t *testing.T) {
-	r := newRig(t)
-	all := r.wallets(maxEndsPerEntry + 1)
-	w := all[maxEndsPerEntry]
-	r.must(ask(2, Ask{Budget: w.key(), NeedMin: 30, NeedSum: 30})) // beside its slice of 10
-	r.must(DeadNode{2})
-	_, r.now = monthly.Period(r.now)
-	r.must(Forfeit{Name: "n2", Charge: true})
-	w.holds(60, "plan active 40/100/0/60")
+func TestAForfeitSpendsCreditsOnlyBeforeVersion8(t *testing.T) {
+	for version, want := range map[Version]struct {
+		left  int64
+		grant string
+	}{Version7: {60, "plan active 40/100/0/60"}, Version8: {100, "plan active 0/100/0/100"}} {
+		r := newRigAt(t, version)
+		all := r.wallets(maxEndsPerEntry + 1)
+		w := all[maxEndsPerEntry]
+		r.must(ask(2, Ask{Budget: w.key(), NeedMin: 30, NeedSum: 30})) // beside its slice of 10
+		r.must(DeadNode{2})
+		_, r.now = monthly.Period(r.now)
+		r.must(Forfeit{Name: "n2", Charge: true})
+		w.holds(want.left, want.grant)
+		if lease := r.lease(w.key(), 2); lease != 0 {
+			t.Errorf("version %d: the dead node keeps %d", version, lease)
+		}
+	}
 }
 
 func TestAClockThatRanAheadTakesNoCredits(t *testing.T) {

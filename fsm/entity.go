@@ -50,6 +50,8 @@ type Capability struct {
 	// Before was FromCost until RateSince. From Version5 on, and never in a command.
 	Before    *Derivation `msgpack:"before,omitempty"`
 	RateSince int64       `msgpack:"rate_since,omitempty"`
+
+	FormerSlice int64 `msgpack:"former_slice,omitempty"` // fewCalls by its earlier rates. From Version8 on, and never in a command
 }
 
 // The built-in capabilities.

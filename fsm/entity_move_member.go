@@ -79,7 +79,7 @@ func (t *txn) cutBirthSlices(from uint64) {
 		start, _ := r.terms.Cadence.Period(t.s.now)
 		for _, b := range t.budgetsOf(r) {
 			if b.Key.Start == start && b.Leased {
-				b.beginWith(b.Used, t.roster)
+				t.beginWith(r, b, b.Used)
 				t.touch(b)
 			}
 		}

@@ -143,6 +143,10 @@ func (t *txn) storeCapability(c *Capability) {
 		if old.FromCost != nil && c.FromCost != nil && t.s.version() >= Version5 {
 			c.Before, c.RateSince = old.FromCost, t.s.now
 		}
+		if t.s.version() >= Version8 {
+			c.FormerSlice = old.fewCalls()
+			t.changes.c.Nodes = true // so that nodes derive their slots again
+		}
 	}
 	t.s.caps[c.ID] = c
 	t.put(capabilityKey(c.ID), c)

@@ -29,15 +29,6 @@ type Roster struct {
 // tightRest is how long a budget stays tight at least, in milliseconds. It keeps the budget from flapping.
 const tightRest = 500
 
-// Birth returns the slice that each node has of a new budget, without a message: ⌊limit/2S⌋. With S
-// = 5 and limit = 1000 it is 100. So three nodes start with 300 together, and 700 are free.
-func Birth(limit, shares int64) int64 {
-	if limit <= 0 || shares <= 0 {
-		return 0
-	}
-	return limit / (2 * shares)
-}
-
 // threshold is the remainder below which a budget becomes tight: max(Limit/128, calls·Avg), with one call
 // for each live node and one more, or 2S calls before Version7. It is
 // compared with Left, which only falls within a period, and never with the free pool, whose size
@@ -91,21 +82,6 @@ func (b *Budget) ease(r Roster) {
 	}
 }
 
-// topUp raises every live node's lease to a birth slice of what is unheld, out of the free pool. It is for a
-// budget that has just got credits: it was born with nothing, or has run out.
-func (b *Budget) topUp(r Roster) {
-	if !r.Lean || !b.Leased {
-		return
-	}
-	if b.ease(r); b.Tight() {
-		return
-	}
-	slice := Birth(b.Unheld(), r.Shares)
-	for _, n := range r.Live {
-		b.addLease(n, max(0, min(slice-b.LeaseOf(n), b.Free())))
-	}
-}
-
 // meanLine folds a into the running mean of charges, with weight 1/16. The first charge sets it. It
 // never falls below 1 after that, because a mean of 0 would say that calls need nothing, if they
 // cost less than 16 units each.
@@ -125,7 +101,7 @@ func (b *Budget) meanLine(a int64) {
 // would like to have in hand. It returns the grant. short says that the free pool has less than
 // needMin.
 //
-//	not tight   g = max(needSum, min(max(want, left/16S), max(8·avg, free/2S)))
+//	not tight   g = max(needSum, min(max(want, min(left/16S, sliceCap)), max(8·avg, free/2S)))
 //	tight       g = 0
 //	always      g ≤ free, and 0 if that is less than needMin
 //
@@ -133,7 +109,7 @@ func (b *Budget) meanLine(a int64) {
 //
 // Example, S = 5, limit 1000, used 0, births 3×100, free 700, avg 1: a node that wants 40 gets
 // max(0, min(max(40, 12), max(8, 70))) = 40.
-func (b *Budget) ask(n NodeNum, needMin, needSum, want int64, r Roster) (grant int64, short bool) {
+func (b *Budget) ask(n NodeNum, needMin, needSum, want, sliceCap int64, r Roster) (grant int64, short bool) {
 	free := b.Free()
 	if needMin <= free {
 		b.ease(r)
@@ -142,7 +118,7 @@ func (b *Budget) ask(n NodeNum, needMin, needSum, want int64, r Roster) (grant i
 	case b.Holder == n && !r.Rows:
 		grant = max(needSum, free/2, saturate.Mul(4, b.Avg))
 	case !b.Tight():
-		want = max(want, b.Unheld()/(16*r.Shares))
+		want = max(want, min(b.Unheld()/(16*r.Shares), sliceCap))
 		grant = max(needSum, min(want, max(saturate.Mul(8, b.Avg), free/(2*r.Shares))))
 	}
 	grant = max(0, min(grant, free))

@@ -11,7 +11,8 @@ import (
 // that answers is not lost.
 //
 // From Version5 on their rows stay, because any node can settle them. And a budget that no call has touched is
-// not charged: its lease is a birth slice, which every node has of every budget.
+// not charged: its lease is a birth slice, which every node has of every budget. From Version8 on, prepaid credits are not
+// charged either.
 func (t *txn) applyForfeit(c Forfeit) *Error {
 	var lost []NodeNum
 	for _, n := range t.s.nodes {
@@ -32,8 +33,12 @@ func (t *txn) applyForfeit(c Forfeit) *Error {
 	} else {
 		t.materializeLastBirths(lost)
 	}
-	budgets := t.giveUp(lost, func(b *Budget) bool { return c.Charge && (old || b.inUse()) })
-	t.audit(actionNodeForfeit, "", c.Name, nil, forfeitDocument{ID: c.Name, Charge: c.Charge, Budgets: budgets})
+	given := t.giveUp(lost, anyBudget, func(b *cachedBudget) bool { return c.Charge && b.Forfeitable(t.s.version()) })
+	to := forfeitDocument{ID: c.Name, Charge: c.Charge, Budgets: given.budgets}
+	if t.s.version() >= Version8 {
+		to.Charged, to.Freed = given.charged, given.freed
+	}
+	t.audit(actionNodeForfeit, "", c.Name, nil, to)
 	return nil
 }
 
@@ -49,16 +54,30 @@ func (t *txn) materializeLastBirths(nodes []NodeNum) {
 	}
 }
 
-// giveUp ends the stored leases of nodes in periods that have not ended. Where spent says so they count
-// as used, otherwise they are free. It returns the number of budgets that had such leases.
-func (t *txn) giveUp(nodes []NodeNum, spent func(*Budget) bool) int {
+// givenUp says what giveUp has done. The amounts are by capability.
+type givenUp struct {
+	budgets        int
+	charged, freed map[string]int64
+}
+
+func anyBudget(*cachedBudget) bool { return true }
+func noBudget(*cachedBudget) bool  { return false }
+
+// giveUp ends the stored leases of nodes, in the chosen budgets whose periods have not ended. Where spent says so they count
+// as used, otherwise they are free.
+func (t *txn) giveUp(nodes []NodeNum, chosen, spent func(*cachedBudget) bool) givenUp {
 	budgets := t.recentBudgets(func(b *cachedBudget) bool {
-		return b.end > t.s.now && slices.ContainsFunc(nodes, func(n NodeNum) bool { return b.LeaseOf(n) > 0 })
+		return b.end > t.s.now && chosen(b) && slices.ContainsFunc(nodes, func(n NodeNum) bool { return b.LeaseOf(n) > 0 })
 	})
+	given := givenUp{budgets: len(budgets), charged: map[string]int64{}, freed: map[string]int64{}}
 	charges := map[string][]Charge{} // by account
 	for _, b := range budgets {
 		t.updateCredits(b)
-		charge, before := spent(&b.Budget), b.Used
+		r := t.s.records.get(b.Key.Assignment)
+		charge, before, sums := spent(b), b.Used, given.freed
+		if charge {
+			sums = given.charged
+		}
 		for _, n := range nodes {
 			lease := b.LeaseOf(n)
 			t.noteForfeit(b, n, lease, charge)
@@ -66,20 +85,27 @@ func (t *txn) giveUp(nodes []NodeNum, spent func(*Budget) bool) int {
 			if charge {
 				b.forfeit(lease)
 			}
+			sums[r.terms.Capability] = saturate.Add(sums[r.terms.Capability], lease)
 		}
 		t.touch(&b.Budget)
-		if r := t.s.records.get(b.Key.Assignment); r != nil && b.Used > before {
+		if b.Used > before {
 			charges[r.account()] = append(charges[r.account()], Charge{Budget: b.Key, Amount: b.Used - before})
 		}
 	}
 	for _, account := range slices.Sorted(maps.Keys(charges)) { // or a pool's loss would come out of its guaranteed allocations
 		t.chargeRests(t.s.accounts[account], charges[account], false)
 	}
-	return len(budgets)
+	return given
 }
 
-// inUse reports whether the log knows of a call in the budget's period: a charge, a row, or a lease that was asked for.
-func (b *Budget) inUse() bool { return b.Used > 0 || b.Held > 0 || b.Asked }
+// Forfeitable reports whether a Forfeit with Charge counts a lease of the budget as used, in a cluster of a version.
+func (b *Budget) Forfeitable(v Version) bool {
+	if v >= Version8 && b.Credits != nil {
+		return false // only ledger lines spend what a customer has paid for
+	}
+	hasHadCalls := b.Used > 0 || b.Held > 0 || b.Asked
+	return hasHadCalls || v < Version5
+}
 
 // replaceForfeit lets a charge take the place of what was forfeited, if it draws on a lease that was. Otherwise
 // the call would count twice.

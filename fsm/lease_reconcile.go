@@ -45,7 +45,7 @@ func (t *txn) applyPart(p *Part) []Grant {
 	}
 	for _, a := range p.Asks {
 		g := Grant{Budget: a.Budget}
-		if present && slices.Contains(t.roster.Live, n.Num) {
+		if present && !n.Leaving && slices.Contains(t.roster.Live, n.Num) {
 			g.Amount, g.Short = t.applyAsk(n.Num, a)
 		}
 		grants = append(grants, g)
@@ -103,7 +103,8 @@ func (t *txn) applyAsk(n NodeNum, a Ask) (amount int64, short bool) {
 		return 0, false
 	}
 	gen, tightAt := b.Gen, b.TightAt
-	amount, short = b.ask(n, max(0, a.NeedMin), max(0, a.NeedSum), max(0, a.Want), t.roster)
+	sliceCap := t.s.sliceCap(t.s.records.get(a.Budget.Assignment), b)
+	amount, short = b.ask(n, max(0, a.NeedMin), max(0, a.NeedSum), max(0, a.Want), sliceCap, t.roster)
 	b.Asked = b.Asked || amount > 0 && t.s.version() >= Version5
 	if amount != 0 || b.Gen != gen || b.TightAt != tightAt {
 		t.touch(&b.Budget)

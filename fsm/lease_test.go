@@ -37,7 +37,7 @@ func TestAsk(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			b := tc.b
 			b.Leased = true
-			grant, short := b.ask(tc.n, tc.needMin, tc.needSum, tc.want, threeLive)
+			grant, short := b.ask(tc.n, tc.needMin, tc.needSum, tc.want, MaxAmount, threeLive)
 			if grant != tc.grant || short != tc.short || b.Holder != tc.holder || leases(b) != tc.leases {
 				t.Errorf("granted %d, short %v, holder %d, leases %q; want %d, %v, %d, %q",
 					grant, short, b.Holder, leases(b), tc.grant, tc.short, tc.holder, tc.leases)
@@ -69,7 +69,7 @@ func TestAskFromVersion4On(t *testing.T) {
 	} {
 		b := tc.b
 		b.Leased = true
-		grant, short := b.ask(2, tc.need, tc.need, tc.want, roster)
+		grant, short := b.ask(2, tc.need, tc.need, tc.want, MaxAmount, roster)
 		if grant != tc.grant || short != (grant < tc.need) || b.TightAt != tc.tightAt || b.Holder != 0 || b.LeaseSum() != tc.b.LeaseSum()+grant {
 			t.Errorf("%s: granted %d, short %v, %+v; want %d, tight at %d", name, grant, short, b, tc.grant, tc.tightAt)
 		}
@@ -197,7 +197,7 @@ func TestACreditGrantGivesEveryNodeASlice(t *testing.T) {
 		}
 	}
 	b := Budget{Limit: 1_000, Leased: true, Leases: []Lease{{1, 850}}}
-	if b.topUp(Roster{Shares: 5, Live: []NodeNum{1, 2, 3}, Rows: true, Lean: true}); leases(b) != "1:850 2:100 3:50" {
+	if b.topUp(Roster{Shares: 5, Live: []NodeNum{1, 2, 3}, Rows: true, Lean: true}, MaxAmount); leases(b) != "1:850 2:100 3:50" {
 		t.Errorf("with 150 free: leases %q", leases(b))
 	}
 }

@@ -70,9 +70,10 @@ func (t *txn) applyResetTime(ResetTime) *Error {
 func (t *txn) resetNodes() {
 	admitted := t.s.now + t.s.maxStaleness()
 	for _, n := range t.s.nodes {
-		if n.AdmittedAt > admitted || n.RemovedAt > t.s.now {
+		if n.AdmittedAt > admitted || max(n.RemovedAt, n.DeadAt) > t.s.now {
 			n = t.change(n)
 			n.AdmittedAt, n.RemovedAt = min(n.AdmittedAt, admitted), min(n.RemovedAt, t.s.now)
+			n.DeadAt = min(n.DeadAt, t.s.now)
 			t.putNode(n)
 		}
 	}

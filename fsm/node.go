@@ -20,6 +20,9 @@ type Settings struct {
 	Drill            bool    `msgpack:"dr,omitempty"` // the cluster is a copy that changes nothing outside itself
 	SecretsDiscarded bool    `msgpack:"sd,omitempty"` // by this restore or an earlier one
 
+	// SlicesCappedAfter is set by the upgrade to Version8. Periods that start until then are born with limit/2S.
+	SlicesCappedAfter int64 `msgpack:"sc,omitempty"`
+
 	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
 	// TimeResets has the number of each ResetTime's audit entry, in decimal and followed by a space: settings are
 	// compared with ==. Only at those entries do times fall along the trail.
@@ -36,14 +39,24 @@ type Node struct {
 	Boot       uint64  `msgpack:"boot"`
 	Dead       bool    `msgpack:"dead,omitempty"`
 	Drained    bool    `msgpack:"drained,omitempty"`
+
+	// From Version8 on.
+	DeadAt   int64   `msgpack:"dead_at,omitempty"`  // when it was declared dead; 0: it is not
+	Leaving  bool    `msgpack:"leaving,omitempty"`  // it has given its leases back, and still serves its running calls
+	Removing bool    `msgpack:"removing,omitempty"` // it is to be removed once it has stopped
+	Replaces NodeNum `msgpack:"replaces,omitempty"` // the dead node whose place it has taken under another name
+	Freed    bool    `msgpack:"freed,omitempty"`    // FreeLeases has been applied to it
 }
 
 // BornWith reports whether the node has a birth slice of a period that starts at start. It depends
-// on logged times only, so the answer is the same on every replica at any time. A removed node
-// keeps its slices of periods that begin within the staleness bound after its removal, because it
-// may be cut off and not know yet that it was removed.
+// on logged times only, so the answer is the same on every replica at any time. A removed or dead node
+// keeps its slices of periods that begin within the staleness bound, because it may be cut off and not know yet.
+// A node that is back has its slices again, of the periods that no entry has touched meanwhile.
 func (n *Node) BornWith(start, maxStalenessMS int64) bool {
-	if n.Drained || n.AdmittedAt >= start {
+	if n.Drained || n.Leaving || n.AdmittedAt >= start {
+		return false
+	}
+	if n.DeadAt != 0 && start > n.DeadAt+maxStalenessMS+clockSlack {
 		return false
 	}
 	return n.RemovedAt == 0 || start <= n.RemovedAt+maxStalenessMS
@@ -127,24 +140,6 @@ func (t *txn) roomForNode() *Error {
 	return nil
 }
 
-// applyRemoveNode removes a node. What it has leased stays in doubt. It keeps its births in periods
-// that begin before it must have stopped deciding.
-func (t *txn) applyRemoveNode(c RemoveNode) *Error {
-	n := t.s.nodeNamed(c.Name)
-	if n == nil {
-		return notFound("no node %q is a member", c.Name)
-	}
-	from := n.document()
-	n = t.change(n)
-	n.RemovedAt = max(1, t.s.now) // 0 would mean that it was not removed
-	t.putNode(n)
-	t.passOn(n.Num)
-	to := n.document()
-	to.SegmentsLost = c.SegmentsLost
-	t.audit(actionNodeRemove, "", n.Name, from, to)
-	return nil
-}
-
 // applyBootNode starts a boot. Releases, holds and asks of earlier boots are void from then on.
 func (t *txn) applyBootNode(c BootNode) *Error {
 	n, err := t.liveNode(c.Node)
@@ -153,8 +148,8 @@ func (t *txn) applyBootNode(c BootNode) *Error {
 	}
 	n = t.change(n)
 	n.Boot = c.Boot
-	if n.Drained {
-		n.Drained = false
+	if n.Drained || n.Leaving {
+		n.Drained, n.Leaving = false, false
 		n.AdmittedAt = t.s.now // it has given up everything that it was born with so far
 	}
 	t.putNode(n)
@@ -170,6 +165,9 @@ func (t *txn) applyDeadNode(c DeadNode) *Error {
 	}
 	n = t.change(n)
 	n.Dead = true
+	if t.s.version() >= Version8 {
+		n.DeadAt = max(1, t.s.now)
+	}
 	t.putNode(n)
 	t.passOn(n.Num)
 	return nil
@@ -188,7 +186,7 @@ func (t *txn) applyRecoverNode(c RecoverNode) *Error {
 		return nil
 	}
 	n = t.change(n)
-	n.Dead = false
+	n.Dead, n.DeadAt = false, 0
 	t.putNode(n)
 	t.unack(n.Num)
 	return nil

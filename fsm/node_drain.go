@@ -42,7 +42,11 @@ func (t *txn) applyDrainNode(c DrainNode) *Error {
 		}
 	}
 	n = t.change(n)
-	n.Drained = true
+	if c.Early {
+		n.Leaving = true
+	} else {
+		n.Drained = true
+	}
 	t.putNode(n)
 	t.touched = slices.Grow(t.touched, t.s.records.count)
 	d := drain{t: t, node: n.Num, keep: keep, ends: map[termsSeed]int64{}}

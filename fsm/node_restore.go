@@ -72,7 +72,7 @@ func (t *txn) applyRestore(c Restore) *Error {
 	}
 	if c.InDoubt != DoubtWaits || s.DoubtUntil <= t.s.now {
 		s.DoubtUntil = 0
-		t.giveUp(old, func(*Budget) bool { return c.InDoubt == DoubtCharged })
+		t.giveUp(old, anyBudget, func(b *cachedBudget) bool { return c.InDoubt == DoubtCharged && b.Credits == nil })
 	}
 	t.putSettings(&s)
 	to := restoreDocument{ID: s.ClusterID, At: timestamp(t.s.now), Nodes: 1, InDoubt: c.InDoubt.String()}
@@ -112,7 +112,7 @@ func (t *txn) applyEndDoubt(EndDoubt) *Error {
 	s := *t.s.settings
 	s.DoubtUntil = 0
 	t.putSettings(&s)
-	budgets := t.giveUp(t.nodesBelow(s.FirstNode), func(*Budget) bool { return false })
+	budgets := t.giveUp(t.nodesBelow(s.FirstNode), anyBudget, noBudget).budgets
 	t.audit(actionClusterEndDoubt, "", s.ClusterID, nil, endDoubtDocument{Budgets: budgets})
 	return nil
 }

@@ -293,7 +293,8 @@ func (t *txn) eachHeld(row *Reservation, change func(b *cachedBudget, amount int
 	}
 }
 
-// endRows ends the rows that match, without their nodes. With charge, what they held counts as used.
+// endRows ends the rows that match, without their nodes. With charge, what they held counts as used, but not of
+// prepaid credits.
 func (t *txn) endRows(match func(*Reservation) bool, charge bool) {
 	var ids []string
 	for id, row := range t.s.reservations {
@@ -307,7 +308,7 @@ func (t *txn) endRows(match func(*Reservation) bool, charge bool) {
 		t.changes.c.Ended = append(t.changes.c.Ended, id)
 		if charge {
 			t.eachHeld(row, func(b *cachedBudget, amount int64) {
-				if b.Leased { // also in a period that has ended: other reservations still grow there
+				if b.Leased && b.Credits == nil { // also in a period that has ended: other reservations still grow there
 					t.noteForfeit(b, 0, amount, true)
 					b.forfeit(amount)
 				}

@@ -1,0 +1,90 @@
+package fsm
+
+import "github.com/bursar-dev/bursar/internal/saturate"
+
+// A slice is a lease that no call has asked for: at a period's start, with a credit grant, or on top of an ask.
+//
+// The hazard: whatever a node has leased is in doubt when its machine is lost. So from Version8 on, a slice covers a few
+// large calls, or a few seconds at the pace that would spend the limit. More comes only from demand (rule N11).
+//
+//	$20 a day            $2, which is limit/2S
+//	$10,000 prepaid      $5
+//	$1,000 a minute      $66.66, four seconds of it
+
+const (
+	sliceUSD    = 5_000_000_000 // the worst case of one call with 128,000 output tokens at $25 a million is $3.20
+	sliceTokens = 2_000_000     // twice the longest context
+	sliceUnits  = 100           // whole units of any other capability
+	sliceMS     = 4_000         // as long as rule N11 looks ahead
+)
+
+// Birth returns the largest slice of a budget: ⌊limit/2S⌋. With S = 5 and limit = 1000 it is 100. So three nodes start
+// with 300 together, and 700 are free.
+func Birth(limit, shares int64) int64 {
+	if limit <= 0 || shares <= 0 {
+		return 0
+	}
+	return limit / (2 * shares)
+}
+
+// fewCalls returns the amount of a few large calls. It never falls, because nodes may have spent the slices that they have
+// derived from it.
+func (c *Capability) fewCalls() int64 {
+	var amount int64
+	switch {
+	case c.FromCost != nil:
+		amount = c.FromCost.Rate.Of(sliceUSD, c.Decimals)
+	case c.ID == CapUSD:
+		amount = sliceUSD
+	case c.Builtin && (c.Unit == "token" || c.Unit == "character"):
+		amount = sliceTokens
+	default:
+		amount = sliceUnits
+		for range c.Decimals {
+			amount = saturate.Mul(amount, 10)
+		}
+	}
+	return max(amount, c.FormerSlice)
+}
+
+// sliceCap bounds the slices of a budget of r.
+func (s *state) sliceCap(r *record, b *cachedBudget) int64 {
+	c := s.caps[r.terms.Capability]
+	if s.version() < Version8 || c == nil {
+		return MaxAmount
+	}
+	if b.end == Forever {
+		return c.fewCalls()
+	}
+	return max(c.fewCalls(), b.Limit/max(1, (b.end-b.Key.Start)/sliceMS))
+}
+
+// birthSlice returns what each node that is born with a period has of it, without an entry.
+func (s *state) birthSlice(r *record, b *cachedBudget) int64 {
+	slice := Birth(b.Limit, s.settings.Shares)
+	if b.Key.Start <= s.settings.SlicesCappedAfter { // a node may have derived it before the upgrade
+		return slice
+	}
+	return min(slice, s.sliceCap(r, b))
+}
+
+// capSlices begins the rule of Version8, for the periods that no node can have reached without this entry.
+func (t *txn) capSlices(s *Settings) {
+	s.SlicesCappedAfter = t.s.now + s.MaxStalenessMS + clockSlack
+	t.changes.c.Nodes = true // so that nodes derive their slots again
+}
+
+// topUp raises every live node's lease to a slice of what is unheld, out of the free pool. It is for a
+// budget that has just got credits: it was born with nothing, or has run out.
+func (b *Budget) topUp(r Roster, sliceCap int64) {
+	if !r.Lean || !b.Leased {
+		return
+	}
+	if b.ease(r); b.Tight() {
+		return
+	}
+	slice := min(Birth(b.Unheld(), r.Shares), sliceCap)
+	for _, n := range r.Live {
+		b.addLease(n, max(0, min(slice-b.LeaseOf(n), b.Free())))
+	}
+}

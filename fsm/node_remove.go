@@ -1,0 +1,79 @@
+package fsm
+
+import "time"
+
+// MaxLocalTTL is the longest life of a reservation on a lease, from Version4 on. Longer ones are rows.
+const MaxLocalTTL = time.Minute
+
+// applyRemoveNode removes a node. What it has leased stays in doubt. It keeps its births in periods
+// that begin before it must have stopped deciding.
+func (t *txn) applyRemoveNode(c RemoveNode) *Error {
+	n := t.s.nodeNamed(c.Name)
+	if n == nil {
+		return notFound("no node %q is a member", c.Name)
+	}
+	if c.ReplacedBy != "" && !n.Dead {
+		return conflict("node %q is back, and is not replaced", c.Name)
+	}
+	from, audited := n.document(), n.Removing
+	n = t.change(n)
+	if c.OnceStopped {
+		n.Removing = true
+		t.putNode(n)
+	} else {
+		n.RemovedAt = max(1, t.s.now) // 0 would mean that it was not removed
+		t.putNode(n)
+		t.passOn(n.Num)
+	}
+	if successor := t.s.nodeNamed(c.ReplacedBy); successor != nil {
+		successor = t.change(successor)
+		successor.Replaces = n.Num
+		t.putNode(successor)
+	}
+	if !audited { // the trail names who has asked for the removal
+		to := n.document()
+		to.SegmentsLost, to.ReplacedBy = c.SegmentsLost, c.ReplacedBy
+		t.audit(actionNodeRemove, "", n.Name, from, to)
+	}
+	return nil
+}
+
+// FreeLeases frees a removed node's leases of the budgets that never reset, where they would stay in doubt for ever.
+//
+// The hazard: the node may only be cut off, and still grant from them. It stops granting and extending within the staleness
+// bound (rule N17), and its last reservation expires MaxLocalTTL later. From then on, all that can be spent twice is what its
+// calls have used and the ledger lacks.
+type FreeLeases struct {
+	Node NodeNum `msgpack:"n"`
+}
+
+func (FreeLeases) kind() kind { return kindFreeLeases }
+
+// Needs implements Versioned.
+func (FreeLeases) Needs() Version { return Version8 }
+
+// FreesAt returns from when FreeLeases is applied to a node, or Forever if there is nothing to do. A restore has its own rule.
+func (s *Settings) FreesAt(n *Node) int64 {
+	if n.RemovedAt == 0 || n.Freed || n.Num < s.FirstNode {
+		return Forever
+	}
+	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + clockSlack
+}
+
+func (t *txn) applyFreeLeases(c FreeLeases) *Error {
+	n := t.s.node(c.Node)
+	if n == nil || n.Freed {
+		return nil
+	}
+	if t.s.now < t.s.settings.FreesAt(n) {
+		return conflict("reservations on the leases of node %q may still be live", n.Name)
+	}
+	n = t.change(n)
+	n.Freed = true
+	t.putNode(n)
+	neverResets := func(b *cachedBudget) bool { return b.end == Forever }
+	if given := t.giveUp([]NodeNum{n.Num}, neverResets, noBudget); given.budgets > 0 {
+		t.audit(actionNodeFreeLeases, "", n.Name, nil, forfeitDocument{ID: n.Name, Budgets: given.budgets, Freed: given.freed})
+	}
+	return nil
+}
