@@ -101,6 +101,8 @@ type Balance struct {
 	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 
+	Forfeited int64 `json:"forfeited,omitempty" doc:"the part of used that no ledger line has charged: leases of a lost node that were counted as used"`
+
 	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it"`
 
 	GuaranteeAllocations bool   `json:"guarantee_allocations,omitempty" doc:"calls without an allocation share only the unallocated rest"`

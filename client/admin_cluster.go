@@ -51,6 +51,11 @@ type ClusterNode struct {
 	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`
 	Version   *int             `json:"cluster_version" doc:"the highest that the node's program has; null: it has not said"`
 
+	InDoubtLasting    map[string]int64 `json:"in_doubt_lasting,omitempty" doc:"the part of in_doubt in budgets that never reset, such as prepaid credits"`
+	InDoubtChargeable map[string]int64 `json:"in_doubt_chargeable,omitempty" doc:"the part of in_doubt that a forfeit with charge would count as used"`
+	Removing          bool             `json:"removing,omitempty" doc:"it lets its calls end, and is removed then"`
+	DiskWriteMS       *int64           `json:"disk_write_ms,omitempty" doc:"how long a durable write takes on it; absent: unknown"`
+
 	ClockOffsetMS *int64 `json:"clock_offset_ms,omitempty" doc:"how far its clock is ahead of the responding node's; absent: unknown, or it is that node"`
 
 	// Session is a copy of Boot, made when the node is read from JSON.
@@ -155,8 +160,8 @@ func (a *Admin) Cluster(ctx context.Context) (Cluster, error) {
 	return get[Cluster](ctx, a, "/v1/cluster")
 }
 
-// RemoveNode removes a node from the cluster. What it had leased stays in doubt until ForfeitNode
-// is called. The removal is refused while sealed ledger lines need the node's copies.
+// RemoveNode removes a node from the cluster. One that runs lets its calls end first, and may still be a member, with Removing,
+// when this returns. What a dead one had leased stays in doubt. The removal is refused while sealed ledger lines need the node's copies.
 func (a *Admin) RemoveNode(ctx context.Context, node string) error {
 	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove", once, nil, nil)
 }
@@ -168,7 +173,7 @@ func (a *Admin) RemoveNodeAcceptingLoss(ctx context.Context, node string) error 
 }
 
 // ForfeitNode gives up what a lost node had leased. With charge it counts as used, because it may
-// have been spent. Otherwise it is free, because it is known not to have been.
+// have been spent. Otherwise it is free, because it is known not to have been. Prepaid credits are never charged.
 func (a *Admin) ForfeitNode(ctx context.Context, node string, charge bool) error {
 	return a.send(ctx, http.MethodPost, nodePath(node)+"/forfeit", once, ForfeitNode{Charge: charge}, nil)
 }

@@ -1,8 +1,11 @@
 package client
 
 import (
+	"context"
 	"errors"
+	"net/http"
 	"strings"
+	"time"
 )
 
 // A 503's reason says why a node could not decide. Nodes of 0.4.0 send none, so there its words decide.
@@ -29,4 +32,58 @@ func askedOneSilentNode(err error) bool {
 func nodeSays(err error, reason, words string) bool {
 	p, ok := errors.AsType[*Problem](err)
 	return ok && (p.Reason == reason || p.Reason == "" && strings.Contains(p.Detail, words))
+}
+
+// isPassing reports whether a request has failed for an election or a slow leader, which are soon over.
+func isPassing(err error) bool { return lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err) }
+
+// maxNodeWait is the most that wait_ms can say.
+const maxNodeWait = 10 * time.Second
+
+// outlast repeats a request through an election or a slow leader, until a time. try gets how long the node may take; 0: as
+// usual. Another node may answer sooner than a slow one, so a try is given longer only if there is no other node, or if the
+// last was too short for the leader.
+func (c *Client) outlast(ctx context.Context, until time.Time, try func(nodeWait time.Duration) error) (err error) {
+	for patient := c.caller.local != nil; ; patient = c.caller.local != nil || wasSlow(err) {
+		var nodeWait time.Duration
+		if left := time.Until(until); patient && left > time.Second {
+			nodeWait = min(left, maxNodeWait)
+		}
+		err = try(nodeWait)
+		if !isPassing(err) || !time.Now().Before(until) || !sleep(ctx, spread(2*holdPoll)) {
+			return err
+		}
+	}
+}
+
+// allowFor gives a request's tries the time that the node may take.
+func (r *request) allowFor(nodeWait time.Duration) *request {
+	if nodeWait > defaultTryTimeout-waitSlack {
+		r.tryTimeout = max(r.tryTimeout, nodeWait+waitSlack)
+		r.timeout = max(r.timeout, r.tryTimeout+waitSlack)
+	}
+	return r
+}
+
+// waitUntil returns when ClusterWait is over for a request that begins now.
+func (c *Client) waitUntil() time.Time { return time.Now().Add(c.opts.ClusterWait) }
+
+// whyUndecided words the reason of a 503 for the end of a sentence. It names no node and no address, because callers see it.
+func whyUndecided(err error) string {
+	p, answered := errors.AsType[*Problem](err)
+	switch {
+	case lacksLeader(err):
+		return ", because its cluster has no leader"
+	case wasSlow(err):
+		return ", because its cluster is slow to commit"
+	case lacksLease(err):
+		return ", because the rest of a budget is leased to a node that is down"
+	case !answered:
+		return ", because no node responds"
+	case p.Reason == "stale":
+		return ", because its node has lost contact with the cluster"
+	case p.Status == http.StatusTooManyRequests:
+		return ", because its node is overloaded"
+	}
+	return ", because its node is not ready"
 }

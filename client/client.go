@@ -48,8 +48,13 @@ func (c *Client) Close() {
 // conveniently, and explains what a retry may leave behind. A retried check may count twice against
 // a rate limit, but never against a budget.
 func (c *Client) Check(ctx context.Context, req CheckRequest) (*CheckResponse, error) {
+	return c.checkUntil(ctx, c.waitUntil(), req)
+}
+
+// checkUntil is Check with its own end of ClusterWait.
+func (c *Client) checkUntil(ctx context.Context, until time.Time, req CheckRequest) (*CheckResponse, error) {
 	var d *CheckResponse
-	err := c.decide(ctx, "/v1/check", &req, req.ReserveTTLMS, req.wait(), func(a *answer) error {
+	read := func(a *answer) error {
 		d = new(CheckResponse)
 		if err := decode(a, d); err != nil {
 			return err
@@ -58,6 +63,13 @@ func (c *Client) Check(ctx context.Context, req CheckRequest) (*CheckResponse, e
 			return errNoDecision
 		}
 		return nil
+	}
+	callerSetsWait := req.WaitMS != nil
+	err := c.outlast(ctx, until, func(nodeWait time.Duration) error {
+		if !callerSetsWait {
+			req.WaitMS = waitMS(nodeWait)
+		}
+		return c.decide(ctx, "/v1/check", &req, req.ReserveTTLMS, req.wait(), read)
 	})
 	if c.failOpen(ctx, err) {
 		return degraded(), nil
@@ -107,6 +119,14 @@ func (c *Client) Checks(ctx context.Context, reqs []CheckRequest) ([]CheckRespon
 
 var errNoDecision = errors.New("there is no decision in it")
 
+// waitMS returns the WaitMS of a duration; 0 stands for the default.
+func waitMS(d time.Duration) *int64 {
+	if d == 0 {
+		return nil
+	}
+	return new(d.Milliseconds())
+}
+
 // wait returns how long the caller lets the decision take; 0: the caller has not said.
 func (r *CheckRequest) wait() time.Duration {
 	if r.WaitMS == nil {
@@ -119,10 +139,7 @@ func (r *CheckRequest) wait() time.Duration {
 // decisions may take.
 func (c *Client) decide(ctx context.Context, path string, req any, ttlMS int64, wait time.Duration, read func(*answer) error) error {
 	r := &request{path: path, safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout, read: read}
-	if wait > defaultTryTimeout-waitSlack {
-		r.tryTimeout = max(r.tryTimeout, wait+waitSlack)
-		r.timeout = max(r.timeout, r.tryTimeout+waitSlack)
-	}
+	r.allowFor(wait)
 	if ttlMS > 0 {
 		r.safety, r.ttl = holding, time.Duration(ttlMS)*time.Millisecond
 	}
@@ -236,7 +253,9 @@ func (c *Client) ingest(ctx context.Context, encoded [][]byte, query string) (*I
 // ErrReservationUnknown, ErrReservationExpired, and ErrUnavailable, after which the hold may still end.
 func (c *Client) ReleaseReservation(ctx context.Context, id string) (Usage, error) {
 	var out ReleaseResponse
-	err := c.post(ctx, c.reservationRequest(id, "release", &out), nil)
+	err := c.outlast(ctx, c.waitUntil(), func(time.Duration) error {
+		return c.post(ctx, c.reservationRequest(id, "release", &out), nil)
+	})
 	return out.Released, err
 }
 
@@ -244,7 +263,7 @@ func (c *Client) ReleaseReservation(ctx context.Context, id string) (Usage, erro
 // It may be repeated. Errors are those of ReleaseReservation.
 func (c *Client) ExtendReservation(ctx context.Context, id string, ttl time.Duration) (time.Time, error) {
 	var out ExtendResponse
-	err := c.post(ctx, c.reservationRequest(id, "extend", &out), ExtendRequest{TTLMS: ttl.Milliseconds()})
+	err := c.extend(ctx, c.waitUntil(), id, ExtendRequest{TTLMS: ttl.Milliseconds()}, &out)
 	return out.ExpiresAt, err
 }
 
@@ -257,6 +276,23 @@ func (c *Client) GrowReservation(ctx context.Context, id string, ttl time.Durati
 	err := c.post(ctx, c.reservationRequest(id, "extend", d), ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add, Step: step})
 	d.fillMessage()
 	return d, err
+}
+
+// extend sends a change of a reservation, and outlasts an election or a slow leader until a time.
+func (c *Client) extend(ctx context.Context, until time.Time, id string, req ExtendRequest, into any) error {
+	mayRepeat := req.Step != 0 || len(req.Add) == 0
+	if !mayRepeat { // it could add its amounts again each time
+		until = time.Time{}
+	}
+	return c.outlast(ctx, until, func(nodeWait time.Duration) error {
+		patient := req
+		patient.WaitMS = nodeWait.Milliseconds()
+		err := c.post(ctx, c.reservationRequest(id, "extend", into).allowFor(nodeWait), patient)
+		if nodeWait > 0 && RefusesNewFields(err) { // a node of 0.6.0
+			err = c.post(ctx, c.reservationRequest(id, "extend", into), req)
+		}
+		return err
+	})
 }
 
 func (c *Client) reservationRequest(id, verb string, into any) *request {

@@ -42,6 +42,10 @@ type Options struct {
 	// millisecond, and waits at most a second for other nodes. A check with a longer WaitMS has
 	// 500 ms more than that.
 	TryTimeout time.Duration
+	// ClusterWait is how long a check, release or extend is repeated while nodes answer that they elect a leader, or that
+	// theirs is slow. At most 10 s help, because a node without a leader then stops deciding. Default: 0, so the caller gets
+	// ErrUnavailable after the usual tries.
+	ClusterWait time.Duration
 	// IngestTimeout bounds an ingest with all its tries. Default: 20 s.
 	IngestTimeout time.Duration
 	// IngestTryTimeout bounds one try of an ingest. Default: 5 s. A node may wait 2 s for a

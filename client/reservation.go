@@ -39,11 +39,16 @@ type Reservation struct {
 // one lost answer, and returns a second as ErrUnavailable and ErrOutcomeUnknown. Choose a ttl close to
 // what a call takes, and Extend a long one.
 func (c *Client) Reserve(ctx context.Context, req CheckRequest, ttl time.Duration) (*Reservation, error) {
+	return c.reserveUntil(ctx, c.waitUntil(), req, ttl)
+}
+
+// reserveUntil is Reserve with its own end of ClusterWait.
+func (c *Client) reserveUntil(ctx context.Context, until time.Time, req CheckRequest, ttl time.Duration) (*Reservation, error) {
 	req.ReserveTTLMS = ttl.Milliseconds()
 	if req.ReserveTTLMS <= 0 {
 		return nil, errors.New("a reservation needs a ttl of at least a second")
 	}
-	d, err := c.Check(ctx, req)
+	d, err := c.checkUntil(ctx, until, req)
 	if err != nil {
 		return nil, err
 	}
@@ -250,11 +255,11 @@ func (r *Reservation) GrowAs(ctx context.Context, ttl time.Duration, as Part, ad
 }
 
 func (r *Reservation) grow(ctx context.Context, req ExtendRequest) error {
-	_, err := r.growWithRemaining(ctx, req)
+	_, err := r.growWithRemaining(ctx, r.client.waitUntil(), req)
 	return err
 }
 
-func (r *Reservation) growWithRemaining(ctx context.Context, req ExtendRequest) (remaining Usage, err error) {
+func (r *Reservation) growWithRemaining(ctx context.Context, until time.Time, req ExtendRequest) (remaining Usage, err error) {
 	if r.decision.Reservation == "" {
 		return nil, nil
 	}
@@ -263,7 +268,7 @@ func (r *Reservation) growWithRemaining(ctx context.Context, req ExtendRequest) 
 	r.step++
 	req.Step = r.step
 	d := new(CheckResponse)
-	if err := r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", d), req); err != nil {
+	if err := r.client.extend(ctx, until, r.decision.Reservation, req, d); err != nil {
 		return nil, err
 	}
 	if !d.Allowed {
@@ -300,10 +305,10 @@ func (r *Reservation) begin(ctx context.Context, ttl time.Duration) error {
 	return r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", new(CheckResponse)), ExtendRequest{TTLMS: ttl.Milliseconds(), Begun: true})
 }
 
-// stillAmple renews the hold, and reports whether its node says that no limit is near.
-func (r *Reservation) stillAmple(ctx context.Context, ttl time.Duration) (bool, error) {
+// stillAmple reports whether the hold's node says that no limit is near. It asks for no more time, which would cost a row an entry.
+func (r *Reservation) stillAmple(ctx context.Context) (bool, error) {
 	d := new(CheckResponse)
-	err := r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", d), ExtendRequest{TTLMS: ttl.Milliseconds()})
+	err := r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", d), ExtendRequest{TTLMS: time.Second.Milliseconds()})
 	return d.Ample, err
 }
 
@@ -322,6 +327,8 @@ type ExtendRequest struct {
 	Remove Usage `json:"remove,omitempty"`
 	// Begun says that the call of a standing reservation has begun. Nodes of 0.5.0 refuse it.
 	Begun bool `json:"begun,omitempty"`
+	// WaitMS is how long the change may take where it needs the leader, up to 10,000. 0: a second. Nodes of 0.6.0 refuse it.
+	WaitMS int64 `json:"wait_ms,omitempty"`
 }
 
 // ExtendResponse answers an extend.

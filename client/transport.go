@@ -281,7 +281,7 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 	if u, ok := errors.AsType[*UnavailableError](err); ok && u.After > after {
 		after = u.After
 	}
-	message := "Bursar could not check this call against its budgets in time. Retry the request."
+	message := "Bursar could not check this call against its budgets in time" + whyUndecided(err) + ". Retry the request."
 	if errors.Is(err, errInterrupted) {
 		message = interruptedMessage
 	}

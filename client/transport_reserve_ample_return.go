@@ -106,7 +106,7 @@ func (all *aheadStreams) returnAll(ctx context.Context, account string) bool {
 func (s *aheadStream) returnUnlessAmple(r *Reservation) {
 	ctx, cancel := context.WithTimeout(context.Background(), aheadReturnWait)
 	defer cancel()
-	if ample, err := r.stillAmple(ctx, aiHoldTTL); err == nil && !ample {
+	if ample, err := r.stillAmple(ctx); err == nil && !ample {
 		s.returnExcess(ctx)
 	}
 	all := &s.g.t.ahead

@@ -58,8 +58,11 @@ func (g *Governed) replaceReservation(id string) {
 		}
 	}
 	if g.latest().ID() == id {
-		renew := func() error { return g.latest().Extend(context.Background(), aiHoldTTL) }
-		if g.retrySpare(g.spareCheck(held), renew, ErrUnavailable) == nil { // otherwise the next renewal or growth tries again
+		until := time.Now().Add(leastGrowthWait)
+		renew := func() error {
+			return g.t.Client.extend(context.Background(), until, id, ExtendRequest{TTLMS: aiHoldTTL.Milliseconds()}, new(ExtendResponse))
+		}
+		if g.retrySpare(g.spareCheck(held), until, renew, ErrUnavailable) == nil { // otherwise the next renewal or growth tries again
 			g.missedRenewals.Store(0)
 		}
 	}

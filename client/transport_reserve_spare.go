@@ -19,8 +19,20 @@ import (
 // A spare counts for the budgets and periods of its own time, so it is the last resort: a call that only lacks a leader
 // first waits for the election. One whose budget is in doubt gets none, which could only fit by leaving that budget.
 
-// spareWait is how long a stream waits for a leader or another node, in all.
-const spareWait = 2 * time.Second
+// The provider generates on while a stream waits for its growth, and that passes the limit if the growth is then refused.
+// So a stream waits for a leader or another node only briefly, unless its budgets would last much longer.
+const (
+	leastGrowthWait = 2 * time.Second
+	hungNodeAfter   = leastGrowthWait / 4 // beyond the wait
+)
+
+// growthWait returns how long a growth may take. The caller has the turn.
+func (g *Governed) growthWait() time.Duration {
+	if g.decision.Ample && g.Age() < ampleFor {
+		return maxNodeWait
+	}
+	return min(max(g.meter.SafeWait(), leastGrowthWait), maxNodeWait)
+}
 
 // grower returns what adds amounts to the call's reservation, and gives it new parts unless those are nil. The caller has
 // the turn; the result needs none. It returns what the budgets have left, if the node says so.
@@ -32,16 +44,18 @@ func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
 	for name, amount := range add {
 		whole.Usage[name] += amount
 	}
-	account := g.tenant()
+	account, wait := g.tenant(), g.growthWait()
 	return func() (remaining Usage, err error) {
+		until := time.Now().Add(wait)
 		extend := func() (err error) {
-			remaining, err = g.latest().growWithRemaining(context.Background(), ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts})
+			req := ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts}
+			remaining, err = g.latest().growWithRemaining(context.Background(), until, req)
 			if parts != nil && errors.Is(err, ErrInvalidRequest) { // not every node is upgraded
 				return ErrUnavailable
 			}
 			return err
 		}
-		err = g.retrySpare(whole, extend, g.t.afterGathered(context.Background(), account, extend))
+		err = g.retrySpare(whole, until, extend, g.t.afterGathered(context.Background(), account, extend))
 		return remaining, err
 	}
 }
@@ -60,17 +74,15 @@ func outOfReach(err error) bool {
 
 // retrySpare asks for a spare reservation if err says that the call's own is out of reach, until a node decides.
 // While the cluster elects a leader or is busy, it asks the call's own again, with extend.
-func (g *Governed) retrySpare(c CheckRequest, extend func() error, err error) error {
-	until := time.Now().Add(spareWait)
-	for try := 0; outOfReach(err) && time.Now().Before(until); try++ {
+func (g *Governed) retrySpare(c CheckRequest, until time.Time, extend func() error, err error) error {
+	for try := 0; outOfReach(err) && (try == 0 || time.Now().Before(until)); try++ {
 		if try > 0 {
-			time.Sleep(backoff(holdPoll, spareWait/4, try-1))
+			time.Sleep(backoff(holdPoll, leastGrowthWait/4, try-1))
 		}
-		for (lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err)) && time.Now().Before(until) {
-			time.Sleep(spread(2 * holdPoll))
+		if isPassing(err) && time.Now().Before(until) {
 			err = extend()
 		}
-		if !outOfReach(err) || lacksLease(err) || time.Since(until) > spareWait/4 { // the last: a node has hung
+		if !outOfReach(err) || lacksLease(err) || time.Since(until) > hungNodeAfter {
 			break
 		}
 		if g.hasEnded() { // its settlement has overtaken a growth. A spare would keep the amount from other calls
@@ -83,7 +95,7 @@ func (g *Governed) retrySpare(c CheckRequest, extend func() error, err error) er
 
 func (g *Governed) reserveSpare(c CheckRequest) error {
 	g.orphaned.Store(true)
-	r, err := g.t.Client.Reserve(context.Background(), c, aiHoldTTL)
+	r, err := g.t.Client.reserveUntil(context.Background(), time.Time{}, c, aiHoldTTL) // retrySpare repeats it
 	if denied, ok := errors.AsType[*DeniedError](err); ok && (denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision)) {
 		return ErrUnavailable // the call's own first reservation may be what is in the way
 	}

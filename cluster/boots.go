@@ -22,6 +22,7 @@ type boots struct {
 
 type boot struct {
 	heard   time.Time // when the latest reconcile arrived; zero: never in this term
+	joined  time.Time // zero: before this term
 	applied uint64    // as the node said last
 	run     string    // the node's process; empty: unknown
 }
@@ -52,6 +53,13 @@ func (s *boots) touch(num fsm.NodeNum, from peer.Caller, applied uint64, now tim
 	return true
 }
 
+// expect notes that a new node is about to get a number. Its silence counts from now.
+func (s *boots) expect(num fsm.NodeNum, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.get(num).joined = now
+}
+
 // begin makes run the process of a node.
 func (s *boots) begin(num fsm.NodeNum, run string) {
 	s.mu.Lock()
@@ -65,8 +73,12 @@ func (s *boots) begin(num fsm.NodeNum, run string) {
 func (s *boots) silence(num fsm.NodeNum, now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if x := s.m[num]; x != nil && x.heard.After(s.since) {
+	x := s.m[num]
+	switch {
+	case x != nil && x.heard.After(s.since):
 		return now.Sub(x.heard)
+	case x != nil && !x.joined.IsZero():
+		return now.Sub(x.joined)
 	}
 	return now.Sub(s.since)
 }

@@ -45,6 +45,7 @@ type reading struct {
 	at    time.Time     // halfway between question and answer
 	error time.Duration // half of the round trip
 	wrong bool          // it takes its own clock for wrong
+	write time.Duration // of its disk; see disk_speed.go
 
 	trips [4]time.Duration // the latest round trips, the newest first
 }
@@ -78,7 +79,7 @@ func (c *clocks) of(name string) (reading, bool) {
 // heard takes in the answer to a question that was sent at sent.
 func (c *clocks) heard(i *introduction, sent time.Time) {
 	trip := time.Since(sent)
-	r := reading{wall: i.Wall, at: sent.Add(trip / 2), error: trip / 2, wrong: i.WrongClock, trips: [...]time.Duration{trip, trip, trip, trip}}
+	r := reading{wall: i.Wall, at: sent.Add(trip / 2), error: trip / 2, wrong: i.WrongClock, write: i.Write, trips: [...]time.Duration{trip, trip, trip, trip}}
 	if before, ok := c.of(i.Name); ok {
 		copy(r.trips[1:], before.trips[:])
 	}
@@ -189,6 +190,7 @@ func (n *Node) RoundTrip() time.Duration { return time.Duration(n.farthest.Load(
 func (n *Node) watchClocks() {
 	for {
 		n.readClocks(n.ctx)
+		n.estimateCommitTime()
 		every := clockEvery
 		if errors.Is(n.CheckClock(time.Now()), ErrClockUnknown) {
 			every = clockSoon

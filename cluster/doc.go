@@ -8,7 +8,7 @@
 // # Map
 //
 //	node.go       a node's life: Open, Failed, Close     config.go     Config, and its defaults
-//	identity.go   whose a data directory is              nodes.go      the nodes, from the replica
+//	identity.go   whose a data directory is              status.go     what the API and metrics show
 //
 //	methods.go    the requests between nodes             lane.go       which of them wait for each other
 //	directory.go  names to addresses                     version.go    the cluster version, and who may join
@@ -24,6 +24,7 @@
 //	raft_log.go   warnings of raft that are normal       committer.go  the state's store, committed now and then
 //	log_size.go   a bound on the size of the log         snapshot_seam.go  requests that a snapshot covers
 //	parking.go    no empty requests while idle           heartbeat_pace.go  heartbeats on a shared tick
+//	log_repeats.go  one line for a trouble that lasts
 //	snapshot_tail.go  old entries below a received snapshot
 //	log_hold.go   entries kept for a follower that gets a snapshot
 //	scrub.go      deleted data off this node's disk       bolt_rewrite.go  raft's file without its free pages
@@ -42,18 +43,22 @@
 //	holdings.go   the copies that this node has verified  survey.go    the copies of all nodes, and the status
 //	repair.go     each node's files, checked and fetched  cache.go     eviction of archived files
 //	cache_state.go  what the cache holds, in the order of eviction
-//	history_guard.go  votes and removals that wait for copies
 //	purge.go      deleted accounts out of the state and the archive, by the leader
 //	archive_owner.go  which cluster an archive belongs to
 //	archive_roll_call.go  whether that cluster still runs
 //	archive_check.go  the archive compared with the list, and reread
 //
-//	discover.go   finding other nodes                    gossip.go     memberlist
-//	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go
+//	membership_nodes.go       the nodes, from the replica
+//	membership_discover.go    finding other nodes             gossip.go    memberlist
+//	membership_bootstrap.go   forming a cluster, once         transfer.go  handing leadership over
+//	membership_join.go, membership_promote.go, membership_remove.go
+//	membership_replace.go     a new node in a dead one's place; freeing that one's leases
+//	membership_reused_name.go    a new node with the name of a removed one
+//	membership_history_guard.go  votes and removals that wait for copies
+//
 //	restore_archive.go    the archive of a restored cluster
 //	restore.go    a cluster from a backup                salvage.go    a backup from the disks that are left
-//	reused_name.go  a new node with the name of a removed one
-//	checksum.go   replicas compared                      status.go
+//	checksum.go   replicas compared                      disk_speed.go  disks compared; a slow leader hands over
 //	clock.go      clocks compared; who may stamp an entry
 //	late.go       parts that depend on each other in a circle
 package cluster

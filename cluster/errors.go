@@ -6,4 +6,5 @@ import "github.com/bursar-dev/bursar/cluster/peer"
 var (
 	ErrNotLeader = peer.ErrNotLeader
 	ErrStopped   = peer.ErrStopped
+	ErrRemoved   = peer.ErrRemoved
 )

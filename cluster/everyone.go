@@ -123,7 +123,7 @@ func (n *Node) awaitIndex(ctx context.Context, index uint64) (*indexAnswer, erro
 	}
 	t := readNodes(n.machine)
 	if n.removedIn(t) {
-		n.fail(peer.ErrRemoved)
+		n.fail(removedError(false))
 		return nil, peer.ErrRemoved
 	}
 	if !t.equal(n.nodes.Load()) { // refreshNodes has not recorded them yet, and knownToVoters counts on it

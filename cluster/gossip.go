@@ -121,10 +121,13 @@ func decodeMeta(b []byte) (m gossipMeta, err error) {
 // rejoinLoop keeps contact until ctx ends.
 func (g *gossip) rejoinLoop(ctx context.Context) {
 	var lastJoin time.Time
+	var silent []string // a node that has lost its disk knows no address, and must be called before it founds a cluster
 	for {
 		if time.Since(lastJoin) >= rejoinEvery || g.list.NumMembers() < 2 {
 			lastJoin = time.Now()
-			g.rejoin()
+			silent = g.rejoin()
+		} else {
+			silent = g.contact(silent)
 		}
 		g.updateMeta()
 		select {
@@ -135,21 +138,28 @@ func (g *gossip) rejoinLoop(ctx context.Context) {
 	}
 }
 
-// rejoin contacts the configured addresses and those of every known node.
-func (g *gossip) rejoin() {
-	addrs := append([]string(nil), g.join...)
+// rejoin contacts the addresses of every known node, and the configured ones. It returns those of them that are silent.
+func (g *gossip) rejoin() (silent []string) {
+	var known []string
 	self := g.list.LocalNode()
 	for _, m := range g.list.Members() {
-		if m.Name != self.Name {
-			addrs = append(addrs, m.Address())
+		if m.Name != self.Name && !slices.Contains(g.join, m.Address()) {
+			known = append(known, m.Address())
 		}
 	}
-	if len(addrs) == 0 {
-		return
+	g.contact(known)
+	return g.contact(g.join)
+}
+
+// contact exchanges what is known with the nodes at some addresses, and returns the addresses that are silent.
+func (g *gossip) contact(addrs []string) (silent []string) {
+	for _, addr := range addrs {
+		if reached, err := g.list.Join([]string{addr}); reached == 0 {
+			g.log.Debug("gossip did not reach a node", "addr", addr, "error", err)
+			silent = append(silent, addr)
+		}
 	}
-	if reached, err := g.list.Join(addrs); reached == 0 && err != nil {
-		g.log.Debug("gossip reached no other node", "error", err)
-	}
+	return silent
 }
 
 func (g *gossip) updateMeta() {

@@ -35,7 +35,7 @@ type identityFields struct {
 	// so that two clusters cannot both count on it.
 	Promised string `json:"promised,omitempty"`
 
-	// The rest tells nodes with one name apart; see reused_name.go.
+	// The rest tells nodes with one name apart; see membership_reused_name.go.
 	Number fsm.NodeNum            `json:"number,omitempty"`
 	Joined logPosition            `json:"joined,omitzero"`  // if a removed node had this one's name
 	Reused map[string]fsm.NodeNum `json:"reused,omitempty"` // the latest number of each reused name; replaced, never changed

@@ -91,6 +91,14 @@ func (p *LatePeers) HeardLeader() time.Time {
 	return time.Time{}
 }
 
+// CommitTime implements enforcer.Peers.
+func (p *LatePeers) CommitTime() time.Duration {
+	if n := p.node.Load(); n != nil {
+		return n.CommitTime()
+	}
+	return 0
+}
+
 // RoundTrip implements enforcer.Peers.
 func (p *LatePeers) RoundTrip() time.Duration {
 	if n := p.node.Load(); n != nil {

@@ -30,6 +30,7 @@ type leadership struct {
 	sealing   atomic.Pointer[sealingFailures] // nil before the first round
 	voteWaits repeated                        // that a node waits for its vote; see knownToVoters
 	history   historyWait                     // see hasHistory
+	replacing replacing
 }
 
 const (
@@ -115,6 +116,7 @@ func (l *leadership) run() {
 	close(l.ready)
 	l.n.wg.Go(l.watchBoots)
 	l.n.wg.Go(l.watchMembership)
+	l.n.wg.Go(l.watchOwnDisk)
 	l.n.wg.Go(l.watchDoubt)
 	l.n.wg.Go(l.watchChecksums)
 	l.n.wg.Go(l.watchVersion)

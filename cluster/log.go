@@ -18,12 +18,12 @@ type hclogger struct {
 	log     *slog.Logger
 	name    string
 	implied []any
-	inOrder func(msg string, args []any) bool // reports whether a warning is no cause for concern
+	levelOf func(given slog.Level, msg string, args []any) slog.Level // of a warning or an error
 }
 
-// raftLogger returns a logger for raft. Warnings that inOrder recognizes are logged at Info.
-func raftLogger(l *slog.Logger, inOrder func(msg string, args []any) bool) hclog.Logger {
-	return &hclogger{log: l.With("component", "raft"), name: "raft", inOrder: inOrder}
+// raftLogger returns a logger for raft. levelOf may lower the level of a warning or an error.
+func raftLogger(l *slog.Logger, levelOf func(given slog.Level, msg string, args []any) slog.Level) hclog.Logger {
+	return &hclogger{log: l.With("component", "raft"), name: "raft", levelOf: levelOf}
 }
 
 func (h *hclogger) level(l hclog.Level) slog.Level {
@@ -45,8 +45,8 @@ func (h *hclogger) Log(l hclog.Level, msg string, args ...any) {
 		return
 	}
 	level := h.level(l)
-	if level > slog.LevelInfo && h.inOrder(msg, args) {
-		level = slog.LevelInfo
+	if level > slog.LevelInfo {
+		level = h.levelOf(level, msg, args)
 	}
 	if !h.log.Enabled(context.Background(), level) {
 		return
@@ -85,7 +85,7 @@ func (h *hclogger) Name() string       { return h.name }
 
 // With implements hclog.Logger.
 func (h *hclogger) With(args ...any) hclog.Logger {
-	return &hclogger{log: h.log.With(args...), name: h.name, inOrder: h.inOrder, implied: append(h.implied[:len(h.implied):len(h.implied)], args...)}
+	return &hclogger{log: h.log.With(args...), name: h.name, levelOf: h.levelOf, implied: append(h.implied[:len(h.implied):len(h.implied)], args...)}
 }
 
 // Named implements hclog.Logger.
@@ -93,7 +93,7 @@ func (h *hclogger) Named(name string) hclog.Logger { return h.ResetNamed(h.name 
 
 // ResetNamed implements hclog.Logger.
 func (h *hclogger) ResetNamed(name string) hclog.Logger {
-	return &hclogger{log: h.log, name: name, inOrder: h.inOrder, implied: h.implied}
+	return &hclogger{log: h.log, name: name, levelOf: h.levelOf, implied: h.implied}
 }
 
 // SetLevel implements hclog.Logger. slog's handler decides the level.
@@ -114,12 +114,13 @@ func (h *hclogger) StandardWriter(*hclog.StandardLoggerOptions) io.Writer {
 // While the node leaves, its warnings are logged at Info, because probes under way find the socket
 // closed.
 func memberlistLogger(l *slog.Logger, leaving *atomic.Bool) *log.Logger {
-	return log.New(levelWriter{l.With("component", "memberlist"), leaving}, "", 0)
+	return log.New(levelWriter{l.With("component", "memberlist"), leaving, new(repeats)}, "", 0)
 }
 
 type levelWriter struct {
 	log     *slog.Logger
 	leaving *atomic.Bool
+	repeats *repeats
 }
 
 // Write implements io.Writer for one line.
@@ -137,6 +138,9 @@ func (w levelWriter) Write(line []byte) (int, error) {
 	text = bytes.TrimPrefix(bytes.TrimSpace(text), []byte("memberlist: "))
 	if w.leaving.Load() {
 		level = min(level, slog.LevelInfo)
+	}
+	if level > slog.LevelInfo && w.repeats.isRepeat(string(text)) {
+		level = slog.LevelDebug
 	}
 	w.log.Log(context.Background(), level, string(text))
 	return len(line), nil

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"errors"
+	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,8 +20,32 @@ import (
 // founded a cluster.
 const startingFor = 10 * time.Second
 
+// levelOf returns the level of a warning or an error of raft. It writes some at each retry, for as long as a node is away.
+func (n *Node) levelOf(given slog.Level, msg string, args []any) slog.Level {
+	level := given
+	if n.inOrder(msg, args) {
+		level = slog.LevelInfo
+	}
+	isRetry := slices.Contains(unreachable, msg) || msg == electionRepeats
+	if isRetry && n.repeats.isRepeat(level.String()+msg+n.peerIn(args)) {
+		return slog.LevelDebug
+	}
+	return level
+}
+
+// unreachable is what raft says of a node that does not answer.
+var unreachable = []string{
+	"failed to appendEntries to", "failed to heartbeat to", "failed to contact", "failed to make requestVote RPC",
+	"failed to pipeline appendEntries", "failed to start pipeline replication to",
+}
+
+const electionRepeats = "Election timeout reached, restarting election"
+
 // inOrder reports whether a warning of raft belongs to a normal start, run or stop.
 func (n *Node) inOrder(msg string, args []any) bool {
+	if slices.Contains(unreachable, msg) {
+		return n.leaving("") || n.leaving(n.peerIn(args)) || n.starting() // the other node may come a moment later
+	}
 	switch msg {
 	case "no known peers, aborting election", "not part of stable configuration, aborting election", // this node is not in the cluster yet, or no longer
 		"heartbeat timeout reached, not part of a stable configuration or a non-voter, not triggering a leader election",
@@ -27,12 +53,9 @@ func (n *Node) inOrder(msg string, args []any) bool {
 		"skipping application of old log",           // it was told twice of a commit beyond the entries that it has
 		"peer has newer term, stopping replication": // leadership was handed over
 		return true
-	case "heartbeat timeout reached, starting election", "Election timeout reached, restarting election",
+	case "heartbeat timeout reached, starting election", electionRepeats,
 		"failed to contact quorum of nodes, stepping down", "new leader elected, stepping down":
 		return n.leaving("") || n.forming()
-	case "failed to appendEntries to", "failed to heartbeat to", "failed to contact", "failed to make requestVote RPC",
-		"failed to pipeline appendEntries", "failed to start pipeline replication to":
-		return n.leaving("") || n.leaving(n.peerIn(args)) || n.starting() // the other node may come a moment later
 	case "previous log term mis-match", "clearing log suffix":
 		// Several candidates while a cluster forms, or log entries that were never committed when
 		// this node ended.

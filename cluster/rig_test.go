@@ -39,6 +39,7 @@ type machine struct {
 	config Config // as given to Open; changed by tests between starts
 
 	installs atomic.Int32 // snapshots installed by its machine
+	drainFor atomic.Int64 // how long its calls take to end when it is removed
 
 	node    *Node
 	machine *fsm.Machine
@@ -170,7 +171,8 @@ func (p *machine) beat(ctx context.Context, n *Node) {
 	}
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	for {
+	var drained <-chan time.Time
+	for asked := n.RemovalAsked(); ; {
 		once, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 		_, err := n.Reconcile(once, &fsm.Part{Node: num, Boot: boot})
 		if err == nil && n.nodes.Load().node(num).Dead {
@@ -179,6 +181,11 @@ func (p *machine) beat(ctx context.Context, n *Node) {
 		cancel()
 		select {
 		case <-tick.C:
+		case <-asked:
+			asked, drained = nil, time.After(time.Duration(p.drainFor.Load()))
+		case <-drained:
+			n.ProposeQuick(ctx, n.actor(), fsm.DrainNode{Node: num, Boot: boot})
+			return
 		case <-ctx.Done():
 			return
 		}

@@ -23,6 +23,7 @@ type Status struct {
 	Nodes     []NodeStatus
 	Segments  SegmentStatus
 
+	Write        time.Duration // see NodeStatus
 	ScrubPending time.Duration // age of the oldest request for a scrub that this node has not answered; 0: none
 }
 
@@ -35,6 +36,7 @@ type NodeStatus struct {
 	Leader    bool
 	Dead      bool
 	Drained   bool
+	Removing  bool // it is stopping, and is removed then
 	Boot      uint64
 	Applied   uint64      // as last heard; exact for this node
 	LastHeard time.Time   // zero: never
@@ -46,6 +48,8 @@ type NodeStatus struct {
 	ClockAhead *time.Duration
 	// RoundTrip is how far it is from this node; 0: unknown, or it is this node.
 	RoundTrip time.Duration
+	// Write is how long its durable writes take; 0: unknown.
+	Write time.Duration
 }
 
 // silentAfter is how long a node must not have answered to count as dead while there is no leader. It is
@@ -59,7 +63,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		ClusterID: t.settings.ClusterID, Name: n.cfg.Name, Num: t.num(n.cfg.Name), Leader: n.leader(),
 		State: strings.ToLower(n.raft.State().String()), Term: n.raft.CurrentTerm(), Commit: n.raft.CommitIndex(),
-		Version: t.settings.ClusterVersion(), Segments: n.segmentStatus(), ScrubPending: n.scrubPending(),
+		Version: t.settings.ClusterVersion(), Segments: n.segmentStatus(), ScrubPending: n.scrubPending(), Write: n.writes.typical(),
 	}
 	s.Applied, _ = n.machine.Applied()
 	voters := make(map[string]bool)
@@ -75,6 +79,7 @@ func (n *Node) Status() Status {
 		x := NodeStatus{
 			Name: m.Name, Num: m.Num, Addr: m.Addr, Voter: voters[m.Name], Leader: m.Name == s.Leader,
 			Dead: m.Dead, Drained: m.Drained, Boot: m.Boot, Version: n.versionOf(m.Name),
+			Removing: m.Removing, Write: n.writeTimeOf(m.Name),
 		}
 		if h, ok := heard[m.Num]; ok {
 			x.Applied = h.Applied

@@ -51,6 +51,9 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 		if s.Suffrage != raft.Voter || name == l.n.cfg.Name || to != "" && name != to {
 			continue
 		}
+		if to == "" && l.n.isStopping(name) {
+			continue
+		}
 		if l.n.clockIsWrong(name) {
 			if to != "" {
 				return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf("the clock of %q disagrees with the other nodes, so it cannot lead: synchronize it with NTP", to)}
@@ -83,6 +86,21 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 	}
 	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(
 		"leadership was not handed over: no node that could take it is there and has caught up (voters asked: %d)", asked)}
+}
+
+// GiveUpLeadership hands leadership over if this node leads and another can. A node that is about to stop calls it.
+func (n *Node) GiveUpLeadership(ctx context.Context) error {
+	l := n.lead.Load()
+	if l == nil || len(n.voters()) < 2 {
+		return nil
+	}
+	return l.handOver(ctx, "")
+}
+
+// isStopping reports whether a node has given its leases back, or is to be removed.
+func (n *Node) isStopping(name string) bool {
+	m := n.nodes.Load().named(name)
+	return m != nil && (m.Leaving || m.Drained || m.Removing)
 }
 
 func noVoter(name string) error {

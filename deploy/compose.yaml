@@ -27,6 +27,7 @@ x-node: &node
     BURSAR_ARCHIVE: file:///archive
     BURSAR_JOIN: node1:7091,node2:7091,node3:7091
     BURSAR_BOOTSTRAP_EXPECT: "3"
+    BURSAR_REPLACE_AFTER: 1m
     BURSAR_TLS_CA: /certs/ca.pem
     BURSAR_ROOT_TOKEN: ${BURSAR_ROOT_TOKEN:?choose one, for example bt_ and 48 hex digits}
   stop_grace_period: 11m

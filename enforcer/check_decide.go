@@ -12,7 +12,7 @@ import (
 
 // maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine
 // a node waits that long, and journal.MarkAhead more. Longer reservations are rows.
-const maxLocalTTL = 60_000
+const maxLocalTTL = int64(fsm.MaxLocalTTL / time.Millisecond)
 
 // decide grants a call, refuses it with a proof, or gives up in time.
 //
@@ -34,6 +34,9 @@ func (e *Enforcer) needsRow(c *Call, targets []target, now int64) bool {
 		return false
 	}
 	if c.growth != nil && c.growth.sent || c.ReserveTTL > maxLocalTTL && e.roster.Load().Rows {
+		return true
+	}
+	if e.leaving.Load() {
 		return true
 	}
 	expires := now + c.ReserveTTL

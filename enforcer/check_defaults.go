@@ -73,7 +73,11 @@ func (e *Enforcer) awaitDefaults(ctx context.Context, c *Call, sc *scratch, ap *
 	until := at.Add(e.wait(c))
 	c.needs(neededAnswer)
 	// Asked first: a caller that cannot wait finds its budgets when it tries again.
-	for _, b := range e.applyDefaults(ap.id, sc.behind) {
+	batches := e.applyDefaults(ap.id, sc.behind)
+	if err := e.awaitLeader(ctx, until); err != nil {
+		return err
+	}
+	for _, b := range batches {
 		if err := e.waitFor(ctx, b.done, until); err != nil {
 			return err
 		}
@@ -226,7 +230,7 @@ func (e *Enforcer) sendSpenders(account string, q *spenderQueue) {
 		q.queued = dropFront(q.queued, 1)
 		qs.mu.Unlock()
 		if err := e.Propose(context.Background(), fsm.ApplyDefaults{Account: account, Spenders: b.spenders, Called: true}); err != nil {
-			b.err = fmt.Errorf("%w: the caller's default budgets could not be set up: %v", ErrUnavailable, err)
+			b.err = fmt.Errorf("%w: %v", errNoDefaults, err)
 		}
 		qs.mu.Lock()
 		for _, sp := range b.spenders {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // A check that this node cannot decide alone waits: for its row, for a grant, for what others give back.
@@ -13,9 +15,8 @@ import (
 // on a busy one.
 // The AI call behind the check takes seconds, so the check waits as long as its caller says (wait_ms).
 //
-// It gives up sooner where waiting is pointless. A node that is cut off, or has no
-// leader, answers ErrUnavailable at once: another node may know, and the caller can
-// ask it while there is still time.
+// That includes an election, and a leader with a slow disk. Only a node that is stale or stopping ends the wait sooner:
+// it may not decide any more.
 
 const (
 	// DefaultWait is how long a check waits if it does not say. Two entries of the log fit in, even
@@ -28,10 +29,11 @@ const (
 	// leastTrip is how long even such a call waits for the leader. A small budget could never admit it otherwise.
 	leastTrip = 50 * time.Millisecond
 
-	// leaderSilence is how long checks still wait for a leader that does not answer this node. The
-	// node asks on each tick, so five answers are missing by then. Followers wait as long before
-	// they elect another leader; a shorter silence is a busy cluster.
+	// leaderSilence is after how long a leader that does not answer this node counts as absent. The node asks
+	// on each tick, so five answers are missing by then. Followers wait as long before they elect another.
 	leaderSilence = 5 * tick
+	// leaderPoll is how soon a check notices that there is a leader again.
+	leaderPoll = 20 * time.Millisecond
 )
 
 // NoLeader is in the error of a check whose node's leader is silent.
@@ -39,11 +41,13 @@ const NoLeader = "this node has had no leader"
 
 // Reasons why a check was not decided. Their words must stay: gateways of 0.4.0 know only those.
 var (
-	errUndecided  = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
-	errLeaderless = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)
-	errCrowded    = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
-	errInDoubt    = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
-	errUpgrading  = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)
+	errUndecided   = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
+	errLeaderless  = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)
+	errRateUnknown = fmt.Errorf("%w: the leader did not say in time whether the rate limit allows the call", ErrUnavailable)
+	errNoDefaults  = fmt.Errorf("%w: the caller's default budgets could not be set up", ErrUnavailable)
+	errCrowded     = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
+	errInDoubt     = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
+	errUpgrading   = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)
 )
 
 // UnavailableReason returns the code of why a call was not decided, or nothing if callers need not tell it from others.
@@ -53,10 +57,12 @@ func UnavailableReason(err error) string {
 	switch {
 	case is(errLeaderless):
 		return "no_leader"
-	case is(errUndecided):
+	case is(errUndecided), is(errRateUnknown), is(errNoDefaults), is(errNotEnded):
 		return "timeout"
 	case is(errInDoubt):
 		return "lease_unreachable"
+	case is(errStale):
+		return "stale"
 	}
 	return ""
 }
@@ -98,15 +104,39 @@ func (e *Enforcer) WaitAtMost(c *Call, d time.Duration) {
 
 // giveUp returns why a check that may wait until a time should stop waiting, or nil.
 func (e *Enforcer) giveUp(until time.Time) error {
+	now := time.Now()
+	stale := e.stale(now)
 	switch {
 	case e.draining.Load():
 		return errDraining
+	case now.Before(until) && !stale:
+		return nil
 	case !e.heardLately():
 		return errLeaderless
-	case !time.Now().Before(until):
-		return errUndecided
+	case stale:
+		return errStale
 	}
-	return nil
+	return errUndecided
+}
+
+// isTimeout reports whether giveUp may have returned err only because the time was up.
+func isTimeout(err error) bool { return err == errUndecided || err == errLeaderless }
+
+// awaitLeader waits through an election. Errors: those of giveUp, errCrowded, and the context's.
+func (e *Enforcer) awaitLeader(ctx context.Context, until time.Time) error {
+	if err := e.giveUp(until); err != nil || e.heardLately() {
+		return err
+	}
+	defer e.waiting.Add(-1)
+	if e.waiting.Add(1) > maxWaiters {
+		return errCrowded
+	}
+	for pause.For(ctx, min(leaderPoll, time.Until(until))) {
+		if err := e.giveUp(until); err != nil || e.heardLately() {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // waitFor waits until woken receives something, or until there is a reason to give up.
@@ -115,15 +145,11 @@ func (e *Enforcer) waitFor(ctx context.Context, woken <-chan struct{}, until tim
 		if err := e.giveUp(until); err != nil {
 			return err
 		}
-		next := until
-		if silent := e.peers.HeardLeader().Add(afar(e.peers, leaderSilence) + time.Millisecond); silent.Before(next) {
-			next = silent
-		}
-		timer := time.NewTimer(time.Until(next))
+		timer := time.NewTimer(min(time.Until(until), leaderSilence)) // the node may become stale meanwhile
 		select {
 		case <-woken:
 			timer.Stop()
-			return nil
+			return e.unlessStale()
 		case <-timer.C:
 		case <-e.stopping:
 			timer.Stop()
@@ -132,6 +158,14 @@ func (e *Enforcer) waitFor(ctx context.Context, woken <-chan struct{}, until tim
 			return ctx.Err()
 		}
 	}
+}
+
+// unlessStale returns errStale if the node may not use its leases any more (rule N17).
+func (e *Enforcer) unlessStale() error {
+	if e.stale(time.Now()) {
+		return errStale
+	}
+	return nil
 }
 
 // errOutdated says that a call waited while what it is decided by was changed.

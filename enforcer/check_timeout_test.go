@@ -13,7 +13,7 @@ import (
 )
 
 // A caller with three nodes asks another one while there is time: the first says soon that it cannot know, and then at once.
-func TestANodeWithoutALeaderSaysSoonThatItCannotKnow(t *testing.T) {
+func TestANodeWithoutALeaderSaysSoWhenItsCallersWaitIsOver(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 51)
 		defer s.close()
@@ -21,11 +21,11 @@ func TestANodeWithoutALeaderSaysSoonThatItCannotKnow(t *testing.T) {
 		nd := s.node(2)
 		nd.mustReserve(1)
 		nd.set(&nd.cut, true)
-		for i, most := range []time.Duration{leaderSilence + 10*time.Millisecond, 0} {
+		for i := range 2 {
 			began := time.Now()
 			_, err := nd.check(500, 60_000)
-			if took := time.Since(began); !errors.Is(err, errLeaderless) || took > most {
-				t.Errorf("call %d: %v after %v, want %v within %v", i, err, took, errLeaderless, most)
+			if took := time.Since(began); !errors.Is(err, errLeaderless) || took != DefaultWait {
+				t.Errorf("call %d: %v after %v, want %v after %v", i, err, took, errLeaderless, DefaultWait)
 			}
 		}
 		if d, err := nd.check(1, 60_000); err != nil || !d.Allowed {
@@ -121,14 +121,14 @@ func TestANodeThatStopsKeepsNobodyWaiting(t *testing.T) {
 
 func TestAGrowthThatOnlyLacksALeaderSaysSoInTheWordsThatGatewaysKnow(t *testing.T) {
 	onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
-		own, foreign := s.node(2).abandonedFor("a", 1, time.Hour), s.node(1).abandonedFor("b", 1, time.Hour)
+		own, foreign := s.node(2).abandonedFor("a", 1, 2*time.Minute), s.node(1).abandonedFor("b", 1, 2*time.Minute)
 		s.settle()
 		s.node(1).kill()
 		s.elect(0)
 		time.Sleep(time.Second)
 		for _, id := range []hold.ID{own, foreign} {
 			for _, nd := range s.nodes[1:] {
-				_, err := nd.e.Extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 60_000})
+				_, err := nd.e.Extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 600_000})
 				if err == nil || !strings.Contains(err.Error(), "this node has had no leader") {
 					t.Errorf("%s: %v", id, err)
 				}

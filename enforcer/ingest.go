@@ -345,7 +345,9 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 // claims only after the ledger has it, so a copy is always found in one of the two.
 func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recording, err error) {
 	for _, it := range items {
-		it.Event.Node = e.c.Node
+		if !it.handedOver {
+			it.Event.Node = e.c.Node
+		}
 		mine, other := e.ship.claim(it.Event, batch)
 		if other != nil {
 			recs = append(recs, recording{it: it, sh: other, conflict: !fsm.SameBody(other.ev.Hash, it.Event.Hash), repeated: other.batch == batch})
@@ -378,9 +380,12 @@ func (e *Enforcer) storeClaimed(recs []recording, unwritten bool) error {
 		if !r.mine || r.sh.done {
 			continue
 		}
-		switch r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev); {
+		if !r.it.handedOver {
+			r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev)
+		}
+		switch {
 		case !e.begun.Load() && e.ship.postpone(r.sh):
-		case r.sh.undrawn:
+		case r.sh.undrawn, r.it.handedOver:
 			r.sh.pending = e.pend(r.sh.ev, false)
 		default:
 			r.sh.pending = e.accept(r.sh.ev)

@@ -46,7 +46,8 @@ func (e *Enforcer) accept(ev *fsm.Event) (pending []pendingCharge) {
 			continue // the assignment is gone, so the state machine skips the charge
 		}
 		p := pendingCharge{s: s}
-		if mayGive && (l.Drawn == 0 || l.On == e.c.Node) { // a charge draws on one thing only
+		hasLease := mayGive && !e.leaving.Load()            // read under the slot's lock, so either this event or Leave sees the other
+		if hasLease && (l.Drawn == 0 || l.On == e.c.Node) { // a charge draws on one thing only
 			p.Pending = s.Draw(l.Amount - l.Drawn)
 		} else {
 			p.Pending = s.Pend(0, l.Amount-l.Drawn)

@@ -51,8 +51,9 @@ type IngestItem struct {
 	Digest [32]byte // of the key's secret
 	Timed  bool     // the sender gave a time
 
-	early bool // the replica that resolved it may lack some of its budgets; see ingest_early.go
-	busy  bool // see EventResult.Busy
+	early      bool // the replica that resolved it may lack some of its budgets; see ingest_early.go
+	handedOver bool // a removed node has resolved and drawn it; see outbox_handover.go
+	busy       bool // see EventResult.Busy
 }
 
 // Reject says why the event is not recorded. The first reason stands.

@@ -61,13 +61,18 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 
 // retire has the outbox drop an event that is done, unless it may have to correct an event on expiry. s.mu is held.
 func (s *shipper) retire(sh *shipment) {
-	sh.late = sh.outcome == fsm.IDConflict && (sh.acknowledged || sh.restored) && sh.ev.Reservation != "" && sh.ev.Basis != fsm.Held
+	sh.late = (sh.acknowledged || sh.restored) && mayReplaceLapse(sh.ev, sh.outcome)
 	if sh.late {
 		s.late = append(s.late, sh)
 		kickOn(s.wakeLate)
 	} else {
 		s.garbage = append(s.garbage, sh.outboxEntry)
 	}
+}
+
+// mayReplaceLapse reports whether an event on expiry may be what has taken the id of a refused event.
+func mayReplaceLapse(ev *fsm.Event, outcome fsm.EventOutcome) bool {
+	return outcome == fsm.IDConflict && ev.Reservation != "" && ev.Basis != fsm.Held
 }
 
 // correctLapses works off the events that retire has kept, until ctx ends.

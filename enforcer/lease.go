@@ -216,7 +216,9 @@ func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
 		}
 		_, end := a.Cadence.Period(key.Start)
 		fresh := newSlot(key, end, a.Account)
-		fresh.Open(e.c.Node, v.Budget(a, key.Start), v.Index(), &e.roster.Load().Roster)
+		budget := v.Budget(a, key.Start)
+		fresh.slice = v.SliceCap(&budget, end)
+		fresh.Open(e.c.Node, budget, v.Index(), &e.roster.Load().Roster)
 		fresh.watch()
 		// Inserted under the view, so every later change finds it.
 		sh := e.book.shard(key)
@@ -283,6 +285,7 @@ type slot struct {
 	barren     uint64    // log index of the latest ask that was granted nothing
 	reported   uint32    // the budget's Round for which this node has reported its holds
 	moving     bool      // its reservations have been told to move since it became tight
+	slice      int64     // what the node keeps of the budget without demand; 0: any amount
 	rate       int64     // admitted per second, smoothed
 	lastTaken  int64     // the demand at the last tick
 	lastMoved  int64     // last tick at which anything moved, Unix milliseconds

@@ -107,6 +107,7 @@ func (a *agent) activate(s *slot) {
 func (a *agent) run(ctx context.Context) {
 	var sends sync.WaitGroup
 	defer sends.Wait()
+	sends.Go(func() { a.keepHeard(ctx) })
 	for next := pause.Tick(tick); ; {
 		select {
 		case <-ctx.Done():
@@ -116,6 +117,18 @@ func (a *agent) run(ctx context.Context) {
 			a.step(ctx, &sends, true)
 		case <-a.wake:
 			a.step(ctx, &sends, false)
+		}
+	}
+}
+
+// keepHeard sends a heartbeat of its own whenever the ticks' parts go unanswered. A part with content is answered only
+// after its commit, so a slow leader would look absent otherwise.
+func (a *agent) keepHeard(ctx context.Context) {
+	for pause.ForTick(ctx, tick) {
+		if time.Since(a.e.peers.HeardLeader()) > afar(a.e.peers, 2*tick) {
+			beat, cancel := context.WithTimeout(ctx, afar(a.e.peers, reconcileWait))
+			a.send(beat, a.e.part(), nil)
+			cancel()
 		}
 	}
 }
@@ -283,7 +296,11 @@ func (s *slot) numbers(r *roster, now time.Time, wall int64, urgent bool) number
 		waiting: s.queue.len(), needed: s.needed, urgent: urgent, ended: wall >= s.end, open: b.Open,
 		inFlight: s.Credits() >= maxCredits || (s.asking && now.Before(s.askOverdue)),
 		barren:   s.barren >= s.Index(),
+		leaving:  r.self.Leaving,
 		unmet:    s.unmet && s.askedBy == s.Index(),
+	}
+	if now.Sub(s.askOverdue) > settleAfter {
+		n.slice = s.slice
 	}
 	if n.waiting > 0 {
 		n.waitMin, n.waitSum = s.queue.least(), s.queue.sum
@@ -313,12 +330,12 @@ func (a *agent) look(s *slot, part *fsm.Part, now time.Time, urgent bool) {
 	a.mu.Lock()
 	stopped, full := a.stopped, len(a.flight) >= maxReturning
 	a.mu.Unlock()
-	if stopped {
+	if stopped || a.e.givingBack() {
 		return
 	}
 	if needMin, needSum, want, ok := n.ask(); ok && len(part.Asks) < maxPartAsks {
 		part.Asks = append(part.Asks, fsm.Ask{Budget: s.key, NeedMin: needMin, NeedSum: needSum, Want: want})
-		s.asking, s.askOverdue, s.askedBy, s.unmet = true, now.Add(afar(a.e.peers, askAgain)), s.Index(), false
+		s.asking, s.askOverdue, s.askedBy, s.unmet = true, now.Add(forEntry(a.e.peers, askAgain)), s.Index(), false
 		a.e.counters.Asks.Add(1)
 	}
 	s.low.Store(n.target() / 2)
@@ -359,7 +376,7 @@ func (a *agent) resend(part *fsm.Part, now time.Time, onTick bool) {
 		if len(part.Releases) >= maxPartAsks {
 			return
 		}
-		if now.Sub(r.sentAt) >= afar(a.e.peers, releaseWait) {
+		if now.Sub(r.sentAt) >= forEntry(a.e.peers, releaseWait) {
 			r.sentAt = now
 			part.Releases = append(part.Releases, r.release)
 		}
@@ -389,9 +406,9 @@ func (a *agent) send(ctx context.Context, part *fsm.Part, holds []holdCopy) {
 			kickOn(h.tried)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(ctx, afar(a.e.peers, reconcileWait))
+	ctx, cancel := context.WithTimeout(ctx, forEntry(a.e.peers, reconcileWait))
 	defer cancel()
-	again := time.AfterFunc(afar(a.e.peers, askAgain), func() { a.attendAsked(part) }) // does nothing for a part without asks
+	again := time.AfterFunc(forEntry(a.e.peers, askAgain), func() { a.attendAsked(part) }) // does nothing for a part without asks
 	sent := time.Now()
 	reply, err := a.e.peers.Reconcile(ctx, part)
 	if err != nil {
@@ -484,4 +501,16 @@ func (a *agent) inFlight() (releases, parts int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.flight) + len(a.ends) + len(a.expired), len(a.sends)
+}
+
+// releasesAmounts reports whether a release of more than nothing is on its way.
+func (a *agent) releasesAmounts() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range a.flight {
+		if r.release.Amount > 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -297,7 +297,7 @@ func (b *batch) follow(w fsm.Witness) {
 		s.change = 0
 		s.mu.Lock()
 		if !s.gone {
-			s.Follow(w, &b.changes[i].Change, &r.Roster, r.self.Drained)
+			s.Follow(w, &b.changes[i].Change, &r.Roster, r.self.Drained || r.self.Leaving)
 			e.changedAt(s, now)
 		}
 		s.mu.Unlock()
@@ -340,6 +340,9 @@ func (e *Enforcer) changedAt(s *slot, at time.Time) {
 		// a cut, that may be less than what calls of a period that is over still hold.
 		s.Excuse()
 	}
+	if e.roster.Load().self.Dead { // an event that was dated ahead may have drawn on a birth slice that it has lost
+		s.Excuse()
+	}
 	if !s.Sound() {
 		e.alarm(s)
 	}
@@ -368,7 +371,7 @@ func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 			} else { // deleted: like a budget that has become soft it has no leases, so the slot goes idle
 				b.Leased, b.Leases = false, nil
 			}
-			s.Follow(c.Witness, &room.Change{Budget: &b}, &r.Roster, r.self.Drained)
+			s.Follow(c.Witness, &room.Change{Budget: &b}, &r.Roster, r.self.Drained || r.self.Leaving)
 			if c.Full {
 				// A snapshot does not tell which charges and releases it has swallowed. They still
 				// count here until they are sent again.

@@ -14,6 +14,7 @@ const (
 	tick        = 100 * time.Millisecond // between looks at the slots in use
 	horizon     = 4                      // seconds of demand that a node wants to have in hand
 	askAgain    = 250 * time.Millisecond // until an unanswered ask is repeated; on a slow disk it is one more entry to wait for
+	settleAfter = 2 * time.Minute        // without an ask, until what a burst has brought goes back; less than keepIdle
 	releaseWait = 300 * time.Millisecond // until a release that was not seen applied is repeated
 )
 
@@ -27,6 +28,7 @@ type numbers struct {
 	avail  int64
 	excess int64 // how much the budget is overcommitted; this node holds that much back
 	rate   int64 // admitted per second
+	slice  int64 // what is enough without demand; 0 while the latest ask is recent
 
 	tight bool // the lease has to go back
 	eases bool // an ask would end that
@@ -40,6 +42,7 @@ type numbers struct {
 	barren   bool  // the latest ask was granted nothing, and the budget has not changed since
 	unmet    bool  // the latest ask for a waiting check was granted nothing, and the replica does not show why
 	ended    bool  // the period is over
+	leaving  bool  // the node has given its leases back, and takes no more
 	open     bool  // what is carried into the period is still to be decided, by the entry that an ask makes
 }
 
@@ -64,12 +67,14 @@ func (n *numbers) oneCall() int64 { return min(saturate.Mul(2, n.avg), n.left/(n
 // would be the same: a small pool is not shared out before the first charge has set avg.
 //
 //	avail 3, waiting needs 5 and 8:  needMin 2, needSum 10
-//	avail 80, target 200, tick:      want 120
+//	avail 80, target 200, tick:      want 120, or left/16S if that is more
 func (n *numbers) ask() (needMin, needSum, want int64, ok bool) {
-	if n.inFlight || n.tight && !n.open && (!n.eases || n.waiting > 0) {
+	if n.inFlight || n.leaving || n.tight && !n.open && (!n.eases || n.waiting > 0) {
 		return 0, 0, 0, false
 	}
-	want = max(0, n.target()-n.avail)
+	if want = max(0, n.target()-n.avail); want > 0 { // of a large budget a whole target, so that the next ask is seconds away
+		want = max(want, min(n.target(), n.left/(16*n.shares)))
+	}
 	if n.waiting > 0 && n.waitMin > n.avail {
 		needMin = n.waitMin - n.avail
 		if n.open && n.barren && n.urgent {
@@ -94,7 +99,7 @@ func (n *numbers) ask() (needMin, needSum, want int64, ok bool) {
 //
 // Of a tight budget that is everything that is not held. Room held back as excess is given back, too: every
 // node holds back the whole excess, so it ends only where leases flow back. Otherwise a node gives back what
-// exceeds two even half-shares.
+// exceeds two even half-shares, and after settleAfter what exceeds two slices: a lost machine leaves its lease in doubt.
 //
 //	tight, avail −1, excess 4:              3
 //	S = 5, left 1,000, avg 1, avail 300:    300 > 208, so 200; with 90 of it needed: 210 > 208, so 110
@@ -106,6 +111,9 @@ func (n *numbers) release() int64 {
 		return 0
 	}
 	half, spare := max(0, n.left)/(2*n.shares), saturate.Sub(n.avail, n.needed)
+	if n.slice > 0 {
+		half = min(half, max(n.slice, n.target()))
+	}
 	if spare <= saturate.Add(2*half, saturate.Mul(8, n.avg)) {
 		return 0
 	}

@@ -13,14 +13,16 @@ func TestAsksAreForWhatWaitsAndForWhatIsLow(t *testing.T) {
 		ok                     bool
 	}{
 		{"nothing is wanted without demand", func(n *numbers) { n.avail = 0 }, 0, 0, 0, false},
-		{"target is four seconds of demand", func(n *numbers) { n.rate, n.avail = 50, 80 }, 0, 0, 120, true},
+		{"target is four seconds of demand", func(n *numbers) { n.rate, n.avail = 50, 70 }, 0, 0, 130, true},
+		{"a large budget is asked for a whole target", func(n *numbers) { n.rate, n.avail, n.left = 50, 170, 100_000 }, 0, 0, 200, true},
+		{"a node that leaves asks for nothing", func(n *numbers) { n.rate, n.leaving = 50, true }, 0, 0, 0, false},
 		{"target is at most half an even share", func(n *numbers) { n.rate, n.avail = 10_000, 0 }, 0, 0, 1_000, true},
 		{"or one large call, where that is more", func(n *numbers) { n.rate, n.avg = 10_000, 800 }, 0, 0, 1_600, true},
 		{"as far as every node can have one", func(n *numbers) { n.rate, n.avg = 10_000, 2_000 }, 0, 0, 2_000, true},
 		{"and only where calls arrive", func(n *numbers) { n.avg = 800 }, 0, 0, 0, false},
 		{"nine tenths of the target is enough on a tick", func(n *numbers) { n.rate, n.avail = 50, 180 }, 0, 0, 0, false},
 		{"half of the target is enough in between", func(n *numbers) { n.rate, n.avail, n.urgent = 50, 100, true }, 0, 0, 0, false},
-		{"under half is not", func(n *numbers) { n.rate, n.avail, n.urgent = 50, 99, true }, 0, 0, 101, true},
+		{"under half is not", func(n *numbers) { n.rate, n.avail, n.urgent = 50, 99, true }, 0, 0, 125, true},
 		{"who waits is asked for less what is there", func(n *numbers) {
 			n.avail, n.waiting, n.waitMin, n.waitSum = 3, 2, 5, 13
 		}, 2, 10, 0, true},
@@ -77,6 +79,9 @@ func TestReleasesGiveBackWhatIsNotNeededHere(t *testing.T) {
 		{"all of a tight budget goes back", numbers{avail: 7, tight: true, waiting: 1}, 7},
 		{"but for what is held", numbers{tight: true}, 0},
 		{"excess goes back though it cannot be spent", numbers{avail: -1, excess: 4, tight: true}, 3},
+		{"long after an ask, two slices and some lines are kept", numbers{avail: 48, slice: 20}, 0},
+		{"more is trimmed to one slice", numbers{avail: 49, slice: 20}, 29},
+		{"or to the demand", numbers{avail: 200, slice: 20, rate: 10}, 160},
 		{"a period that is over is left alone", numbers{avail: 900, ended: true}, 0},
 	} {
 		c.n.shares, c.n.left, c.n.free, c.n.avg = 5, 1_000, 100, 1

@@ -44,7 +44,10 @@ func TestRoomGatheredInVainGoesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.count(e.book.find(key), 1_900)
-		s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: e.boot.Load(), Asks: []fsm.Ask{{Budget: key, NeedMin: 1_301, NeedSum: 1_301}}}}})
+		asked := e.lockSlot(key)
+		asked.askOverdue = time.Now() // the next entry stands for its ask
+		asked.mu.Unlock()
+		s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: e.boot.Load(), Asks: []fsm.Ask{{Budget: key, NeedMin: 1_801, NeedSum: 1_801}}}}})
 		time.Sleep(time.Second)
 		if b := s.budget(num); b.LeaseOf(2) != 1_901 {
 			t.Errorf("%d on the lease of a node that needs 1,900 and holds 1\n%s", b.LeaseOf(2), s.state(num))
@@ -53,6 +56,10 @@ func TestRoomGatheredInVainGoesBack(t *testing.T) {
 		time.Sleep(time.Second)
 		if b := s.budget(num); b.LeaseOf(2) != 601 {
 			t.Errorf("%d on the lease of a node that needs nothing and holds 1, want half a share more\n%s", b.LeaseOf(2), s.state(num))
+		}
+		time.Sleep(settleAfter + 2*sweepEvery)
+		if b := s.budget(num); b.LeaseOf(2) != 100 {
+			t.Errorf("%d on the lease of a node that has been idle for minutes, want one slice\n%s", b.LeaseOf(2), s.state(num))
 		}
 	})
 }

@@ -96,7 +96,7 @@ func (e *Enforcer) handleHolds(ctx context.Context, req *HoldsRequest) (*HoldsRe
 // anybody. A node that is not ready grants nothing. It changes nothing and makes no slot, so a
 // simulation can ask after every step.
 func (e *Enforcer) Grantable(key fsm.BudgetKey) (avail int64) {
-	if e.Ready() != nil {
+	if e.Ready() != nil || e.leaving.Load() {
 		return 0
 	}
 	if s := e.book.find(key); s != nil {

@@ -315,7 +315,7 @@ func TestTheLastUnitIsReachedFromOneNode(t *testing.T) {
 
 // The log grants nothing, as it does of a pool that is too small to share.
 func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
-	onSim(t, 10_000, func(t *testing.T, s *sim, _ uint64) {
+	onSim(t, 1_000, func(t *testing.T, s *sim, _ uint64) {
 		nd := s.node(2)
 		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
 			reply, err := nd.deliver(ctx, &fsm.Part{})
@@ -324,7 +324,7 @@ func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
 			}
 			return reply, err
 		})
-		nd.mustReserve(900)
+		nd.mustReserve(90)
 		time.Sleep(10 * tick)
 		if asks := nd.e.counters.Asks.Load(); asks != 1 {
 			t.Errorf("%d asks in ten ticks, and nothing has changed; want 1", asks)

@@ -172,10 +172,14 @@ func (e *Enforcer) keepHouse(ctx context.Context) {
 	}
 }
 
-// sweep drops idle slots.
+// sweep drops idle slots, and has those looked at that hold more than is needed without demand.
 func (e *Enforcer) sweep(now time.Time) {
 	at := e.c.Wall(now)
 	e.book.sweep(func(s *slot) bool {
+		if s.slice > 0 && s.Avail()/2 > s.slice && e.agent.hasWork(s, now) {
+			e.agent.attend(s)
+			return false
+		}
 		ended := s.end < at-keepEnded.Milliseconds()
 		return !s.active.Load() && (ended || s.lastMoved < now.UnixMilli()-keepIdle.Milliseconds())
 	})

@@ -9,6 +9,38 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
+// Leave gives the leases back while calls are still running, so that little is in doubt if the machine goes before they have
+// ended (rule N18). From then on every reservation is a row. Without a leader, or before Version8, it leaves all to Drain.
+//
+// The invariant: from keep until the entry is applied, nothing takes from a lease and nothing is released of one. Otherwise
+// the entry would give back what is in use.
+func (e *Enforcer) Leave(ctx context.Context) error {
+	isAlone := e.roster.Load().members == 1 // no other node could use them
+	if isAlone || e.Ready() != nil || !e.heardLately() || e.m.Version() < fsm.Version8 {
+		return nil
+	}
+	e.leaving.Store(true)
+	e.handOver(ctx)
+	for e.agent.releasesAmounts() {
+		if !pause.For(ctx, drainPoll) {
+			return fmt.Errorf("wait for releases: %w", ctx.Err())
+		}
+	}
+	command := fsm.DrainNode{Node: e.c.Node, Boot: e.boot.Load(), Keep: e.keep(), Early: true}
+	for {
+		err := e.Propose(ctx, command)
+		if err == nil {
+			return nil
+		}
+		if !pause.For(ctx, proposeAgain) {
+			return fmt.Errorf("give the leases back: %w", err)
+		}
+	}
+}
+
+// givingBack reports whether Leave is under way.
+func (e *Enforcer) givingBack() bool { return e.leaving.Load() && !e.roster.Load().self.Leaving }
+
 // Drain stops admitting, ships the outbox and gives the leases back, within ctx. Run must still be
 // running. Live reservations become rows; what the rest holds is kept. A node that may have forgotten some keeps everything.
 //
@@ -51,6 +83,7 @@ func (e *Enforcer) Drain(ctx context.Context) error {
 		e.log.Warn("this node keeps its leases until it is back: since its machine crashed, it does not know what callers hold of them")
 		return nil
 	}
+	e.sealed.Store(true)
 	err := (*propose)(ctx, fsm.DrainNode{Node: e.c.Node, Boot: e.boot.Load(), Keep: e.keep()})
 	if err != nil {
 		return fmt.Errorf("drain: give the leases back: %w", err)
@@ -79,7 +112,6 @@ func (e *Enforcer) handOver(ctx context.Context) {
 
 // keep closes every slot's room and returns what is still set aside.
 func (e *Enforcer) keep() []fsm.Keep {
-	e.sealed.Store(true)
 	var keep []fsm.Keep
 	e.book.each(func(s *slot) {
 		s.mu.Lock()

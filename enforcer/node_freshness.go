@@ -89,7 +89,7 @@ func (e *Enforcer) awaitLog(ctx context.Context, moment, until time.Time) error 
 	wait, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	for ctx.Err() == nil {
-		if err := e.giveUp(until); err != nil {
+		if err := e.awaitLeader(ctx, until); err != nil {
 			return err
 		}
 		if e.catchUpTo(wait, moment) {

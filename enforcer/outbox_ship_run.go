@@ -69,7 +69,7 @@ func (s *shipper) send(ctx context.Context, parts *sync.WaitGroup) bool {
 	parts.Go(func() {
 		defer s.kick()
 		defer func() { <-s.slots }()
-		ctx, cancel := context.WithTimeout(ctx, partTimeout)
+		ctx, cancel := context.WithTimeout(ctx, forEntry(s.peers, partTimeout))
 		defer cancel()
 		reply, err := s.peers.Reconcile(ctx, part)
 		switch {
@@ -145,7 +145,7 @@ func (s *shipper) requeue(now time.Time, index uint64) {
 	n := 0
 	for _, f := range s.flight {
 		if !f.stale() {
-			if now.Sub(f.at) < afar(s.peers, resendAfter) {
+			if now.Sub(f.at) < forEntry(s.peers, resendAfter) {
 				break
 			}
 			if f.sh.committed > index {

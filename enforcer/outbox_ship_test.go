@@ -520,3 +520,5 @@ func (s *shipper) each(f func(*shipment)) {
 		}
 	}
 }
+
+func (*shipTest) CommitTime() time.Duration { return 0 }

@@ -39,6 +39,9 @@ type Peers interface {
 
 	// RoundTrip returns the measured round trip to the farthest node, or 0 if none is known.
 	RoundTrip() time.Duration
+
+	// CommitTime returns how long the leader takes to commit an entry, if that is unusually long, and otherwise 0.
+	CommitTime() time.Duration
 }
 
 // MaxRoundTrip is the greatest distance between two nodes that is supported. Beyond it, the entries that the
@@ -52,6 +55,15 @@ const exchangeTrips = 4
 // afar returns the time to allow for an exchange that is allowed d among nodes that are next to each other.
 // No distance may make an exchange time out that would have succeeded.
 func afar(p Peers, d time.Duration) time.Duration { return d + exchangeTrips*p.RoundTrip() }
+
+// exchangeCommits is how many commits an entry may take: its own, and those that are under way before it.
+const exchangeCommits = 3
+
+// forEntry is afar for an exchange that makes an entry. Repeating it before a slow disk can have answered would only
+// give that disk more to do.
+func forEntry(p Peers, d time.Duration) time.Duration {
+	return afar(p, d) + exchangeCommits*p.CommitTime()
+}
 
 // Errors of Peers.
 var (
@@ -87,6 +99,7 @@ const (
 	MethodProviders Method = 16 // ProvidersRequest → ProvidersReply, to anyone
 
 	MethodReleaseCheck Method = 20 // ReleaseCheckRequest → ReleaseCheckReply, to anyone
+	MethodOutbox       Method = 21 // OutboxRequest → Empty, to anyone, by a node that was removed
 )
 
 // Empty is a reply without content.
@@ -108,6 +121,7 @@ type ExtendRequest struct {
 	Parts       []CallPart     `msgpack:"m,omitempty"` // that replace the call's; from Version5 on
 	Remove      []fsm.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink; from Version7 on
 	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer; none does before Version7
+	Wait        int64          `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.
@@ -192,6 +206,8 @@ func (e *Enforcer) Handle(ctx context.Context, _ fsm.NodeNum, method Method, bod
 		})
 	case MethodIngest:
 		return answer(body, func(req *IngestRequest) (*IngestReply, error) { return e.handleIngest(ctx, req) })
+	case MethodOutbox:
+		return answer(body, func(req *OutboxRequest) (*Empty, error) { return &Empty{}, e.takeOverOutbox(ctx, req) })
 	case MethodHolds:
 		return answer(body, func(req *HoldsRequest) (*HoldsReply, error) { return e.handleHolds(ctx, req) })
 	case MethodRejected:

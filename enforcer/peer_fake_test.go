@@ -357,3 +357,5 @@ func (n *soloNode) tokens() (key fsm.BudgetKey) {
 }
 
 func (*soloPeers) RoundTrip() time.Duration { return 0 }
+
+func (*soloPeers) CommitTime() time.Duration { return 0 }

@@ -2,7 +2,6 @@ package enforcer
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -135,7 +134,7 @@ func (r *rates) take(ctx context.Context, call *Call, claims []rate.Claim, came,
 		select {
 		case <-over:
 		case <-timer.C:
-			err = fmt.Errorf("%w: the leader did not say in time whether the rate limit allows the call", ErrUnavailable)
+			err = errRateUnknown
 		case <-ctx.Done():
 			err = ctx.Err()
 		}

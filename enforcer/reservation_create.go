@@ -27,6 +27,9 @@ func (e *Enforcer) reserve(c *Call, d *Decision, sc *scratch, ap *accountPlans, 
 	if e.sealed.Load() { // read after the taking, so either this call or Drain sees the other
 		return errDraining
 	}
+	if e.leaving.Load() { // likewise for Leave
+		return errOutdated
+	}
 	if c.growth != nil {
 		return e.growOnLease(c.growth, sc.targets)
 	}

@@ -23,11 +23,13 @@ import (
 type growth struct {
 	was       journal.Reservation // as the reservation is
 	rec       journal.Reservation // as it is to be
+	wait      int64               // as in Call
 	change    uint64              // of the row that was is from
 	at        int64               // of the periods in which it holds
 	remaining []Remaining         // of the budgets, once it is granted
 	foreign   bool                // another node made the reservation, so the table lacks it
 	sent      bool                // it has to change through the log
+	logged    bool                // it is known to be a row
 	outgrown  bool                // see reservation
 	needs     map[uint64]int64    // of a change that shrinks: what the smaller call needs, by assignment
 }
@@ -94,7 +96,7 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 	if err := e.confirmExpiry(ctx, id); err != nil {
 		return ExtendReply{}, err
 	}
-	return untilCurrent(e, func() (ExtendReply, error) {
+	return untilCurrent(e, req, func() (ExtendReply, error) {
 		g, code, err := e.beginChange(ctx, id, req.Account)
 		if code != "" || err != nil {
 			return ExtendReply{Code: code}, err
@@ -108,9 +110,14 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 	})
 }
 
+// extendWait returns how long a change may wait for the log.
+func (e *Enforcer) extendWait(req *ExtendRequest) time.Duration {
+	return max(e.c.CheckWait, time.Duration(req.Wait)*time.Millisecond)
+}
+
 // untilCurrent repeats a change for as long as another change of the same row comes first.
-func untilCurrent(e *Enforcer, change func() (ExtendReply, error)) (ExtendReply, error) {
-	for until := time.Now().Add(e.c.CheckWait); ; {
+func untilCurrent(e *Enforcer, req *ExtendRequest, change func() (ExtendReply, error)) (ExtendReply, error) {
+	for until := time.Now().Add(e.extendWait(req)); ; {
 		reply, err := change()
 		if !errors.Is(err, errStaleRow) {
 			return reply, err
@@ -128,7 +135,7 @@ func (e *Enforcer) extend(ctx context.Context, g *growth, req *ExtendRequest) (r
 		longest = fsm.MaxLeasedTTL
 	}
 	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), longest.Milliseconds())
-	g.rec = g.was
+	g.rec, g.wait = g.was, req.Wait
 	g.rec.Expires = max(g.rec.Expires, e.now()+ttl)
 	g.sent = g.sent || e.outlivesCarry(g.rec.Holds, g.rec.Expires)
 	if len(req.Remove) > 0 && req.Step > g.was.Step {
@@ -171,8 +178,14 @@ func (e *Enforcer) journalChange(g *growth) error {
 
 // lengthen moves a reservation's end and nothing else.
 func (e *Enforcer) lengthen(ctx context.Context, g *growth, ttl int64) (err error) {
-	c := &Call{ReserveTTL: ttl, growth: g}
+	if g.logged && g.rec.Expires == g.was.Expires { // a stream only asks whether its budgets are still ample
+		return nil
+	}
+	c := &Call{ReserveTTL: ttl, Wait: g.wait, growth: g}
 	if !e.needsRow(c, nil, 0) {
+		if err := e.unlessStale(); err != nil {
+			return err
+		}
 		err = e.growOnLease(g, nil)
 	}
 	if e.needsRow(c, nil, 0) { // it may have been sent just now
@@ -198,7 +211,7 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 				return
 			}
 			r.changing = true
-			g = &growth{sent: r.sent || e.aged(r), outgrown: r.outgrown, change: r.change, was: journal.Reservation{
+			g = &growth{sent: r.sent || e.aged(r), logged: r.logged, outgrown: r.outgrown, change: r.change, was: journal.Reservation{
 				ID: id, Account: r.account, Expires: r.expires, Step: r.step,
 				Holds: placed(r.holds), Ties: slices.Clone(r.ties), Caller: slices.Clone(r.caller),
 			}}
@@ -212,13 +225,29 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 	}
 }
 
-// maxLeaseAge is how long a reservation may be extended on a lease. The log does not know of it there, and
-// after a day it may forget an idle value of a subject with its budgets.
-const maxLeaseAge = 12 * time.Hour
+const (
+	// maxLeaseAge is how long a reservation may be extended on a lease. The log does not know of it there, and
+	// after a day it may forget an idle value of a subject with its budgets.
+	maxLeaseAge = 12 * time.Hour
+	// longCallAge is just before a gateway's first renewal. From then on, a call with an event on expiry is worth a row,
+	// which any node charges if this one is lost (rule N16).
+	longCallAge = 19 * time.Second
+	// slowCommit is from when a call is better off on its lease, where its growth waits for no entry.
+	slowCommit = 500 * time.Millisecond
+)
 
 // aged reports whether a reservation has to become a row at its next change.
 func (e *Enforcer) aged(r *reservation) bool {
-	return len(r.caller) > 0 && e.now()-r.caller.at() > maxLeaseAge.Milliseconds() && e.roster.Load().Rows
+	if len(r.caller) == 0 {
+		return false
+	}
+	age, roster := time.Duration(e.now()-r.caller.at())*time.Millisecond, e.roster.Load()
+	if age > maxLeaseAge {
+		return roster.Rows
+	}
+	isLongCall := age > longCallAge && len(r.caller.event()) > 0
+	leaderIsSound := e.heardLately() && e.peers.CommitTime() < slowCommit
+	return isLongCall && leaderIsSound && roster.complete
 }
 
 func (e *Enforcer) endChange(g *growth) {
@@ -255,7 +284,7 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 	if len(g.rec.Caller) == 0 { // the first release did not keep whose budgets it holds
 		return &ExtendReply{Field: "add", Message: "this reservation is from before the upgrade and cannot grow; reserve the rest with a new check"}, nil
 	}
-	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, growth: g}
+	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, Wait: g.wait, growth: g}
 	d := &Decision{Code: CodeOK, Index: e.applied.Load()}
 	var bad *RequestError
 	err = cmp.Or(e.growCall(c, g, req), errOutdated)
@@ -328,7 +357,7 @@ func (e *Enforcer) growOnLease(g *growth, targets []target) error {
 // growInLog does the same with room from the free pools, and makes the reservation a row if it is none. It
 // returns the index of the entry. Errors: ErrOverloaded, and those of commitHold.
 func (e *Enforcer) growInLog(ctx context.Context, g *growth, targets []target, until time.Time) (index uint64, err error) {
-	if err := e.giveUp(until); err != nil { // without a leader it can still be extended on the lease
+	if err := e.awaitLeader(ctx, until); err != nil { // without a leader it can still be extended on the lease
 		return 0, err
 	}
 	holds := unleased(g.was.Holds)

@@ -19,11 +19,11 @@ func (e *Enforcer) extendForeign(ctx context.Context, id hold.ID, req *ExtendReq
 	if req.Reservation = id.String(); e.m.Version() < fsm.Version2 {
 		req.As = nil // the origin may not know it; the event will still be priced by its own conditions
 	}
-	silent := e.askOrigin(ctx, id, forwardWait+e.c.CheckWait, MethodExtend, req, &reply)
+	silent := e.askOrigin(ctx, id, forwardWait+e.extendWait(req), MethodExtend, req, &reply)
 	if silent == nil {
 		return reply, nil
 	}
-	return untilCurrent(e, func() (ExtendReply, error) {
+	return untilCurrent(e, req, func() (ExtendReply, error) {
 		row, code, err := e.liveRow(ctx, id, req.Account, silent)
 		switch {
 		case row == nil:
@@ -31,7 +31,7 @@ func (e *Enforcer) extendForeign(ctx context.Context, id hold.ID, req *ExtendReq
 		case row.Caller == "":
 			return ExtendReply{}, silent
 		}
-		return e.extend(ctx, &growth{was: recordOf(id, row), change: row.Change, foreign: true, sent: true}, req)
+		return e.extend(ctx, &growth{was: recordOf(id, row), change: row.Change, foreign: true, sent: true, logged: true}, req)
 	})
 }
 

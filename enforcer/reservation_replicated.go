@@ -109,11 +109,11 @@ func (e *Enforcer) commitHold(ctx context.Context, hold fsm.Hold, until time.Tim
 	h := &holding{Hold: hold, tried: make(chan struct{}, 1)}
 	defer h.over.Store(true)
 	for h.answer.Load() == nil {
-		if err := e.giveUp(until); err != nil {
+		if err := e.awaitLeader(ctx, until); err != nil {
 			return 0, err
 		}
 		e.agent.submit(h)
-		if err := e.waitFor(ctx, h.tried, earlier(until, time.Now().Add(afar(e.peers, askAgain)))); err != nil && err != errUndecided {
+		if err := e.waitFor(ctx, h.tried, earlier(until, time.Now().Add(forEntry(e.peers, askAgain)))); err != nil && !isTimeout(err) {
 			return 0, err
 		}
 		if h.answer.Load() == nil && !pause.For(ctx, min(askSoon, time.Until(until))) {
@@ -162,7 +162,7 @@ func (e *Enforcer) awaitShort(ctx context.Context, a *holdAnswer, until time.Tim
 
 // reserveInLog grants a call if the free pools have room for it. The errors are those of commitHold.
 func (e *Enforcer) reserveInLog(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, now int64, until time.Time) (err error) {
-	if err := e.giveUp(until); err != nil {
+	if err := e.awaitLeader(ctx, until); err != nil {
 		return err
 	}
 	c.needs(neededEntry)
@@ -256,7 +256,7 @@ func (a *agent) move(part *fsm.Part, now time.Time) {
 	if now.Before(a.moveAfter) {
 		return
 	}
-	wall, again := a.e.c.Wall(now), afar(a.e.peers, askAgain).Milliseconds()
+	wall, again := a.e.c.Wall(now), forEntry(a.e.peers, askAgain).Milliseconds()
 	bytes := 0
 	isTight := func(h holdOf) bool { return a.tight[h.Budget] }
 	a.e.table.each(func(_ *tableShard, r *reservation) {

@@ -59,6 +59,15 @@ func (s *state) sliceCap(r *record, b *cachedBudget) int64 {
 	return max(c.fewCalls(), b.Limit/max(1, (b.end-b.Key.Start)/sliceMS))
 }
 
+// SliceCap returns the most that a node gets of a budget without demand.
+func (v *View) SliceCap(b *Budget, end int64) int64 {
+	r := v.s.records.get(b.Key.Assignment)
+	if r == nil {
+		return MaxAmount
+	}
+	return v.s.sliceCap(r, &cachedBudget{Budget: *b, end: end})
+}
+
 // birthSlice returns what each node that is born with a period has of it, without an entry.
 func (s *state) birthSlice(r *record, b *cachedBudget) int64 {
 	slice := Birth(b.Limit, s.settings.Shares)

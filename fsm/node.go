@@ -44,7 +44,8 @@ type Node struct {
 	DeadAt   int64   `msgpack:"dead_at,omitempty"`  // when it was declared dead; 0: it is not
 	Leaving  bool    `msgpack:"leaving,omitempty"`  // it has given its leases back, and still serves its running calls
 	Removing bool    `msgpack:"removing,omitempty"` // it is to be removed once it has stopped
-	Replaces NodeNum `msgpack:"replaces,omitempty"` // the dead node whose place it has taken under another name
+	Replaces NodeNum `msgpack:"replaces,omitempty"` // the dead node whose place it has taken
+	Vacated  bool    `msgpack:"vacated,omitempty"`  // it was removed for a new node of its name
 	Freed    bool    `msgpack:"freed,omitempty"`    // FreeLeases has been applied to it
 }
 
@@ -108,7 +109,7 @@ func (t *txn) applyAdmitNode(c AdmitNode) *Error {
 	if err := t.roomForNode(); err != nil {
 		return err
 	}
-	n := &Node{Num: NodeNum(len(t.s.nodes) + 1), Name: c.Name, Addr: c.Addr, AdmittedAt: t.s.now}
+	n := &Node{Num: NodeNum(len(t.s.nodes) + 1), Name: c.Name, Addr: c.Addr, AdmittedAt: t.s.now, Replaces: t.s.vacatedFor(c.Name)}
 	t.s.nodes = append(t.s.nodes, n)
 	t.s.seen = append(t.s.seen, releases{})
 	t.putNode(n)

@@ -1,6 +1,9 @@
 package fsm
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // MaxLocalTTL is the longest life of a reservation on a lease, from Version4 on. Longer ones are rows.
 const MaxLocalTTL = time.Minute
@@ -22,6 +25,7 @@ func (t *txn) applyRemoveNode(c RemoveNode) *Error {
 		t.putNode(n)
 	} else {
 		n.RemovedAt = max(1, t.s.now) // 0 would mean that it was not removed
+		n.Vacated = c.ReplacedBy == c.Name
 		t.putNode(n)
 		t.passOn(n.Num)
 	}
@@ -36,6 +40,20 @@ func (t *txn) applyRemoveNode(c RemoveNode) *Error {
 		t.audit(actionNodeRemove, "", n.Name, from, to)
 	}
 	return nil
+}
+
+// vacatedFor returns the node that was removed for the next one of a name, or 0.
+func (s *state) vacatedFor(name string) NodeNum {
+	for _, n := range slices.Backward(s.nodes) {
+		if n.Name != name {
+			continue
+		}
+		if n.Vacated {
+			return n.Num
+		}
+		break
+	}
+	return 0
 }
 
 // FreeLeases frees a removed node's leases of the budgets that never reset, where they would stay in doubt for ever.

@@ -23,6 +23,15 @@ type FailOpen struct {
 	USD int64         // that they may cost together, in billionths of a dollar
 }
 
+// ClusterWait returns the client.Options.ClusterWait for a gateway, so that its calls outlast an election and a slow
+// leader. One that fails open waits for an election only.
+func ClusterWait(f FailOpen) time.Duration {
+	if f.For > 0 {
+		return 2 * time.Second
+	}
+	return 10 * time.Second
+}
+
 // Invariants of failing open:
 //
 //   - A call is admitted only while no node is ready, and only if the cluster has recently allowed one like it

@@ -43,7 +43,7 @@ func (c *devCmd) ensureKey(ctx context.Context, control, token string) (string, 
 
 // startGateway runs a gateway over the nodes, with a provider that answers by itself.
 func (c *devCmd) startGateway(nodes []*node.Node, token string, log *slog.Logger) (*node.GatewayServer, error) {
-	bursar, err := client.New(client.Options{Endpoints: dataPlanes(nodes), Token: token})
+	bursar, err := client.New(client.Options{Endpoints: dataPlanes(nodes), Token: token, ClusterWait: gateway.ClusterWait(gateway.FailOpen{})})
 	if err != nil {
 		return nil, err
 	}

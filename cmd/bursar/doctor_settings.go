@@ -184,6 +184,7 @@ func (s settingsCheck) agrees(c, first *serveCmd, firstPath string) {
 		{"builtin-prices", c.BuiltinPrices == first.BuiltinPrices},
 		{"prices-url", c.PricesURL == first.PricesURL},
 		{"archive", strings.TrimRight(c.Archive, "/") == strings.TrimRight(first.Archive, "/")},
+		{"replace-after", c.ReplaceAfter == first.ReplaceAfter},
 		{"seal-after", c.SealAfter == first.SealAfter},
 		{"id-window", c.IDWindow == first.IDWindow},
 	} {

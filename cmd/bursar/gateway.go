@@ -171,7 +171,9 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	if err != nil {
 		return o, ctl.UsageError{Err: err}
 	}
-	if o.Client, err = client.New(client.Options{Endpoints: ctl.WithScheme(c.Endpoint), Token: token}); err != nil {
+	o.FailOpen, _ = c.failOpen() // Validate has refused bad bounds
+	o.Client, err = client.New(client.Options{Endpoints: ctl.WithScheme(c.Endpoint), Token: token, ClusterWait: gateway.ClusterWait(o.FailOpen)})
+	if err != nil {
 		return o, ctl.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
 	}
 	if o.Dir = c.DataDir; o.Dir == "" {
@@ -187,7 +189,6 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	}
 	o.Providers, err = c.open(c.GatewayAddr, log)
 	o.Origins, o.Objects = c.GatewayOrigins, c.grants()
-	o.FailOpen, _ = c.failOpen() // Validate has refused bad bounds
 	o.Sinks, _ = o.Providers.(gateway.Sinks)
 	return o, err
 }

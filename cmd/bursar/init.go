@@ -124,6 +124,10 @@ func (c *initCmd) write() error {
 	if err := node.WritePrivate(c.path(initMasterKey), vault.NewMasterKey()); err != nil {
 		return err
 	}
+	bootstrapFile, err := c.permitFounding()
+	if err != nil {
+		return err
+	}
 	public, gossipKey := c.PublicURL, newGossipKey()
 	if public == "" && len(c.Host) == 0 {
 		public = (&devCmd{BasePort: c.BasePort}).publicURL()
@@ -135,7 +139,7 @@ func (c *initCmd) write() error {
 			"Gateway": c.addr(i, devGatewayOffset, 1), "HTTP": c.addr(i, 0, 1), "Admin": c.addr(i, devAdminOffset, 1),
 			"Peer": c.addr(i, devPeerOffset, 2), "Gossip": join[i], "PublicURL": public, "GatewayURL": c.GatewayURL,
 			"CA": certs.certPath("ca"), "Cert": certs.certPath(id), "Key": certs.keyPath(id), "Days": initCertDays,
-			"GossipKey": gossipKey, "MasterKey": c.path(initMasterKey),
+			"GossipKey": gossipKey, "MasterKey": c.path(initMasterKey), "BootstrapFile": bootstrapFile,
 		})
 		if err == nil {
 			err = node.WritePrivate(c.settingsPath(i), text.Bytes())
@@ -145,6 +149,24 @@ func (c *initCmd) write() error {
 		}
 	}
 	return nil
+}
+
+// permitFounding writes the --bootstrap-file of a single node on this machine, and returns its path. Several nodes need
+// none, because no one of them founds a cluster alone. Another machine gets no data directory from here.
+func (c *initCmd) permitFounding() (string, error) {
+	if c.count() > 1 || len(c.Host) == 1 && !isThisMachine(c.Host[0]) {
+		return "", nil
+	}
+	path := c.path(initData, devNodeName(0), node.BootstrapFile)
+	if err := os.MkdirAll(filepath.Dir(path), node.ModeDir); err != nil {
+		return "", err
+	}
+	return path, node.WritePrivate(path, []byte("While this file is here, the node may found a new cluster.\n"))
+}
+
+func isThisMachine(host string) bool {
+	port, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	return err == nil && port.Close() == nil
 }
 
 // addr returns an address of the i-th node. Nodes on one machine have their ports step apart, as in `bursar dev`.
@@ -164,9 +186,17 @@ serve:
   node-id: {{.ID}}
   data-dir: {{q .Data}}
   bootstrap-expect: {{.Nodes}}
+{{- if .BootstrapFile}}
+  bootstrap-file: {{q .BootstrapFile}}
+{{- end}}
 {{- if .Join}}
   join: {{q .Join}}
 {{- end}}
+
+  # A new node takes the place of one that has been dead this long.
+  replace-after: 1m
+  # At a stop, the time for a load balancer to notice.
+  {{if not .Join}}# {{end}}stop-delay: 3s
 
   # AI clients call the gateway, applications check and ingest at http-addr, people use admin-addr.
   gateway-addr: {{q .Gateway}}

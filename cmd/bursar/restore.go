@@ -29,7 +29,7 @@ type restoreCmd struct {
 	File    string `arg:"" help:"A backup: a file, or s3://bucket/prefix/name. A directory or s3://bucket/prefix means its newest backup. - reads standard input." placeholder:"FILE"`
 	NodeID  string `help:"Name of the new cluster's first node." placeholder:"ID"`
 	DataDir string `help:"Its data directory, which must be empty or not exist." placeholder:"DIR" type:"path"`
-	InDoubt string `help:"What to do with the old nodes' leases: wait until 61 minutes after the backup, then free them; free them at once; or charge them as used. The last two also end their reservations in the log, which otherwise end at their own time." enum:"wait,free,charge" default:"wait"`
+	InDoubt string `help:"What to do with the old nodes' leases: wait until 61 minutes after the backup, then free them; free them at once; or charge them as used, except prepaid credits. The last two also end their reservations in the log, which otherwise end at their own time." enum:"wait,free,charge" default:"wait"`
 	Check   bool   `env:"-" help:"Only verify the backup."`
 
 	BackupKeyFile string `help:"Private key of an encrypted backup, from 'bursar backups keygen'." placeholder:"FILE" type:"path"`
@@ -44,6 +44,9 @@ type restoreCmd struct {
 	SegmentsOnly bool     `env:"-" help:"Only copy segments into --archive, to finish an interrupted restore or to recover lost files. The cluster may be running."`
 	Segment      []string `env:"-" help:"With --segments-only: only the segment with this name; repeatable." placeholder:"NAME"`
 	backup.S3Options
+
+	ArchiveS3Region   string `name:"archive-s3-region" env:"-" help:"Region of --archive, if it is not that of the backup." placeholder:"REGION"`
+	ArchiveS3Endpoint string `name:"archive-s3-endpoint" env:"-" help:"Server of --archive, if it is not that of the backup." placeholder:"URL"`
 }
 
 // Help implements kong's HelpProvider.
@@ -109,7 +112,10 @@ type restoring struct {
 func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) (err error) {
 	r := &restoring{restoreCmd: c, out: k.Stdout, warnings: k.Stderr, shown: ctl.NewProgress(k.Stderr), log: node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelWarn))}
 	defer r.shown.Done()
-	if r.archive, err = (&archiveFlags{c.Archive, c.S3Options}).openArchive(); err != nil {
+	archive := archiveFlags{c.Archive, c.S3Options}
+	archive.S3Region = cmp.Or(c.ArchiveS3Region, c.S3Region)
+	archive.S3Endpoint = cmp.Or(c.ArchiveS3Endpoint, c.S3Endpoint)
+	if r.archive, err = archive.openArchive(); err != nil {
 		return ctl.UsageError{Err: err}
 	}
 	if err := r.find(ctx); err != nil {
@@ -352,7 +358,7 @@ func (c *restoreCmd) empty() error {
 	return err
 }
 
-// names lists the directory without its lock.
+// names lists the directory without its lock, and without what `bursar init` has left.
 func (c *restoreCmd) names() ([]string, error) {
 	entries, err := os.ReadDir(c.DataDir)
 	if err != nil {
@@ -362,5 +368,5 @@ func (c *restoreCmd) names() ([]string, error) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return name == node.LockFile }), nil
+	return slices.DeleteFunc(names, func(name string) bool { return name == node.LockFile || name == node.BootstrapFile }), nil
 }

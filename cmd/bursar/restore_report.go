@@ -33,7 +33,7 @@ func (r *restoring) report(made *cluster.Restored) error {
 		fmt.Fprintf(&w, "Its cluster version is %d, and the backup's was %d. To run an earlier release, restore with that release's binary.\n", fsm.LatestVersion, made.Version)
 	}
 	if !made.DoubtUntil.IsZero() {
-		fmt.Fprintf(&w, "The old nodes' leases are in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
+		fmt.Fprintf(&w, "The old nodes' leases are in doubt until %s, and are released then.\n",
 			made.DoubtUntil.UTC().Format(time.RFC3339))
 	}
 	if r.Drill {

@@ -23,6 +23,7 @@ const (
 	maxNodeID          = 63
 	maxJoin            = 32
 	maxBootstrapExpect = 7
+	minReplaceAfter    = 15 * time.Second // a node that is cut off decides for 10 s
 	maxStopTimeout     = 10 * time.Minute
 )
 
@@ -41,8 +42,10 @@ type serveCmd struct {
 
 	PeerAdvertiseAddr string `name:"peer-advertise-addr" help:"Address that other nodes dial instead of --peer-addr, such as behind NAT or a proxy." placeholder:"HOST:PORT"`
 
-	Join            []string `help:"Gossip address of a node to find the others by; repeatable. Naming all nodes, this one too, is fine." placeholder:"HOST:PORT"`
-	BootstrapExpect int      `help:"Form a new cluster once this many nodes without state have met. 0: only join one." default:"0"`
+	Join            []string      `help:"Gossip address of a node to find the others by; repeatable. Naming all nodes, this one too, is fine." placeholder:"HOST:PORT"`
+	BootstrapExpect int           `help:"Form a new cluster once this many nodes without state have met. 0: only join one." default:"0"`
+	BootstrapFile   string        `help:"Form a new cluster only while this file is in the data directory; it is deleted afterwards. So a node that has lost its disk founds no second cluster." placeholder:"FILE" type:"path"`
+	ReplaceAfter    time.Duration `help:"Let a new node take the place of one that has been dead this long, and release removed nodes' leases of credits and of budgets that never reset. The same on all nodes. 0: both need a command." default:"0s"`
 
 	TLSCA         string `name:"tls-ca" help:"Certificate authority that signs the nodes' certificates." placeholder:"FILE" type:"path"`
 	TLSCert       string `name:"tls-cert" help:"Certificate of this node, with its id as DNS name. Reloaded when it changes." placeholder:"FILE" type:"path"`
@@ -75,7 +78,7 @@ The first root token is taken from BURSAR_ROOT_TOKEN, or created by the node tha
 written to root-token in its data directory. A new cluster also gets the tokens in
 BURSAR_FIRST_SERVICE_TOKEN and BURSAR_FIRST_BACKUP_TOKEN, for gateways and backup jobs.
 
-SIGTERM stops gracefully: /readyz fails, the gateway's responses end, the outbox is shipped, leases are returned, leadership is handed over.`
+SIGTERM stops gracefully, and so does a removal: /readyz fails, leadership and unused leases are given back, the gateway's responses end, the outbox is shipped.`
 }
 
 // Validate implements kong's hook. It reports all errors at once. Each line names the flag and the
@@ -146,6 +149,9 @@ func (c *serveCmd) validateCluster() error {
 	var errs []error
 	if len(c.Join) > maxJoin {
 		errs = append(errs, fmt.Errorf("--join is given %d times; %d are enough to find a cluster", len(c.Join), maxJoin))
+	}
+	if c.ReplaceAfter != 0 && c.ReplaceAfter < minReplaceAfter {
+		errs = append(errs, fmt.Errorf("--replace-after %v: give at least %v, such as 1m, or 0 to replace no node", c.ReplaceAfter, minReplaceAfter))
 	}
 	switch {
 	case c.BootstrapExpect < 0 || c.BootstrapExpect > maxBootstrapExpect:
@@ -256,7 +262,11 @@ func (c *serveCmd) Run(ctx context.Context, root *cli) error {
 	select {
 	case <-ctx.Done():
 		return c.stop(n, log)
+	case <-n.RemovalAsked():
+		log.Info("this node is being removed from the cluster")
+		return c.stop(n, log)
 	case err := <-n.Failed():
+		n.HandOverIfRemoved()
 		n.Leave()
 		err = node.DiskAdvice(c.DataDir, err)
 		log.Error("the node is out of service", "error", err)
@@ -329,6 +339,8 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 		GossipAddr:      c.GossipAddr,
 		Join:            c.Join,
 		BootstrapExpect: c.BootstrapExpect,
+		BootstrapFile:   c.BootstrapFile,
+		ReplaceAfter:    c.ReplaceAfter,
 		GossipKey:       key,
 		RootToken:       token,
 		FirstTokens:     first,

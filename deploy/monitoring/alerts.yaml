@@ -40,6 +40,17 @@ groups:
           summary: "Nodes that are dead or stopped: {{ $value }}."
           runbook_url: docs/runbook.md#bursarnodedown
 
+      - alert: BursarLeasesInDoubt
+        # Those of a node that is down have BursarNodeDown.
+        expr: |
+          max by (namespace, job) (bursar_in_doubt{resets="false"}) > 0
+            unless max by (namespace, job) (bursar_cluster_members{status=~"dead|drained"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "A removed node holds leases of credits, or of budgets that never reset."
+          runbook_url: docs/runbook.md#bursarleasesindoubt
+
       - alert: BursarNotReady
         expr: bursar_ready == 0 or bursar_gateway_ready == 0
         for: 15m
@@ -141,6 +152,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
           runbook_url: docs/runbook.md#bursardisklow
+
+      - alert: BursarDiskSlow
+        expr: bursar_disk_write_seconds > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A durable write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}."
+          runbook_url: docs/runbook.md#bursardiskslow
 
       - alert: BursarDiskFailing
         expr: increase(bursar_journal_errors_total[10m]) > 0

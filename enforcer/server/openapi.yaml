@@ -770,6 +770,7 @@ components:
         add: {$ref: '#/components/schemas/Usage', description: 'Amounts to reserve in addition, at least one. They are decided like a check.'}
         remove: {$ref: '#/components/schemas/Usage', description: 'Amounts to give back, which the call will not use. It needs `step`, and does not go with an addition.'}
         begun: {type: boolean, default: false, description: The call of a `standing` reservation has begun. This counts as an addition of nothing.}
+        wait_ms: {type: integer, minimum: 0, maximum: 10000, default: 1000, description: How long the change may take where it needs the leader.}
         step:
           type: integer
           minimum: 1
@@ -811,7 +812,7 @@ components:
         status: {type: integer, description: The HTTP status.}
         code: {$ref: '#/components/schemas/ErrorCode'}
         detail: {type: string, description: 'What is wrong, for people.'}
-        reason: {type: string, description: 'With some `unavailable`: `no_leader` if the node hears no leader, `timeout` if the cluster did not decide within `wait_ms`, or `lease_unreachable` if the rest of a budget is with a node that is down. More may be added.'}
+        reason: {type: string, description: 'With some `unavailable`: `no_leader` if the node hears no leader, `stale` if it has heard none for 10 s, `timeout` if the cluster did not decide within `wait_ms`, or `lease_unreachable` if the rest of a budget is with a node that is down. More may be added.'}
         errors: {type: array, maxItems: ${problems}, items: {$ref: '#/components/schemas/FieldError'}, description: 'With `invalid_request`, the wrong fields.'}
 
     FieldError:

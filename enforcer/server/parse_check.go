@@ -155,11 +155,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkAlternatives:
 		c.Alternatives = p.callParts("alternatives", f, false)
 	case checkWait:
-		n, whole := f.integer(&p.number)
-		var ok bool
-		if c.Wait, ok = waitOf(n); !ok || !whole {
-			p.problem("wait_ms", "must be an integer from 0 to %d", enforcer.MaxWait.Milliseconds())
-		}
+		c.Wait = p.wait(f)
 	case checkOnExpiry:
 		c.OnExpiry = p.onExpiry(f)
 	case checkExplain:
@@ -198,6 +194,16 @@ func (p *requestParser) onExpiry(f value) (event []byte) {
 		p.problem("on_expiry.event_id", "is required")
 	}
 	return event
+}
+
+// wait reads wait_ms.
+func (p *requestParser) wait(f value) int64 {
+	n, whole := f.integer(&p.number)
+	wait, ok := waitOf(n)
+	if !ok || !whole {
+		p.problem("wait_ms", "must be an integer from 0 to %d", enforcer.MaxWait.Milliseconds())
+	}
+	return wait
 }
 
 // waitOf is Call.Wait of a call that says wait_ms.

@@ -17,6 +17,7 @@ const (
 	extendParts
 	extendRemove
 	extendBegun
+	extendWait
 )
 
 // extend reads the body of an extend.
@@ -27,7 +28,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	}
 	req := &enforcer.ExtendRequest{}
 	var seen fieldSet
-	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts, "remove": extendRemove, "begun": extendBegun}
+	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts, "remove": extendRemove, "begun": extendBegun, "wait_ms": extendWait}
 	v.fields(func(name []byte, f value) {
 		bit := fields[string(name)]
 		if bit == 0 {
@@ -56,6 +57,8 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 			req.Parts = p.callParts("parts", f, true)
 		case extendBegun:
 			req.Begun = p.flag("begun", f)
+		case extendWait:
+			req.Wait = p.wait(f)
 		case extendStep:
 			n, whole := f.integer(&p.number)
 			if !whole || n < 1 || n > maxStep {

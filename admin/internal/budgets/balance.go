@@ -158,6 +158,7 @@ func balanceOf(r *budgetRow, reserved int64, known api.Nodes) client.Balance {
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
 		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
+		Forfeited: r.budget.Forfeited,
 	}
 	if r.end != fsm.Forever {
 		t := api.Moment(r.end)

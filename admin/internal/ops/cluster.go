@@ -19,9 +19,9 @@ func (h *Handlers) clusterRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/cluster", ID: "get-cluster", Tag: "cluster",
 		Summary: "The cluster as this node sees it", Reach: api.OfAll, Local: true}, h.getCluster)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: node + "/remove", ID: "remove-node", Tag: "cluster",
-		Summary: "Remove a node; its leases stay in doubt until they are forfeited", Reach: api.OfAll}, h.removeNode)
+		Summary: "Remove a node; one that runs loses its vote, lets its calls end, and stays a member until then", Reach: api.OfAll}, h.removeNode)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: node + "/forfeit", ID: "forfeit-node", Tag: "cluster",
-		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", Reach: api.OfAll}, h.forfeitNode)
+		Summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released, but prepaid credits are always released", Reach: api.OfAll}, h.forfeitNode)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/transfer-leadership", ID: "transfer-leadership", Tag: "cluster",
 		Summary: "Transfer leadership to another node", Reach: api.OfAll}, h.transferLeadership)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
@@ -62,10 +62,25 @@ func (h *Handlers) forfeitNode(ctx context.Context, in *forfeitInput) (*api.Resp
 	if err := h.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
+	if err := h.mustSpareCredits(in); err != nil {
+		return nil, err
+	}
 	if err := h.Propose(ctx, fsm.Forfeit{Name: in.ID, Charge: in.Body.Charge}); err != nil {
 		return nil, err
 	}
 	return h.readCluster()
+}
+
+// mustSpareCredits refuses a forfeit that a cluster before Version8 would charge to prepaid credits.
+func (h *Handlers) mustSpareCredits(in *forfeitInput) error {
+	if !in.Body.Charge || h.Machine().Version() >= fsm.Version8 {
+		return nil
+	}
+	byNode, err := readDoubts(h.Machine())
+	if err == nil && byNode.of(in.ID).ofCredits {
+		return api.Conflict("before cluster version 8, this would spend customers' prepaid credits: remove the node and finish the upgrade first")
+	}
+	return err
 }
 
 type transferInput struct{ Body client.TransferLeadership }
@@ -156,6 +171,10 @@ func (h *Handlers) nodeStates() []client.ClusterNode {
 	for i := range s.Nodes {
 		m := &s.Nodes[i]
 		w := client.ClusterNode{InDoubt: map[string]int64{}, ID: m.Name, Address: m.Addr, Voter: m.Voter, Leader: m.Leader, Status: "live", Boot: m.Boot, Applied: m.Applied}
+		w.Removing = m.Removing
+		if m.Write != 0 {
+			w.DiskWriteMS = new(m.Write.Milliseconds())
+		}
 		if m.Version != 0 {
 			w.Version = new(int(m.Version))
 		}
@@ -194,65 +213,15 @@ func nodeStatus(n *fsm.Node, s *cluster.Status) string {
 	return "live"
 }
 
-// addInDoubt adds, by capability, what nodes that are not live have leased of present budgets. It
-// walks every budget, so it runs only if there is such a node.
+// addInDoubt adds what nodes that are not live have leased.
 func (h *Handlers) addInDoubt(list []client.ClusterNode) error {
-	doubtful := false
-	h.Machine().View(func(v *fsm.View) { doubtful = slices.ContainsFunc(v.Nodes(), api.InDoubt) })
-	if !doubtful {
-		return nil
-	}
-	at := api.Now()
-	for after := ""; ; {
-		accounts, next, err := h.Machine().ListAccounts(after, api.PageMax)
-		if err != nil {
-			return err
-		}
-		for i := range accounts {
-			if err := h.addInDoubtOf(list, accounts[i].ID, at); err != nil {
-				return err
-			}
-		}
-		if next == "" {
-			return nil
-		}
-		after = next
-	}
-}
-
-// addInDoubtOf does so for one account.
-func (h *Handlers) addInDoubtOf(list []client.ClusterNode, account string, at int64) error {
-	type held struct{ node, capability string }
-	var sums map[held]int64
-	var known api.Nodes
-	err := h.Machine().Rows(fsm.RowQuery{Account: account, Now: at}, func(v *fsm.View) error {
-		known, sums = api.NodesOf(v), map[held]int64{}
-		return nil
-	}, func(r fsm.TreeRow) {
-		for _, l := range r.Budget.Leases {
-			if known.InDoubt(l.Node) {
-				of := held{known.Name(l.Node), r.Assignment.Capability}
-				sums[of] = addAmount(sums[of], l.Amount)
-			}
-		}
-	})
+	byNode, err := readDoubts(h.Machine())
 	for i := range list {
-		for of, amount := range sums {
-			if of.node == list[i].ID {
-				list[i].InDoubt[of.capability] = addAmount(list[i].InDoubt[of.capability], amount)
-			}
+		if d := byNode[list[i].ID]; d != nil {
+			list[i].InDoubt, list[i].InDoubtLasting, list[i].InDoubtChargeable = d.all, d.lasting, d.chargeable
 		}
 	}
 	return err
-}
-
-// addAmount adds amounts and stops at the end of int64, because a sum over many budgets may exceed
-// it.
-func addAmount(a, b int64) int64 {
-	if sum := a + b; sum >= 0 {
-		return sum
-	}
-	return 1<<63 - 1
 }
 
 func (h *Handlers) vaultRoutes() {

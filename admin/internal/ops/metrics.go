@@ -13,7 +13,7 @@ import (
 // Metrics registers a collector for the state of raft and of the nodes. It reads them on each
 // scrape, which takes microseconds.
 func Metrics(reg prometheus.Registerer, m *fsm.Machine, c api.Cluster) {
-	reg.MustRegister(&raftCollector{machine: m, cluster: c})
+	reg.MustRegister(&raftCollector{machine: m, cluster: c}, newDoubtCollector(m))
 	BackupMetrics(reg, m)
 	segmentMetrics(reg, c)
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_scrub_pending_seconds", Help: "Age of the oldest erasure or purge whose bytes this node has not scrubbed from its disk; 0: there is none."},
@@ -26,6 +26,8 @@ type raftCollector struct {
 }
 
 var (
+	descCluster   = prometheus.NewDesc("bursar_cluster_info", "Always 1; the label has the id of this node's cluster.", []string{"cluster"}, nil)
+	descWrite     = prometheus.NewDesc("bursar_disk_write_seconds", "How long a durable write to the data directory takes: the median of the latest ones.", nil, nil)
 	descLeader    = prometheus.NewDesc("bursar_raft_leader", "1 if this node is the leader.", nil, nil)
 	descHasLeader = prometheus.NewDesc("bursar_raft_has_leader", "1 if this node knows a leader.", nil, nil)
 	descTerm      = prometheus.NewDesc("bursar_raft_term", "Raft term.", nil, nil)
@@ -40,7 +42,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (r *raftCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descLeader, descHasLeader, descTerm, descCommit, descApplied, descMembers, descLedger, descVersion, descBoot, descSession} {
+	for _, d := range []*prometheus.Desc{descCluster, descWrite, descLeader, descHasLeader, descTerm, descCommit, descApplied, descMembers, descLedger, descVersion, descBoot, descSession} {
 		ch <- d
 	}
 }
@@ -52,6 +54,8 @@ func (r *raftCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	s := r.cluster.Status()
 	applied, _ := r.machine.Applied()
+	gauge(descCluster, 1, s.ClusterID)
+	gauge(descWrite, s.Write.Seconds())
 	gauge(descLeader, flag(s.Leader != "" && s.Leader == s.Name))
 	gauge(descHasLeader, flag(s.Leader != ""))
 	gauge(descTerm, float64(s.Term))

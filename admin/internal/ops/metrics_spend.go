@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -19,10 +17,9 @@ import (
 
 // Bounds of the spend metrics.
 const (
-	maxSpendSeries = 100             // models, and accounts, with a series of their own
-	spendRest      = 20              // after a reading, the next waits this many times as long as it took
-	spendWait      = 2 * time.Second // a scrape waits for a reading; then it gets the one before
-	otherSpend     = "(other)"       // no id has parentheses
+	maxSpendSeries = 100       // models, and accounts, with a series of their own
+	spendRest      = 20        // after a reading, the next waits this many times as long as it took
+	otherSpend     = "(other)" // no id has parentheses
 )
 
 // Gauges and not counters, because voids and corrections lower them.
@@ -36,20 +33,19 @@ var (
 // retention changes its values. /metrics needs no token: accounts are named only with byAccount, and a model only
 // if the price book lists it, because a tenant can choose any other name.
 func SpendMetrics(m *fsm.Machine, byAccount bool, log *slog.Logger) prometheus.Collector {
-	return &spendCollector{machine: m, byAccount: byAccount, log: log}
+	read := func() *spend {
+		s, err := readSpend(m)
+		if err != nil {
+			log.Warn("the spend metrics cannot be read", "error", err)
+		}
+		return s
+	}
+	return &spendCollector{paced: paced[spend]{read: read, rest: spendRest}, byAccount: byAccount}
 }
 
-// spendCollector runs at most one reading at a time, however often it is scraped.
 type spendCollector struct {
-	machine   *fsm.Machine
+	paced[spend]
 	byAccount bool
-	log       *slog.Logger
-
-	mu      sync.Mutex
-	last    *spend        // nil: the last reading failed, or there was none
-	reading chan struct{} // closed when the running reading ends; nil: none runs
-	took    time.Duration // of the last reading
-	next    time.Time     // no reading begins before it
 }
 
 // spend has sums in nano-dollars. They are floats as in Prometheus, which keeps the sum of all accounts from overflowing.
@@ -83,39 +79,6 @@ func (c *spendCollector) Collect(to chan<- prometheus.Metric) {
 			gauge(descAccountSpend, nano, account)
 		}
 	}
-}
-
-func (c *spendCollector) latest() *spend {
-	c.mu.Lock()
-	if c.reading == nil && !time.Now().Before(c.next) {
-		c.reading = make(chan struct{})
-		go c.refresh()
-	}
-	reading := c.reading
-	c.mu.Unlock()
-	if reading != nil {
-		select {
-		case <-reading:
-		case <-time.After(spendWait):
-		}
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.last
-}
-
-func (c *spendCollector) refresh() {
-	began := time.Now()
-	s, err := readSpend(c.machine)
-	if err != nil {
-		c.log.Warn("the spend metrics cannot be read", "error", err)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	close(c.reading)
-	took := time.Since(began)
-	c.next = time.Now().Add(spendRest * min(took, c.took)) // one slow reading, such as the first, does not show a large ledger
-	c.last, c.reading, c.took = s, nil, took
 }
 
 func readSpend(m *fsm.Machine) (*spend, error) {

@@ -197,6 +197,7 @@ export type Balance = {
   "default"?: string;
   "enforcement": string;
   "entity": string;
+  "forfeited"?: Integer;
   "guarantee_allocations"?: boolean;
   "in_doubt": Integer;
   "leased": Record<string, Integer>;
@@ -387,10 +388,14 @@ export type ClusterNode = {
   "applied": Integer;
   "clock_offset_ms"?: Integer;
   "cluster_version": Integer | null;
+  "disk_write_ms"?: Integer;
   "id": string;
   "in_doubt": Record<string, Integer>;
+  "in_doubt_chargeable"?: Record<string, Integer>;
+  "in_doubt_lasting"?: Record<string, Integer>;
   "last_heard": string | null;
   "leader": boolean;
+  "removing"?: boolean;
   "session": Integer;
   "status": "live" | "dead" | "drained" | "removed";
   "voter": boolean;
@@ -2383,6 +2388,7 @@ export type TreeRow = {
   "depth": Integer;
   "enforcement": string;
   "entity": string;
+  "forfeited"?: Integer;
   "guarantee_allocations"?: boolean;
   "id": string;
   "in_doubt": Integer;

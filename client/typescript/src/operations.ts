@@ -325,7 +325,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/session/passkey/finish", body, once: true });
   }
 
-  /** Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released. */
+  /** Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released, but prepaid credits are always released. */
   forfeitNode(id: string, body: c.ForfeitNode): Promise<c.Cluster> {
     return this._json({ method: "POST", path: "/v1/cluster/nodes/{id}/forfeit", ids: { "id": id }, body, once: true });
   }
@@ -1470,7 +1470,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/members/{id}", ids: { "account": account, "id": id } });
   }
 
-  /** Remove a node; its leases stay in doubt until they are forfeited. */
+  /** Remove a node; one that runs loses its vote, lets its calls end, and stays a member until then. */
   removeNode(id: string, query?: { "accept_loss"?: boolean }): Promise<c.Cluster> {
     return this._json({ method: "POST", path: "/v1/cluster/nodes/{id}/remove", ids: { "id": id }, query, once: true });
   }

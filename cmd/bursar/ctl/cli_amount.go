@@ -117,6 +117,9 @@ func formatAmount(n int64, decimals int) string {
 	return sign + whole + "." + fraction[:keep]
 }
 
+// AmountArgument writes an amount for a command that is suggested to the user.
+func AmountArgument(n int64, decimals int) string { return formatAmount(n, decimals) }
+
 // formatLimit is formatAmount, but writes nil as "unlimited".
 func formatLimit(n *int64, decimals int) string {
 	if n == nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,11 +13,13 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the nodes."`
-	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. Its leases stay in doubt until they are forfeited."`
+	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. One that runs lets its calls end and gives its leases back first."`
 	Forfeit   clusterForfeitCmd   `cmd:"" help:"Forfeit a lost node's leases, once its disk is known to be gone."`
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have removed the bytes of erased and purged data from their disks."`
@@ -31,13 +34,20 @@ type nodeRow struct {
 var nodeColumns = []column[nodeRow]{
 	{title: "NODE", cell: func(m nodeRow) string { return m.ID }},
 	{title: "ADDRESS", cell: func(m nodeRow) string { return m.Address }},
-	{title: "STATUS", cell: func(m nodeRow) string { return m.Status }},
+	{title: "STATUS", cell: statusText},
 	{title: "LEADER", cell: func(m nodeRow) string { return yes(m.Leader) }},
 	{title: "VOTER", cell: func(m nodeRow) string { return yes(m.Voter) }},
 	{title: "BOOT", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Boot, 10) }},
 	{title: "APPLIED", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Applied, 10) }},
 	{title: "LAST HEARD", cell: func(m nodeRow) string { return at(m.LastHeard) }},
 	{title: "IN DOUBT", cell: func(m nodeRow) string { return m.inDoubt }},
+}
+
+func statusText(m nodeRow) string {
+	if m.Removing {
+		return m.Status + ", leaving"
+	}
+	return m.Status
 }
 
 type clusterStatusCmd struct{ AdminFlags }
@@ -150,49 +160,94 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		err := s.RemoveNode(ctx, c.Node)
-		refusal, ok := errors.AsType[*client.Problem](err)
-		if !c.AcceptLoss || !ok || refusal.Numbers["segments_short"] == 0 {
+		if err := c.remove(ctx, k, s); err != nil {
 			return err
 		}
-		finding, _, _ := strings.Cut(refusal.Detail, "; ") // the advice follows
-		fmt.Fprintf(k.Stderr, "Warning: %s.\n", visible(finding))
-		if err := confirm(k, c.Yes, "Remove it all the same?"); err != nil {
-			return err
-		}
-		return s.RemoveNodeAcceptingLoss(ctx, c.Node)
+		return c.awaitStop(ctx, k, s)
 	})
+}
+
+func (c *clusterRemoveCmd) remove(ctx context.Context, k *kong.Context, s *Conn) error {
+	err := s.RemoveNode(ctx, c.Node)
+	refusal, ok := errors.AsType[*client.Problem](err)
+	if !c.AcceptLoss || !ok || refusal.Numbers["segments_short"] == 0 {
+		return err
+	}
+	finding, _, _ := strings.Cut(refusal.Detail, "; ") // the advice follows
+	fmt.Fprintf(k.Stderr, "Warning: %s.\n", visible(finding))
+	if err := confirm(k, c.Yes, "Remove it all the same?"); err != nil {
+		return err
+	}
+	return s.RemoveNodeAcceptingLoss(ctx, c.Node)
+}
+
+// awaitStop waits while the node lets its calls end, so that its machine can go when the command has returned.
+func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Conn) error {
+	for first := true; ; first = false {
+		state, err := s.Cluster(ctx)
+		isLeaving := func(m client.ClusterNode) bool { return m.ID == c.Node && m.Removing }
+		if err != nil || !slices.ContainsFunc(state.Members, isLeaving) {
+			return ctx.Err() // the only node that was named may be the one that has stopped
+		}
+		if first {
+			fmt.Fprintf(k.Stderr, "%s has lost its vote, and stops once its calls have ended. That goes on without this command.\n", visible(c.Node))
+		}
+		pause.For(ctx, time.Second)
+	}
 }
 
 type clusterForfeitCmd struct {
 	Node   string `arg:"" help:"ID of the node."`
-	Charge bool   `xor:"what" required:"" help:"Count its leases as used: they may have been spent. This spends prepaid credits, too."`
+	Charge bool   `xor:"what" required:"" help:"Count its leases as used, because they may have been spent. Prepaid credits are released."`
 	Free   bool   `xor:"what" required:"" help:"Release its leases: they are known not to have been spent."`
 	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
-	what, warning := "free", ""
+	return c.With(k, func(s *Conn) error {
+		state, err := s.Cluster(ctx)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(state.Members, func(m client.ClusterNode) bool { return m.ID == c.Node }); i >= 0 {
+			fmt.Fprint(k.Stderr, c.amountsText(ctx, s, state.Members[i], state.Version))
+		}
+		if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit what node %s had leased?", c.Node)); err != nil {
+			return err
+		}
+		return s.ForfeitNode(ctx, c.Node, c.Charge)
+	})
+}
+
+// amountsText says what the forfeit would do.
+func (c *clusterForfeitCmd) amountsText(ctx context.Context, s *Conn, m client.ClusterNode, version int) string {
+	text := func(amounts map[string]int64) string { return cmp.Or(usageText(ctx, s, amounts), "nothing") }
+	if c.Charge && version < int(fsm.Version8) { // the node may not tell the parts
+		return fmt.Sprintf("In doubt, summed over all budgets: %s\nUp to that much is counted as used. Nodes of 0.6.0 also spend prepaid credits.\n", text(m.InDoubt))
+	}
+	charged, released := map[string]int64{}, map[string]int64{}
 	if c.Charge {
-		what, warning = "charge", " That also spends customers' prepaid credits."
+		charged = m.InDoubtChargeable
 	}
-	if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit what node %s had leased, and %s it?%s", c.Node, what, warning)); err != nil {
-		return err
+	for capability, amount := range m.InDoubt {
+		if rest := amount - charged[capability]; rest > 0 {
+			released[capability] = rest
+		}
 	}
-	return c.With(k, func(s *Conn) error { return s.ForfeitNode(ctx, c.Node, c.Charge) })
+	return fmt.Sprintf("Summed over all budgets:\n  counted as used, without a ledger line: %s\n  released: %s\n", text(charged), text(released))
 }
 
 // Help is shown below the flags' summary.
 func (*clusterForfeitCmd) Help() string {
-	return `The node's leases are in doubt: it is unknown how much of them was spent. Choose one:
+	return `A lost node's leases are in doubt: it is unknown how much of them was spent. They come back when their budgets
+reset, or by --replace-after. This command ends the doubt sooner, and first shows the amounts:
 
-  --charge  count them as used ({"charge": true} in the API), on budgets that have had calls. Usage may be overstated.
-            On a budget with credit grants, this spends credits that a customer may have paid for.
-  --free    release them ({"charge": false}). Correct only if none of it was spent.
+  --charge  count them as used ({"charge": true} in the API), on budgets that have had calls. No ledger line
+            explains that usage. Prepaid credits are released, because only ledger lines spend them.
+  --free    release them ({"charge": false}). What the node's unrecorded calls have used can be spent again.
 
 The node's reservations in the log stay: any node can settle them, and they end at their own time.
-
 The node must be dead or removed. A node that comes back settles its own leases, and needs no forfeit.
 `
 }

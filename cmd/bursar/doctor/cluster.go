@@ -36,6 +36,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 	if nodes = slices.DeleteFunc(nodes, func(n *nodeState) bool { return !n.check(r) }); len(nodes) == 0 {
 		return r
 	}
+	checkOneCluster(r.Check("cluster", ""), nodes)
 	asked := nodes[max(0, slices.IndexFunc(nodes, func(n *nodeState) bool { return n.readyz.ok() }))]
 	admin, cluster := connect(ctx, r.Check("token", ""), asked.url, o.Token)
 	if admin != nil {
@@ -45,6 +46,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 	}
 	checkVersions(r.Check("versions", ""), cluster, nodes)
 	checkClocks(r, cluster, nodes)
+	checkDiskSpeed(r, cluster, nodes)
 	checkDistance(r.Check("distance", ""), nodes)
 	checkCopies(r.Check("history", ""), nodes, time.Now())
 	checkPublicURL(ctx, r, nodes)
@@ -106,47 +108,6 @@ func checkRestore(r *Report, cluster client.Cluster) {
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
 		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused it for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for those that `bursar cluster status` lists")
-	}
-}
-
-// checkMembers judges the quorum, and how many more nodes may fail.
-func checkMembers(r *Report, cluster client.Cluster, nodes []*nodeState) {
-	voters, live := 0, 0
-	var unseen []string
-	for _, m := range cluster.Members {
-		c := r.Check("nodes", m.ID)
-		switch {
-		case m.Status == "dead":
-			c.Fail("dead", fmt.Sprintf("start it again; if its disk is lost, run `bursar cluster remove %s` and `bursar cluster forfeit %[1]s --charge`, and add a new node", m.ID))
-		case m.Status == "drained":
-			c.Warn("stopped", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
-		case m.Status == "removed" && len(m.InDoubt) > 0:
-			c.Warn("removed, and still holds leases", fmt.Sprintf("run `bursar cluster forfeit %s --charge`", m.ID))
-		case m.Status == "live" && !slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID }):
-			unseen = append(unseen, m.ID)
-		}
-		if m.Voter && m.Status != "removed" {
-			if voters++; m.Status == "live" {
-				live++
-			}
-		}
-	}
-	if len(unseen) > 0 {
-		r.Check("nodes", strings.Join(unseen, ", ")).Skip("readiness, certificates, disk and master key are not checked", "name every node in --admin, separated by commas")
-	}
-	spare, state := live-(voters/2+1), fmt.Sprintf("%d of %s live", live, count(voters, "voter"))
-	if cluster.Leader == nil || spare < 0 {
-		r.Check("quorum", "").Fail("lost: "+state, "bring back a majority, and check that nodes reach each other's --peer-addr; if it is gone permanently, see `bursar salvage --help`")
-		return
-	}
-	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *cluster.Leader, state))
-	switch c := r.Check("redundancy", ""); {
-	case spare == 0:
-		c.Warn("the next node that fails stops all requests", "run three or five nodes, each on its own machine")
-	case voters%2 == 0:
-		c.Warn(fmt.Sprintf("%d voters survive no more failures than %d", voters, voters-1), "add a node, or remove one")
-	default:
-		c.OK(count(spare, "node") + " may fail")
 	}
 }
 

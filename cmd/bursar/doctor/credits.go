@@ -21,7 +21,7 @@ const (
 // budget that never resets got another time zone, or its default another entity.
 type twin struct{ credited, other *client.Balance }
 
-// checkCredits warns of twins in the accounts that have credits.
+// checkCredits warns of twins and forfeits in the accounts that have credits.
 func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
 	for _, id := range accounts {
 		c := r.Check("credits", id)
@@ -30,6 +30,7 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			c.unread(err)
 			continue
 		}
+		checkForfeited(ctx, c, admin, id, budgets)
 		twins := twinsAmong(budgets)
 		for _, x := range twins[:min(len(twins), maxTwinsNamed)] {
 			c.Warn(x.String(), x.fix(id))
@@ -38,7 +39,7 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			c.Warn(fmt.Sprintf("%s in all", count(len(twins), "such twin")), "fix those above, and run `bursar doctor` again")
 		}
 		if !complete {
-			c.Skip(fmt.Sprintf("only the first %d budgets are checked for twins", maxBudgetsChecked), "")
+			c.Skip(fmt.Sprintf("only the first %d budgets are checked for twins and forfeits", maxBudgetsChecked), "")
 		}
 	}
 }

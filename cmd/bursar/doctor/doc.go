@@ -5,10 +5,12 @@
 //	machine.go   limits for certificates and disks, which settings and running nodes share
 //	node.go      what one node tells without a token: readiness and metrics
 //	ledger.go    sealing, segments and the archive
-//	cluster.go   quorum, redundancy, versions, clocks and distance
+//	cluster.go   restores, versions, clocks and distance
+//	members.go   dead and removed nodes, quorum, cluster ids and slow disks
 //	service.go   providers, prices and backups
 //	keys.go      customers' keys that may name other entities
 //	credits.go   second budgets that stand in the way of credits
+//	credits_forfeited.go   credits that a forfeit has taken
 //	urls.go      the addresses that people and AI clients use
 //
 // Package main checks settings files, because it has the flags.

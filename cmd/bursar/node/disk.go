@@ -37,6 +37,7 @@ type diskWatch struct {
 	write func() error           // makes one small durable write
 	free  func() (uint64, error) // returns how many bytes this user may still write
 	low   func(why error)        // called with a reason when space is short, and with nil when it is back
+	took  func(time.Duration)    // called with the time of each write; may be nil
 	dir   string                 // for messages to the operator
 	log   *slog.Logger
 }
@@ -57,6 +58,7 @@ func (w *diskWatch) run(ctx context.Context) error {
 	isLow := false
 	for {
 		wrote, stalled := make(chan error, 1), make(chan struct{})
+		began := time.Now()
 		go func() { wrote <- w.write() }()
 		limit := cluster.AfterAwake(DiskStallLimit, func() { close(stalled) })
 		select {
@@ -70,6 +72,9 @@ func (w *diskWatch) run(ctx context.Context) error {
 			}
 		case <-stalled:
 			return fmt.Errorf("%w: a small write to the data directory has not returned for %v", cluster.ErrDiskStalled, DiskStallLimit)
+		}
+		if w.took != nil {
+			w.took(time.Since(began))
 		}
 		isLow = w.checkRoom(isLow)
 		select {

@@ -34,6 +34,7 @@ const (
 	causeStarting
 	causeToken
 	causeSegments
+	causeSlowDisk
 	causeCount
 )
 

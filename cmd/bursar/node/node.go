@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -38,6 +39,8 @@ type NodeConfig struct {
 	GossipAddr      string
 	Join            []string
 	BootstrapExpect int
+	BootstrapFile   string                      // see bootstrap.go
+	ReplaceAfter    time.Duration               // see cluster.Config
 	TLS             func() (*tls.Config, error) // nil: plain TCP between nodes
 	GossipKey       []byte
 	RootToken       string        // the cluster's first root token; empty: one is made
@@ -113,7 +116,8 @@ type Node struct {
 	cancel   context.CancelFunc
 	work     sync.WaitGroup // everything that ends with cancel
 	enforcer atomic.Pointer[enforcer.Enforcer]
-	num      fsm.NodeNum // the number with which the enforcer was opened
+	num      fsm.NodeNum   // the number with which the enforcer was opened
+	joined   chan struct{} // closed when join has returned
 	failed   chan error
 }
 
@@ -129,7 +133,7 @@ const (
 
 func NewNode(c NodeConfig) *Node {
 	own, _ := admin.NewToken()
-	n := &Node{C: c, own: own, log: c.Logger.With("node", c.Name), failed: make(chan error, 1), clockGood: make(chan struct{}), registry: prometheus.NewRegistry()}
+	n := &Node{C: c, own: own, log: c.Logger.With("node", c.Name), joined: make(chan struct{}), failed: make(chan error, 1), clockGood: make(chan struct{}), registry: prometheus.NewRegistry()}
 	n.gate.set(causeStarting, &obstacle{errStarting, refuseAll})
 	n.gate.set(causeToken, &obstacle{errNoToken, refuseNothing})
 	n.gate.set(causeSegments, &obstacle{errUncounted, refuseNothing})
@@ -161,6 +165,23 @@ func (n *Node) lowDisk(why error) {
 	n.gate.set(causeDisk, &obstacle{why, refuseAll})
 }
 
+// watchDiskSpeed keeps /readyz red while the other nodes' disks are much faster. Calls that come all the same are served.
+func (n *Node) watchDiskSpeed(ctx context.Context) error {
+	for wasSlow := false; pause.ForTick(ctx, time.Second); {
+		why := n.cluster.CheckDisk()
+		switch {
+		case why != nil && !wasSlow:
+			n.log.Warn("load balancers are told to use the other nodes", "reason", why, "data_dir", n.C.DataDir)
+			n.gate.set(causeSlowDisk, &obstacle{why, refuseNothing})
+		case why == nil && wasSlow:
+			n.log.Info("the disk is no longer slower than those of the other nodes", "data_dir", n.C.DataDir)
+			n.gate.set(causeSlowDisk, nil)
+		}
+		wasSlow = why != nil
+	}
+	return nil
+}
+
 // goRun runs f until ctx ends. If f returns an error before that, the node has failed.
 func (n *Node) goRun(ctx context.Context, f func(context.Context) error) {
 	n.work.Go(func() {
@@ -189,6 +210,9 @@ func (n *Node) fail(err error) {
 // Failed receives the reason why the node cannot go on. The process must then exit; its next start
 // repairs the state.
 func (n *Node) Failed() <-chan error { return n.failed }
+
+// RemovalAsked is closed when the node is to be removed from its cluster. The process must then stop.
+func (n *Node) RemovalAsked() <-chan struct{} { return n.cluster.RemovalAsked() }
 
 // Ready returns why the node may not decide now, or nil.
 func (n *Node) Ready() error {

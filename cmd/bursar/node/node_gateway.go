@@ -29,7 +29,10 @@ func (n *Node) openGateway() error {
 		return nil
 	}
 	n.local = server.NewLocal(n.data)
-	c, err := client.New(client.Options{Endpoints: []string{"http://" + n.C.Name}, Token: n.own, HTTPClient: &http.Client{Transport: n.local}})
+	c, err := client.New(client.Options{
+		Endpoints: []string{"http://" + n.C.Name}, Token: n.own, HTTPClient: &http.Client{Transport: n.local},
+		ClusterWait: gateway.ClusterWait(n.C.Gateway.FailOpen),
+	})
 	if err != nil {
 		return err
 	}
@@ -45,20 +48,4 @@ func (n *Node) openGateway() error {
 	n.gateway.Store(s)
 	go func() { n.fail(<-s.Failed) }()
 	return s.ServeExtProc(n.C.Gateway.ExtProcAddr, n.C.Edge)
-}
-
-// StopCalls is the first step of a graceful stop. /readyz turns red, and after StopDelay the gateway takes no more
-// calls. Those under way end while the node can still hold and record for them.
-func (n *Node) StopCalls() {
-	n.gate.set(causeStopping, &obstacle{errStopping, refuseNothing})
-	s := n.gateway.Swap(nil)
-	if s == nil {
-		if n.enforcer.Load() != nil {
-			time.Sleep(n.C.StopDelay)
-		}
-		return
-	}
-	if err := s.Stop(n.C.StopDelay, n.C.Gateway.Drain); err != nil {
-		n.log.Warn("the gateway has not recorded all calls; it will at its next start", "error", err)
-	}
 }

@@ -31,6 +31,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		GossipAddr:      n.C.GossipAddr,
 		Join:            n.C.Join,
 		BootstrapExpect: n.C.BootstrapExpect,
+		ReplaceAfter:    n.C.ReplaceAfter,
 		TLS:             n.C.TLS,
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
@@ -46,6 +47,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		},
 	}
 	c.Duties = append(c.Duties, priceRefresh{url: n.C.PricesURL, machine: n.Machine, log: n.log}.Run)
+	n.limitFounding(&c)
 	if _, port, err := SplitAddr(c.AdvertiseAddr); err == nil && port == 0 {
 		c.AdvertiseAddr = ""
 	}

@@ -83,7 +83,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.goRun(running, n.watchClock)
 	n.goRun(running, n.join)
 	n.goRun(running, n.watchCluster)
-	n.goRun(running, newDiskWatch(n.C.DataDir, n.lowDisk, n.log).run)
+	disk := newDiskWatch(n.C.DataDir, n.lowDisk, n.log)
+	disk.took = n.cluster.NoteWrite
+	n.goRun(running, disk.run)
+	n.goRun(running, n.watchDiskSpeed)
 	n.goRun(running, n.ensureRootToken)
 	n.goRun(running, n.countSegments)
 	n.goRun(running, n.offerSetup)
@@ -126,6 +129,7 @@ func (n *Node) serveStarting() {
 
 // join waits until the cluster has the node, opens the enforcer and runs its boot.
 func (n *Node) join(ctx context.Context) error {
+	defer close(n.joined)
 	var turns sync.WaitGroup
 	for _, port := range []*net.TCPListener{n.httpPort, n.gatewayPort} {
 		if port != nil {
@@ -139,6 +143,7 @@ func (n *Node) join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.endFounding()
 	e := n.enforcer.Load()
 	n.cluster.Serve(e)
 	// Heartbeats begin first: on a busy machine the control plane takes longer to build than a node may be silent.

@@ -54,6 +54,8 @@ nodes:
   replicas: 3
   # Lowering replicas is refused without this. Run `bursar cluster remove` for the last nodes first.
   allowScaleDown: false
+  # A pod with an empty volume takes the place of a node that has been dead this long. 0: that needs a command.
+  replaceAfterSeconds: 60
   # required: one pod per machine. preferred: pods may share one. Zones are always preferred.
   spread: required
   storage: {size: 20Gi, className: ""}
@@ -125,6 +127,7 @@ backup:
     requests: {cpu: 100m, memory: 128Mi}
 
 # While this is on, no node runs, and a Job restores from the location in `backup` onto the first node's volume.
+# Sealed ledger lines go to `archive`, with the backup's credentials; without one they must fit on that volume.
 restore:
   enabled: false
   # A Secret with the private key as backup.key.
@@ -135,6 +138,8 @@ restore:
   inDoubt: wait
   # The master key is lost: give up the secrets that it encrypts. The Job's log lists them.
   discardSecrets: false
+  # Flags of `bursar restore`, if the Job's log asks for one, such as --set-aside.
+  extraArgs: []
 
 # For the Prometheus Operator.
 monitoring:

@@ -43,7 +43,7 @@ func (w *World) startChaos() {
 		var lasting sync.WaitGroup
 		defer lasting.Wait()
 		long := false
-		for w.pause(d.wait(50*time.Millisecond, w.c.FaultEvery)) {
+		for len(w.c.Faults) > 0 && w.pause(d.wait(50*time.Millisecond, w.c.FaultEvery)) {
 			f := pick(d, w.c.Faults...)
 			if f == longPartition {
 				if long {
@@ -131,7 +131,10 @@ func (w *World) harm(f fault, d *dice, lasting *sync.WaitGroup) {
 		most := pick(d, 4*time.Millisecond, 20*time.Millisecond, 80*time.Millisecond)
 		w.oracle.count(func(s *Stats) *int64 { return &s.Delays })
 		during(func() { w.delay(d, most) }, func() { w.delay(d, quietDelay) })
-	case slowDisk, hungDisk, fullDisk:
+	case slowDisk, hungDisk, fullDisk, crawlingDisk:
+		if f == crawlingDisk {
+			lasts += 5 * time.Second
+		}
 		w.harmDisk(f, h, d, lasts, during)
 	case archiveDown:
 		w.oracle.count(func(s *Stats) *int64 { return &s.Outages })
@@ -171,6 +174,9 @@ func (w *World) harmDisk(f fault, h *host, d *dice, lasts time.Duration, during 
 		by := d.wait(time.Millisecond, 100*time.Millisecond)
 		w.oracle.count(func(s *Stats) *int64 { return &s.SlowDisks })
 		during(func() { p.disk.setSlow(by) }, end)
+	case crawlingDisk:
+		w.oracle.count(func(s *Stats) *int64 { return &s.SlowDisks })
+		during(func() { p.disk.setSlow(d.wait(150*time.Millisecond, time.Second)) }, end)
 	case hungDisk:
 		w.oracle.count(func(s *Stats) *int64 { return &s.HungDisks })
 		// A node whose log hangs ends itself. The watchdog that does so leaves raft with

@@ -279,7 +279,7 @@ func (w *World) ingest(p *process, e *event, h *hold) bool {
 		return false
 	case r.Accepted+r.Duplicates == 1:
 		w.oracle.counted("recorded " + r.Durability)
-		w.oracle.acknowledged(e, h, r.Durability == "quorum")
+		w.oracle.acknowledged(p.h.name, e, h, r.Durability == "quorum")
 		return true
 	case len(r.Rejected) == 1 && r.Rejected[0].Code == "id_conflict" && w.oracle.overtaken(e, h):
 		w.oracle.counted("overtaken by expiry")

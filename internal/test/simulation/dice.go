@@ -37,9 +37,11 @@ const (
 	streamLate
 	streamLapses // and above
 
-	streamSealing = 1 << 41
-	streamFar     = 1 << 42
-	streamBulk    = 1<<41 + 1
+	streamSealing    = 1 << 41
+	streamFar        = 1 << 42
+	streamDepartures = 1 << 43
+	streamDeparture  = 1<<43 + 1
+	streamBulk       = 1<<41 + 1
 )
 
 func newDice(seed, stream uint64) *dice {

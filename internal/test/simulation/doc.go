@@ -27,6 +27,7 @@
 //	long.go       runs of ten minutes                      grow.go      holds that grow
 //	facts.go      what administrators have changed         stats.go    totals
 //	sealing.go    lines that are sealed at once, and an archive that fails
+//	replace.go    a node that goes for good, and is replaced without help
 //	history.go    what happened, for whoever reads a failure
 //	dice.go       choices from the seed                    chatter.go   more log entries than callers explain
 //

@@ -22,13 +22,14 @@ import (
 // host is one machine: a name on the network, a disk, a run of its kernel, and at
 // most one process.
 type host struct {
-	w       *World
-	name    string
-	kernel  uint64
-	disk    *disk
-	ahead   atomic.Int64 // of true time its clock is, in nanoseconds; less than nothing: behind
-	busy    atomic.Bool  // its processors are; see busy.go
-	stepped atomic.Bool  // since the sums were checked
+	w          *World
+	name       string
+	kernel     uint64
+	disk       *disk
+	ahead      atomic.Int64 // of true time its clock is, in nanoseconds; less than nothing: behind
+	busy       atomic.Bool  // its processors are; see busy.go
+	handedOver atomic.Bool  // its node was removed, and has given its events to another
+	stepped    atomic.Bool  // since the sums were checked
 
 	mu   sync.Mutex
 	proc *process // nil: none runs
@@ -49,14 +50,16 @@ type process struct {
 	enforcer atomic.Pointer[enforcer.Enforcer]
 	serve    atomic.Pointer[fasthttp.RequestHandler]
 
-	cancel context.CancelFunc
-	work   sync.WaitGroup
-	calls  sync.WaitGroup // of the data plane, being answered
-	door   sync.Mutex     // no call begins once gone is closed: close waits for the calls, and then closes what they use
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+	calls   sync.WaitGroup // of the data plane, being answered
+	parting sync.WaitGroup // its handover, after a removal
+	door    sync.Mutex     // no call begins once gone is closed: close waits for the calls, and then closes what they use
 
 	opened  chan struct{} // closed when open has returned: what it sets may be read
 	end     sync.Once
 	gone    chan struct{} // closed when its answers reach nobody any more
+	failing atomic.Bool
 	closing atomic.Bool
 	closed  chan struct{} // closed when nothing is left of it
 }
@@ -153,7 +156,8 @@ func (p *process) open() (err error) {
 	p.cluster, err = cluster.Open(context.Background(), cluster.Config{
 		Name: p.h.name, DataDir: "/data", PeerAddr: p.h.addr(), Join: join, BootstrapExpect: len(w.founders),
 		Network: turnNet{&processNet{w.links.net.Host(p.h.name), &p.dead}, p.h}, FS: fs, Logger: log, Wall: p.h.wall, Sealing: w.sealing(),
-		Duties: []cluster.Duty{duty.Raises{Machine: p.machine, Wall: p.h.wall, Log: log}.Run, duty.Defaults{Machine: p.machine, Wall: p.h.wall, Log: log}.Run},
+		ReplaceAfter: w.replaceAfter(),
+		Duties:       []cluster.Duty{duty.Raises{Machine: p.machine, Wall: p.h.wall, Log: log}.Run, duty.Defaults{Machine: p.machine, Wall: p.h.wall, Log: log}.Run},
 		Tuning: cluster.Tuning{
 			OpenStores:        func(string) (cluster.RaftStores, error) { return p.disk.log, nil },
 			SnapshotThreshold: w.c.SnapshotThreshold, SnapshotInterval: w.c.SnapshotInterval, TrailingLogs: w.c.TrailingLogs,
@@ -170,6 +174,8 @@ func (p *process) open() (err error) {
 	p.work.Go(func() {
 		select {
 		case <-ctx.Done():
+		case <-p.cluster.RemovalAsked():
+			w.burials.Go(func() { p.h.stop(p, 5*time.Second) })
 		case <-p.cluster.Failed():
 			p.failWith(ctx, p.cluster.Err())
 		}
@@ -179,10 +185,16 @@ func (p *process) open() (err error) {
 
 // failWith ends the process for an error, as cmd/bursar does.
 func (p *process) failWith(ctx context.Context, err error) {
-	if err != nil && ctx.Err() == nil {
-		p.h.w.nodeFailed(p, err)
-		go p.h.crash(p, false, "it has failed: "+err.Error())
+	if err == nil || ctx.Err() != nil || p.failing.Swap(true) {
+		return
 	}
+	p.h.w.nodeFailed(p, err)
+	p.parting.Go(func() {
+		if errors.Is(err, cluster.ErrRemoved) {
+			p.handOver()
+		}
+		go p.h.crash(p, false, "it has failed: "+err.Error())
+	})
 }
 
 func (p *process) numberInReplica() (num fsm.NodeNum) {
@@ -253,15 +265,23 @@ func (h *host) crash(p *process, reboot bool, why string) {
 	h.w.burials.Go(p.close)
 }
 
-// stop ends a process as SIGTERM does: it drains, hands over and closes.
+// stop ends a process as SIGTERM does: it gives leadership and leases back, serves on for a moment, drains and closes.
 func (h *host) stop(p *process, within time.Duration) {
 	h.w.history.note(h.name, "stop")
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	if e := p.enforcer.Load(); e != nil {
+		early, cancel := context.WithTimeout(ctx, within/3)
+		h.w.history.note(h.name, "steps back: %v, %v", p.cluster.GiveUpLeadership(early), e.Leave(early))
+		cancel()
+		time.Sleep(h.w.dice.wait(0, within/5))
 		if err := e.Drain(ctx); err != nil {
 			h.w.history.note(h.name, "drain: %v", err)
 		}
+	}
+	if err := p.cluster.Err(); errors.Is(err, cluster.ErrRemoved) {
+		p.accept(func() { p.failWith(context.Background(), err) })
+		return
 	}
 	h.mu.Lock()
 	mine := h.proc == p
@@ -296,6 +316,7 @@ func (p *process) close() {
 	}
 	p.work.Wait()
 	p.calls.Wait()
+	p.parting.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	var err error

@@ -22,6 +22,8 @@ var known = []struct {
 	{"a heartbeat that had waited for the disk gave a candidate a leader, and nobody was elected", []uint64{250052447248}},
 	{"a restarted node took its earlier event for a new one under the same id", []uint64{477664405003}},
 	{"a release was answered while the origin's disk was full, and charged on expiry after a restart", []uint64{4000001835}},
+	{"a replacement was interrupted after the dead node had lost its vote, and never finished", []uint64{7000000066}},
+	{"a replaced node whose replica had not reached its disk found no member to take its outbox", []uint64{7000000343}},
 	{"a removal that was repeated was refused", []uint64{6017239}},
 	{"the simulation took a node for cut off that reached one that had joined", []uint64{6002375, 6004492}},
 	{"the simulation demanded a write of a cluster without a majority", []uint64{

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"net"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -43,6 +44,7 @@ func (n *processNet) Dial(ctx context.Context, addr string) (net.Conn, error) {
 type links struct {
 	net     *memnet.Network
 	blocked map[way]int
+	pinned  []way                // blocked, and not healed with the rest
 	since   map[string]time.Time // hosts to which no message makes a round trip, and since when
 }
 
@@ -56,14 +58,45 @@ func (l *links) block(x way) {
 }
 
 func (l *links) unblock(x way) {
-	if l.blocked[x] = max(0, l.blocked[x]-1); l.blocked[x] == 0 {
+	least := 0
+	if slices.Contains(l.pinned, x) {
+		least = 1
+	}
+	if l.blocked[x] = max(least, l.blocked[x]-1); l.blocked[x] == 0 {
 		l.net.HealOneWay(x[0], x[1])
 	}
 }
 
 func (l *links) heal() {
-	l.net.HealAll()
-	clear(l.blocked)
+	if len(l.pinned) == 0 {
+		l.net.HealAll()
+	}
+	for x := range l.blocked {
+		l.blocked[x] = 1
+		l.unblock(x)
+	}
+	clear(l.since)
+}
+
+// pin cuts a host off from others, until unpin.
+func (l *links) pin(host string, others []string) {
+	for _, o := range others {
+		if o != host {
+			l.pinned = append(l.pinned, way{host, o}, way{o, host})
+		}
+	}
+	for _, x := range l.pinned {
+		l.block(x)
+	}
+	l.look(others)
+}
+
+func (l *links) unpin() {
+	pinned := l.pinned
+	l.pinned = nil
+	for _, x := range pinned {
+		l.unblock(x)
+	}
 	clear(l.since)
 }
 

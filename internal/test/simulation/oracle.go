@@ -42,7 +42,8 @@ type event struct {
 	at          time.Time
 	reservation string
 	acked       bool
-	quorum      bool // acknowledged as settled
+	keptBy      map[string]bool // the nodes that have acknowledged it
+	quorum      bool            // acknowledged as settled
 }
 
 func newOracle(w *World) *oracle {
@@ -208,7 +209,7 @@ func (o *oracle) refused(at, entity string, amount int64, began time.Time, d *de
 	if o.calmFrom.IsZero() || began.Sub(o.calmFrom) < calmNeeded {
 		return
 	}
-	transit := b.transit(now, o.w.isRemoved)
+	transit := b.transit(now, o.w.hasGone)
 	if room := least - b.spent - b.maybe - b.holding - b.calls - transit; room >= amount {
 		o.stats.FalselyDenied++
 		o.failLocked("FALSELY DENIED: %s refused %d of %s while nothing was wrong: limit %d, %d spent, %d held, %d in calls, %d on its way; it says used %d reserved %d",
@@ -306,13 +307,17 @@ func (h *hold) holds(b *budget) bool {
 }
 
 // acknowledged notes that a node has answered for an event.
-func (o *oracle) acknowledged(e *event, h *hold, quorum bool) {
+func (o *oracle) acknowledged(node string, e *event, h *hold, quorum bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if !e.acked {
 		e.acked = true
 		o.stats.Acked++
 	}
+	if e.keptBy == nil {
+		e.keptBy = map[string]bool{}
+	}
+	e.keptBy[node] = true
 	e.quorum = e.quorum || quorum
 	if h == nil || h.settled {
 		return

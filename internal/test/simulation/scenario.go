@@ -34,6 +34,7 @@ type Scenario struct {
 	SealAfter                       time.Duration // 0: nothing is sealed; see sealing.go
 	Archive                         bool
 	RoundTrip                       time.Duration // between any two nodes, on top of all other delays
+	Departure                       departure     // empty: none; see replace.go
 
 	SnapshotThreshold, TrailingLogs                           uint64
 	SnapshotInterval, ChecksumEvery, DiskStall, CommitTimeout time.Duration
@@ -144,6 +145,9 @@ func draw(seed uint64) Scenario {
 	if far := newDice(seed, streamFar); seed >= farFrom && far.chance(25) {
 		c.RoundTrip = pick(far, 40*time.Millisecond, 70*time.Millisecond, enforcer.MaxRoundTrip)
 	}
+	if seed >= replaceFrom {
+		c.departs(newDice(seed, streamDepartures))
+	}
 	return c
 }
 
@@ -174,8 +178,8 @@ func (c *Scenario) more(d *dice) {
 }
 
 func (c Scenario) String() string {
-	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%, sealing after %v, archive %v, round trip %v",
-		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry, c.SealAfter, c.Archive, c.RoundTrip)
+	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%, sealing after %v, archive %v, round trip %v, departure %q",
+		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry, c.SealAfter, c.Archive, c.RoundTrip, c.Departure)
 }
 
 func assignment(entity string, limit int64, every fsm.Every, e fsm.Enforcement) fsm.AssignmentPut {

@@ -46,7 +46,7 @@ const (
 	gcPercent = 800
 )
 
-// fixed returns the seeds that every run has: those that have failed once, and six ranges. The
+// fixed returns the seeds that every run has: those that have failed once, and seven ranges. The
 // last range has every kind of scenario.
 func fixed() (all []uint64) {
 	base := suite.Size(baseSmall, baseFull)
@@ -63,7 +63,7 @@ func fixed() (all []uint64) {
 			all = append(all, k.seeds...)
 		}
 	}
-	return slices.Concat(all, from(1, base/4), from(raisesFrom, base/8), from(defaultsFrom, base/8), from(lapsesFrom, base/2), from(sealingFrom, base/20), from(farFrom, base/10))
+	return slices.Concat(all, from(1, base/4), from(raisesFrom, base/8), from(defaultsFrom, base/8), from(lapsesFrom, base/2), from(sealingFrom, base/20), from(farFrom, base/20), from(replaceFrom, base/10))
 }
 
 func from(first uint64, n int) (all []uint64) {
@@ -78,9 +78,9 @@ func from(first uint64, n int) (all []uint64) {
 //	go test ./internal/test/simulation                                            the fixed seeds
 //	go test ./internal/test/simulation -run TestFreshSeeds -fresh 300             seeds that no run has had
 //	go test ./internal/test/simulation -run TestSeeds -seeds 1 -first-seed 94     one of them, again
-//	go test ./internal/test/simulation -run TestSeeds -seeds 100000 -first-seed 6000000000 -timeout 0    for hours
+//	go test ./internal/test/simulation -run TestSeeds -seeds 100000 -first-seed 7000000000 -timeout 0    for hours
 //
-// Only seeds from farFrom on have every kind of scenario.
+// Only seeds from replaceFrom on have every kind of scenario.
 func TestSeeds(t *testing.T) {
 	all := fixed()
 	if *seeds > 0 {
@@ -98,7 +98,7 @@ func TestFreshSeeds(t *testing.T) {
 	if *fresh <= 0 {
 		t.Skip("its result differs from run to run: ask for it with -fresh")
 	}
-	first := farFrom + rand.Uint64N(1<<50)
+	first := replaceFrom + rand.Uint64N(1<<50)
 	again := fmt.Sprintf("go test ./internal/test/simulation -run TestSeeds -seeds %d -first-seed %d", *fresh, first)
 	fmt.Println("fresh seeds, to run them again:", again)
 	run := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSeeds$", fmt.Sprint("-seeds=", *fresh), fmt.Sprint("-first-seed=", first))

@@ -29,12 +29,13 @@ type World struct {
 	links   *links
 	linksMu sync.Mutex
 
-	mu      sync.Mutex
-	hosts   []*host
-	doomed  string          // a token that is going to be revoked
-	tokens  int             // made so far
-	removed map[string]bool // hosts whose node is no node of the cluster any more
-	broken  int             // faults that last, now
+	mu       sync.Mutex
+	hosts    []*host
+	doomed   string          // a token that is going to be revoked
+	tokens   int             // made so far
+	removed  map[string]bool // hosts whose node is no node of the cluster any more
+	departed string          // the host whose first node has gone; see replace.go
+	broken   int             // faults that last, now
 
 	sums    map[uint64]uint64 // checksum of every log index seen anywhere
 	burials sync.WaitGroup    // of processes that have ended
@@ -126,6 +127,9 @@ func (w *World) run() {
 		w.calls.Go(w.sendBulk)
 	}
 	w.startAdmin()
+	if w.c.Departure != "" {
+		w.acts.Go(w.depart)
+	}
 	for end := time.Now().Add(w.c.Duration); time.Now().Before(end) && !w.oracle.hasFailed(); {
 		time.Sleep(watchEvery)
 	}

@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // bugs are the planted bugs, by the promise that they break.
-var bugs = slices.Concat(coreBugs, localBugs, sellerBugs, carrierBugs, vendorErrorBugs, admissionBugs, nameBugs, defaultBugs, planBugs, ruleBugs, rowBugs, copyBugs, reservationBugs, waitBugs, savingBugs, productBugs, backupBugs, restoreBugs, purgeBugs, shortcutBugs, erasureBugs, authorityBugs, modelBugs, creditBugs, applicationBugs)
+var bugs = slices.Concat(coreBugs, localBugs, sellerBugs, carrierBugs, vendorErrorBugs, admissionBugs, nameBugs, defaultBugs, planBugs, ruleBugs, rowBugs, copyBugs, reservationBugs, waitBugs, savingBugs, productBugs, backupBugs, restoreBugs, purgeBugs, shortcutBugs, erasureBugs, authorityBugs, modelBugs, creditBugs, applicationBugs, healingBugs)
 
 var coreBugs = []bug{
 	// Never overspend.
@@ -99,8 +99,8 @@ var coreBugs = []bug{
 		name:   "births: a slice for a node that came late",
 		breaks: "slices are cut for those who were members before the period; one more can be too many",
 		file:   "fsm/node.go",
-		old:    "if n.Drained || n.AdmittedAt >= start {",
-		new:    "if n.Drained {",
+		old:    "n.Leaving || n.AdmittedAt >= start {",
+		new:    "n.Leaving {",
 		test:   "TestNodeAdmittedInAPeriodIsBornWithTheNext",
 	},
 	{
@@ -115,8 +115,8 @@ var coreBugs = []bug{
 		name:   "lease timeout: a dead node's lease is free",
 		breaks: "R4: the node may be alive behind a partition and spend what others are given",
 		file:   "fsm/node.go",
-		old:    "n.Dead = true\n\tt.putNode(n)",
-		new:    "n.Dead = true\n\tt.putNode(n)\n\tfor _, b := range t.recentBudgets(func(b *cachedBudget) bool { return b.LeaseOf(n.Num) > 0 }) {\n\t\tb.addLease(n.Num, -b.LeaseOf(n.Num))\n\t\tt.touch(&b.Budget)\n\t}",
+		old:    "n.Dead = true\n",
+		new:    "n.Dead = true\n\tfor _, b := range t.recentBudgets(func(b *cachedBudget) bool { return b.LeaseOf(n.Num) > 0 }) {\n\t\tb.addLease(n.Num, -b.LeaseOf(n.Num))\n\t\tt.touch(&b.Budget)\n\t}\n",
 		test:   "TestDeadHolderPassesItsBudgetsOnAndKeepsItsLease",
 	},
 	{
@@ -242,7 +242,7 @@ var coreBugs = []bug{
 	{
 		name:   "removal: a node stops while it has a vote",
 		breaks: "a removal of one of two voters that is cut short ends the cluster",
-		file:   "cluster/remove.go",
+		file:   "cluster/membership_remove.go",
 		old:    "l.n.raft.DemoteVoter(raft.ServerID(name), 0, enqueueTimeout)",
 		new:    "l.n.raft.DemoteVoter(\"nobody\", 0, enqueueTimeout)",
 		test:   "TestTheLastOfTwoVotersLeadsThoughTheRemovalWasCutShort",
@@ -258,7 +258,7 @@ var coreBugs = []bug{
 	{
 		name:   "membership: a node's address is changed to one that raft has for another",
 		breaks: "nodes that restart at each other's addresses never have a leader that serves",
-		file:   "cluster/join.go",
+		file:   "cluster/membership_join.go",
 		old:    "!free || err != nil {",
 		new:    "free && err != nil {",
 		test:   "TestNodesRestartAtEachOthersAddresses",
@@ -274,7 +274,7 @@ var coreBugs = []bug{
 	{
 		name:   "seeds: a removal that is repeated is refused",
 		breaks: "an administrator believes that a former node is still a member",
-		file:   "cluster/remove.go",
+		file:   "cluster/membership_remove.go",
 		old:    "err != nil && t.named(name) == nil && t.wasRemoved(name) {",
 		new:    "false && err != nil && t.named(name) == nil && t.wasRemoved(name) {",
 		test:   "TestARemovalThatIsRepeatedSucceedsThoughTheFirstDid",

@@ -5,15 +5,15 @@ var copyBugs = []bug{
 	{
 		name:   "copies: a node votes before it has the history",
 		breaks: "disks that are replaced in turn lose every sealed line",
-		file:   "cluster/promote.go",
-		old:    " && l.hasHistory(name):",
-		new:    ":",
+		file:   "cluster/membership_promote.go",
+		old:    " && l.hasHistory(name)\n",
+		new:    "\n",
 		test:   "TestANewNodeServesSealedLinesAndTheLastCopiesAreNotRemoved",
 	},
 	{
 		name:   "copies: a stopped node may always be removed",
 		breaks: "disks that are replaced in turn lose every sealed line",
-		file:   "cluster/history_guard.go",
+		file:   "cluster/membership_history_guard.go",
 		old:    "case r.AcceptLoss, len(loses)+len(weakens) == 0:",
 		new:    "case r.AcceptLoss, len(weakens) == 0:",
 		test:   "TestAStoppedNodeWithTheLastSoundCopyIsRemovedOnlyByAnOverride",
@@ -21,7 +21,7 @@ var copyBugs = []bug{
 	{
 		name:   "copies: a removal relies on old hashes",
 		breaks: "the last sound copy is thrown away",
-		file:   "cluster/history_guard.go",
+		file:   "cluster/membership_history_guard.go",
 		old:    "l.n.takeSurvey(ctx, listed, true)",
 		new:    "l.n.takeSurvey(ctx, listed, false)",
 		test:   "TestAStoppedNodeWithTheLastSoundCopyIsRemovedOnlyByAnOverride",

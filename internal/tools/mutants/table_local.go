@@ -37,7 +37,7 @@ var localBugs = []bug{
 	{
 		name:   "credits: slices beyond the free pool",
 		breaks: "leases add up to more than the credits",
-		file:   "fsm/lease.go",
+		file:   "fsm/lease_slice.go",
 		old:    "min(slice-b.LeaseOf(n), b.Free())",
 		new:    "slice-b.LeaseOf(n)",
 		test:   "TestACreditGrantGivesEveryNodeASlice",

@@ -5,7 +5,7 @@ var nameBugs = []bug{
 	{
 		name:   "reused name: the new node votes for a log from before the removal",
 		breaks: "a node that missed the removal is elected beside the leader: budgets are spent twice, and events are lost",
-		file:   "cluster/join.go",
+		file:   "cluster/membership_join.go",
 		old:    "\tn.raft.joined.set(n.identity.get().Joined)\n",
 		new:    "",
 		test:   "TestNewNodesWithOldNamesElectNoNodeThatMissedTheRemovals",
@@ -21,7 +21,7 @@ var nameBugs = []bug{
 	{
 		name:   "reused name: the new node reads the removal as its own",
 		breaks: "a node that replaces a lost one ends while it catches up",
-		file:   "cluster/nodes.go",
+		file:   "cluster/membership_nodes.go",
 		old:    "if n.removedIn(now) {",
 		new:    "if now.wasRemoved(n.cfg.Name) {",
 		test:   "TestANewNodeReadsOfTheRemovalOfItsNameAndGoesOn",

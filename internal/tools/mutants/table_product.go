@@ -221,9 +221,9 @@ var productBugs = []bug{
 	{
 		name:   "product: a stream does not wait for an election",
 		breaks: "it leaves the budgets that it was admitted to",
-		file:   "client/transport_reserve_spare.go",
-		old:    "for (lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err)) &&",
-		new:    "for false &&",
+		file:   "client/call_undecided.go",
+		old:    "{ return lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err) }",
+		new:    "{ return err != nil && wasSlow(err) }",
 		test:   "TestAStreamKeepsItsReservationThroughAnElection",
 		in:     "client/gateway",
 	},
@@ -239,7 +239,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a dead leader is taken for a stream's own node",
 		breaks: "the stream leaves the budgets that it was admitted to",
-		file:   "client/transport_reserve_spare.go",
+		file:   "client/call_undecided.go",
 		old:    " || askedOneSilentNode(err)",
 		new:    "",
 		test:   "TestScripts",
@@ -303,8 +303,8 @@ var productBugs = []bug{
 		name:   "product: a forfeit leaves a pool's rest as it is",
 		breaks: "a sibling uses up a guaranteed allocation",
 		file:   "fsm/lease_forfeit.go",
-		old:    "r != nil && b.Used > before",
-		new:    "r != nil && b.Used < before",
+		old:    "if b.Used > before {",
+		new:    "if b.Used < before {",
 		test:   "TestWhatAPoolLosesByAForfeitComesOutOfItsRest",
 	},
 	{

@@ -50,7 +50,7 @@ var limits = []struct {
 		{"A subject's value", "fsm", "MaxSubjectValueBytes", size},
 		{"Parts of a call", "client", "MaxParts", count},
 		{"A reservation, unless it is extended", "fsm", "MaxReserveTTL", duration},
-		{"A reservation that needs no leader", "enforcer", "maxLocalTTL", milliseconds},
+		{"A reservation that needs no leader", "fsm", "MaxLocalTTL", duration},
 		{"A check's wait for a decision", "enforcer", "MaxWait", duration},
 		{"Events of one request", "enforcer", "MaxIngestEvents", count},
 		{"Checks of one request", "enforcer/server", "maxChecks", count},

@@ -270,7 +270,7 @@ class Operations(ControlPlane):
         return self._json(Operation("POST", "/v1/session/passkey/finish", body=body, repeatable=False))
 
     def forfeit_node(self, id: str, body: c.ForfeitNode) -> c.Cluster:
-        """Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released."""
+        """Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released, but prepaid credits are always released."""
         return self._json(Operation("POST", "/v1/cluster/nodes/{id}/forfeit", ids={"id": id}, body=body, repeatable=False))
 
     def forget_subject_value(self, account: str, id: str, *, value: str) -> None:
@@ -1186,7 +1186,7 @@ class Operations(ControlPlane):
         self._send(Operation("DELETE", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}))
 
     def remove_node(self, id: str, *, accept_loss: bool | None = None) -> c.Cluster:
-        """Remove a node; its leases stay in doubt until they are forfeited."""
+        """Remove a node; one that runs loses its vote, lets its calls end, and stays a member until then."""
         return self._json(Operation("POST", "/v1/cluster/nodes/{id}/remove", ids={"id": id}, query={"accept_loss": accept_loss}, repeatable=False))
 
     def replay_delivery(self, account: str, id: str, delivery: str) -> c.Delivery:
@@ -1620,7 +1620,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("POST", "/v1/session/passkey/finish", body=body, repeatable=False))
 
     async def forfeit_node(self, id: str, body: c.ForfeitNode) -> c.Cluster:
-        """Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released."""
+        """Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released, but prepaid credits are always released."""
         return await self._json(Operation("POST", "/v1/cluster/nodes/{id}/forfeit", ids={"id": id}, body=body, repeatable=False))
 
     async def forget_subject_value(self, account: str, id: str, *, value: str) -> None:
@@ -2536,7 +2536,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("DELETE", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}))
 
     async def remove_node(self, id: str, *, accept_loss: bool | None = None) -> c.Cluster:
-        """Remove a node; its leases stay in doubt until they are forfeited."""
+        """Remove a node; one that runs loses its vote, lets its calls end, and stays a member until then."""
         return await self._json(Operation("POST", "/v1/cluster/nodes/{id}/remove", ids={"id": id}, query={"accept_loss": accept_loss}, repeatable=False))
 
     async def replay_delivery(self, account: str, id: str, delivery: str) -> c.Delivery:

@@ -37,6 +37,11 @@
 {{- if not .Values.restore.keySecret }}
 {{- fail "restore.keySecret is empty: name a Secret that has the private key as backup.key" }}
 {{- end }}
+{{- range list "region" "endpoint" }}
+{{- if and $.Values.archive.url (get $.Values.backup.s3 .) (not (get $.Values.archive .)) }}
+{{- fail (printf "the restore would look for the archive at backup.s3.%s: set archive.%s too" . .) }}
+{{- end }}
+{{- end }}
 {{- range untilStep 1 5 1 }}
 {{- if lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $name .) }}
 {{- fail (printf "restore.enabled makes a new cluster, and the old one's volume data-%s-%d exists: uninstall it and delete its volumes, or use another namespace" $name .) }}

@@ -39,6 +39,7 @@ spec:
             {{- range until (int $nodes.replicas) }}
             - --join={{ include "bursar.nodeHost" (list $ .) }}:7091
             {{- end }}
+            - --replace-after={{ int $nodes.replaceAfterSeconds }}s
             - --tls-ca=/etc/bursar/peer/ca.crt
             - --tls-cert=/etc/bursar/peer/tls.crt
             - --tls-key=/etc/bursar/peer/tls.key

@@ -42,6 +42,16 @@ spec:
             {{- if .Values.restore.discardSecrets }}
             - --discard-secrets
             {{- end }}
+            {{- if .Values.archive.url }}
+            {{- range $flag, $value := dict "archive" .Values.archive.url "archive-s3-region" .Values.archive.region "archive-s3-endpoint" .Values.archive.endpoint }}
+            {{- with $value }}
+            - {{ print "--" $flag "=" . | quote }}
+            {{- end }}
+            {{- end }}
+            {{- end }}
+            {{- range .Values.restore.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
             {{- include "bursar.backupArgs" . | indent 12 }}
             - {{ list (include "bursar.backupLocation" .) .Values.restore.name | compact | join "/" | quote }}
           env:

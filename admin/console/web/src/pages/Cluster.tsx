@@ -19,8 +19,8 @@ import { Same } from "../parts/Same";
 type Member = Schemas["ClusterNode"];
 const colours: Record<string, string> = { live: "teal", dead: "red", drained: "orange", removed: "gray" };
 const why: Record<string, string> = {
-  live: "", dead: "is not responding. Restart it to recover what it had leased. If its disk is lost, remove it and then forfeit its leases.",
-  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster.",
+  live: "", dead: "is not responding. Restart it to recover what it had leased. If its disk is lost, start an empty node: with replace-after set, it takes this one's place. Otherwise remove this one first.",
+  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster. Its leases come back when their budgets reset, or by replace-after.",
 };
 
 const statuses = { ok: "Healthy", degraded: "Degraded", unavailable: "Unavailable" };
@@ -103,6 +103,8 @@ function Leases({ nodes }: { nodes: string[] }) {
   );
 }
 
+const slowWriteMS = 100;
+
 type Doing = "remove" | "forfeit" | "lead";
 
 function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean }) {
@@ -110,10 +112,11 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
   const [doing, setDoing] = useState<Doing>();
   const behind = Math.max(0, commit - Number(m.applied));
   const doubt = Object.entries(m.in_doubt).filter(([, n]) => Number(n) > 0);
+  const isSlow = m.status === "live" && Number(m.disk_write_ms) >= slowWriteMS;
   return (
     <tr>
       <th scope="row">{m.id}{m.leader && <Badge size="xs" variant="light" ml={8}>leader</Badge>}</th>
-      <td className="text"><Badge size="sm" variant="light" color={colours[m.status]}>{m.status}</Badge></td>
+      <td className="text"><Badge size="sm" variant="light" color={m.removing ? "orange" : colours[m.status]}>{m.removing ? "leaving" : m.status}</Badge>{isSlow && <Badge size="sm" variant="light" color="orange" ml={6}>slow disk: {String(m.disk_write_ms)} ms</Badge>}</td>
       <td className="text dim">{m.address}</td>
       <td>{m.cluster_version ?? <span className="dim">unknown</span>}</td>
       <td>{Number(m.applied).toLocaleString("en")}{behind > 20 && <small> {behind} behind</small>}</td>
@@ -125,8 +128,8 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
             <Menu.Target><Button variant="subtle" color="gray" size="compact-xs" aria-label={`Actions for ${m.id}`}><IconDots size={16} /></Button></Menu.Target>
             <Menu.Dropdown>
               {m.status === "live" && !m.leader && m.voter && <Menu.Item onClick={() => setDoing("lead")}>Transfer leadership here</Menu.Item>}
-              {m.status !== "removed" && <Menu.Item color="red" onClick={() => setDoing("remove")}>Remove</Menu.Item>}
-              {m.status !== "live" && doubt.length > 0 && <Menu.Item color="red" onClick={() => setDoing("forfeit")}>Forfeit its leases</Menu.Item>}
+              {m.status !== "removed" && !m.removing && <Menu.Item color="red" onClick={() => setDoing("remove")}>Remove</Menu.Item>}
+              {doubt.length > 0 && <Menu.Item color="red" onClick={() => setDoing("forfeit")}>Forfeit its leases</Menu.Item>}
               {m.leader && <Menu.Label>The leader can be removed, too: another takes over</Menu.Label>}
             </Menu.Dropdown>
           </Menu>
@@ -137,8 +140,14 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
   );
 }
 
+function Amounts({ of = {} }: { of?: Member["in_doubt"] }) {
+  const all = Object.entries(of);
+  if (!all.length) return <>Nothing</>;
+  return all.map(([c, n], i) => <span key={c}>{i > 0 && ", "}<Amount capability={c} value={n} />{c !== "usd" && ` ${noun(c)}`}</span>);
+}
+
 function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => void }) {
-  const [charge, setCharge] = useState("true");
+  const [charge, setCharge] = useState("false");
   const [acceptLoss, setAcceptLoss] = useState(false);
   const params = { path: { id: m.id } };
   const act = useChange(async () => {
@@ -150,8 +159,8 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
   const losesHistory = Number((act.error as Partial<Problem> | null)?.numbers?.segments_lost) > 0;
   const says = {
     lead: ["Transfer leadership", `${m.id} becomes the leader. Checks continue meanwhile; writes pause briefly.`],
-    remove: ["Remove", `${m.id} leaves the cluster${m.status === "live" ? " and stops serving checks" : ""}. Its leases stay in doubt, and cannot be spent, until they are forfeited.`],
-    forfeit: ["Forfeit", `Do this only if its disk is gone: if ${m.id} came back, the same amounts could be spent twice.`],
+    remove: ["Remove", m.status === "live" ? `${m.id} gives its leases back, lets its calls end, and stops.` : `${m.id} leaves the cluster. What it has leased stays in doubt until the budgets reset.`],
+    forfeit: ["Forfeit", "Do this only if the node's disk is gone, and a budget cannot wait until it resets. Amounts are summed over all budgets."],
   }[what] as [string, string];
   const cli = what === "remove" ? `cluster remove ${m.id}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${m.id}` : `cluster forfeit ${m.id}${charge === "true" ? " --charge" : " --free"}`;
   const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}${acceptLoss ? "?accept_loss=true" : ""}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };
@@ -161,7 +170,10 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
         <Text size="sm">{says[1]}</Text>
         {what === "forfeit" && (
           <Radio.Group value={charge} onChange={setCharge} label="Its leases">
-            <Stack gap={6} mt={6}><Radio value="true" label="May have been spent: count them as used" /><Radio value="false" label="Were certainly not spent: release them" /></Stack>
+            <Stack gap={6} mt={6}>
+              <Radio value="false" label="Release them" description={<Amounts of={m.in_doubt} />} />
+              <Radio value="true" label="Count them as used, without a ledger line" description={<><Amounts of={m.in_doubt_chargeable} />. Prepaid credits and budgets without calls are released.</>} />
+            </Stack>
           </Radio.Group>
         )}
         <Failure error={act.error} />

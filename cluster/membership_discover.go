@@ -44,6 +44,11 @@ type introduction struct {
 	Wall       int64       `msgpack:"w,omitempty"` // its clock, in Unix milliseconds; 0: an older program
 	WrongClock bool        `msgpack:"x,omitempty"`
 	Number     fsm.NodeNum `msgpack:"u,omitempty"` // as in peer.Hello
+
+	Write time.Duration `msgpack:"k,omitempty"` // how long its durable writes take; 0: unknown
+	// Removed is the number of the node that has asked, if that was removed. No leader talks to it any more.
+	Removed   fsm.NodeNum `msgpack:"g,omitempty"`
+	NameTaken bool        `msgpack:"t,omitempty"` // with Removed: a new node has its name
 }
 
 // joining is a node's state while it looks for its cluster.
@@ -54,6 +59,7 @@ type joining struct {
 	accepted   bool          // a leader has accepted this node, or it leads
 	wake       chan struct{} // capacity 1: look again
 	began      time.Time
+	failures   repeated // of requests to join
 	repeated
 }
 
@@ -126,6 +132,7 @@ func (n *Node) introduction() *introduction {
 	i := &introduction{
 		Name: n.cfg.Name, Run: n.run, Addr: n.port.Advertise, Cluster: id.Cluster,
 		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: n.cfg.Tuning.Version, Number: n.number(),
+		Write: n.writes.typical(),
 	}
 	now := time.Now()
 	i.Wall, i.WrongClock = n.cfg.Wall(now), errors.Is(n.CheckClock(now), ErrClockWrong)
@@ -142,7 +149,11 @@ func (n *Node) introduction() *introduction {
 func (n *Node) probed(i *introduction) *introduction {
 	n.join.candidate(i.Addr)
 	n.versions.heard(i)
-	return n.introduction()
+	answer, t := n.introduction(), n.nodes.Load()
+	if m := t.node(i.Number); m != nil && m.RemovedAt != 0 && m.Name == i.Name && i.Cluster == answer.Cluster {
+		answer.Removed, answer.NameTaken = m.Num, t.named(m.Name) != nil
+	}
+	return answer
 }
 
 // admits returns why a caller's connection is not accepted, or nil. A fresh node takes raft traffic
@@ -186,6 +197,9 @@ func (n *Node) seekMembership() {
 func (n *Node) seek() {
 	addrs := n.addresses()
 	found, foreign := n.probeAll(addrs)
+	if n.Err() != nil {
+		return
+	}
 	for _, i := range found {
 		if i.Name == n.cfg.Name {
 			if !i.Fresh && n.checkCurrent(i.Name, i.Number) != nil {
@@ -276,6 +290,9 @@ func (n *Node) probe(ctx context.Context, to peer.Target) (*introduction, error)
 	}
 	if i.Name != who.Name {
 		return nil, peer.ErrHello
+	}
+	if i.Removed != 0 && i.Removed == n.identity.get().Number {
+		n.fail(removedError(i.NameTaken))
 	}
 	n.versions.heard(i)
 	n.clocks.heard(i, sent)

@@ -12,6 +12,8 @@ func TestTheLastOfTwoVotersLeadsThoughTheRemovalWasCutShort(t *testing.T) {
 	inBubble(t, 2, func(r *rig) {
 		r.startAll()
 		leader, gone := r.leader(), r.followers()[0]
+		gone.stopHeart()
+		r.eventually(2*time.Second, "it is dead", func() bool { return leader.node.isDown(gone.name) })
 		stuck := make(chan struct{})
 		gone.stuck.Store(&stuck) // so the leader waits to tell it
 		go leader.node.Remove(r.within(5*time.Second), tester, gone.name)

@@ -117,7 +117,10 @@ func (n *Node) refreshNodes() {
 		}
 	}
 	if n.removedIn(now) {
-		n.fail(peer.ErrRemoved)
+		n.fail(removedError(false))
+	}
+	if self := now.node(n.number()); self != nil && self.Removing {
+		n.removalOnce.Do(func() { close(n.removal) })
 	}
 }
 

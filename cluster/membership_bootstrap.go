@@ -20,8 +20,8 @@ import (
 // its promise never counts for another founder. So no two first configurations have a node in
 // common, and a node outside of them can only join.
 
-// joinPatience is how long a node looks for a cluster to join, if it may form one alone but was
-// told of other nodes.
+// joinPatience is how long a node looks for a cluster to join, if it may form one alone but there
+// may be other nodes. Those call a missing node every second.
 const joinPatience = 5 * time.Second
 
 // founder is one server of the first configuration.
@@ -92,10 +92,11 @@ func (n *Node) mayForm(names []string, found []*introduction, asked int) bool {
 		}
 		return false
 	}
-	if asked == 0 || len(found) > 0 {
+	knowsOfNone := asked == 0 && !n.cfg.AwaitsCallers
+	if knowsOfNone || len(found) > 0 {
 		return true
 	}
-	// One node is enough, but it was told of others. Give them time to appear.
+	// One node is enough, but there may be others. Give them time to appear.
 	return time.Since(n.join.began) > joinPatience
 }
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,11 +13,18 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// tellRemoved bounds how long a removed node has to learn of it before raft stops talking to it.
-const tellRemoved = time.Second
+const (
+	// tellRemoved bounds how long a removed node has to learn of it before raft stops talking to it.
+	tellRemoved = time.Second
+	// stopWait is how long Remove waits for a running node to stop. One without long calls has stopped by then.
+	stopWait = 8 * time.Second
+	// memberWait bounds one request of a removed node.
+	memberWait = 5 * time.Second
+)
 
 // Remove removes a node from the cluster; see fsm.RemoveNode. A leader that removes itself hands
-// leadership over first. To remove a node again is no error. The error is an *fsm.Error if the
+// leadership over first. A running node loses its vote at once, and is removed when it has stopped, which may be after
+// Remove has returned; see RemovalAsked. To remove a node again is no error. The error is an *fsm.Error if the
 // state forbids the removal, if the nodes that are left would be no majority, or if they lack sealed history.
 func (n *Node) Remove(ctx context.Context, actor fsm.Actor, name string) error {
 	return n.requestRemoval(ctx, &removeRequest{Actor: actor, Name: name})
@@ -28,10 +36,67 @@ func (n *Node) RemoveAcceptingLoss(ctx context.Context, actor fsm.Actor, name st
 }
 
 func (n *Node) requestRemoval(ctx context.Context, r *removeRequest) error {
-	return n.untilKnown(ctx, func(ctx context.Context) error {
+	leaving := n.nodes.Load().num(r.Name)
+	err := n.untilKnown(ctx, func(ctx context.Context) error {
 		_, err := n.viaLeader(ctx, methodRemove, r, func(l *leadership) (uint64, error) { return 0, l.remove(ctx, r) })
 		return err
 	})
+	if err == nil && r.Name != n.cfg.Name { // its own request would hold up its stop
+		n.awaitRemoval(ctx, leaving)
+	}
+	return err
+}
+
+// awaitRemoval waits until this replica shows a node as removed, for stopWait at most.
+func (n *Node) awaitRemoval(ctx context.Context, num fsm.NodeNum) {
+	ctx, cancel := context.WithTimeout(ctx, stopWait)
+	defer cancel()
+	for {
+		changed := n.onNodes()
+		if m := n.nodes.Load().node(num); m == nil || m.RemovedAt != 0 {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// RemovalAsked is closed when this node is to be removed. The process must then stop, as it does at any other time.
+func (n *Node) RemovalAsked() <-chan struct{} { return n.removal }
+
+// isRemovedAsAsked reports whether err is only the end of a removal that the node has known of.
+func (n *Node) isRemovedAsAsked(err error) bool {
+	select {
+	case <-n.removal:
+		return errors.Is(err, peer.ErrRemoved)
+	default:
+		return false
+	}
+}
+
+// CallAnyMember implements enforcer.AnyMember. It asks the nodes that it can find in turn.
+func (n *Node) CallAnyMember(ctx context.Context, m enforcer.Method, req any) error {
+	found, _ := n.probeAll(n.addresses())
+	err := enforcer.ErrUnreachable
+	for _, i := range found {
+		try, cancel := context.WithTimeout(ctx, memberWait)
+		err = n.rpc.Call(try, peer.Target{Name: i.Name, Addr: i.Addr}, methodEnforcer+peer.Method(m), req, nil)
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// removedError is the failure of a node that has learned of its removal.
+func removedError(nameTaken bool) error {
+	if nameTaken {
+		return fmt.Errorf("%w, and a new node has taken its name: to join again, start it with an empty --data-dir and another --node-id", peer.ErrRemoved)
+	}
+	return fmt.Errorf("%w: to join again, start it with an empty --data-dir", peer.ErrRemoved)
 }
 
 // remove removes a node. Once begun, the removal goes on even if its caller gives up.
@@ -79,8 +144,12 @@ func (l *leadership) remove(ctx context.Context, r *removeRequest) error {
 // configuration. If only the vote was taken, watchMembership gives it back. The caller holds the
 // membership lock.
 func (l *leadership) takeOut(ctx context.Context, r *removeRequest) error {
-	name, command := r.Name, fsm.RemoveNode{Name: r.Name}
-	if l.n.nodes.Load().named(name) != nil {
+	name, command := r.Name, fsm.RemoveNode{Name: r.Name, ReplacedBy: r.replacedBy}
+	m := l.n.nodes.Load().named(name)
+	if m != nil && m.Removing {
+		return nil // removeIfStopped does the rest
+	}
+	if m != nil {
 		if err := l.removable(name); err != nil {
 			return err
 		}
@@ -94,16 +163,39 @@ func (l *leadership) takeOut(ctx context.Context, r *removeRequest) error {
 		if err := l.n.change(func() raft.IndexFuture { return l.n.raft.DemoteVoter(raft.ServerID(name), 0, enqueueTimeout) }); err != nil {
 			return err
 		}
+		command.OnceStopped = l.n.machine.Version() >= fsm.Version8 && isRunning(m)
 	}
+	return l.commitRemoval(ctx, r.Actor, command)
+}
+
+// isRunning reports whether a node may have calls and leases that it can still give back.
+func isRunning(m *fsm.Node) bool { return m.Boot > 0 && !m.Dead && !m.Drained }
+
+// removeIfStopped ends the removal of a running node. Its guards were checked when it lost its vote.
+func (l *leadership) removeIfStopped(m *fsm.Node) {
+	if isRunning(m) || l.lockMembership(l.ctx) != nil {
+		return
+	}
+	defer l.unlockMembership()
+	if l.n.nodes.Load().num(m.Name) == m.Num {
+		_ = l.commitRemoval(l.ctx, l.n.actor(), fsm.RemoveNode{Name: m.Name}) // the next tick repeats it
+	}
+}
+
+// commitRemoval commits the removal of a node that has no vote. The caller holds the membership lock.
+func (l *leadership) commitRemoval(ctx context.Context, actor fsm.Actor, command fsm.RemoveNode) error {
+	name := command.Name
 	num := l.n.nodes.Load().num(name)
-	index, err := l.commit(ctx, &fsm.Command{ID: newCommandID(), Actor: r.Actor, Body: command})
+	index, err := l.commit(ctx, &fsm.Command{ID: newCommandID(), Actor: actor, Body: command})
 	if t := l.n.nodes.Load(); err != nil && t.named(name) == nil && t.wasRemoved(name) {
 		return nil // an earlier request has removed it, although its caller had given up
 	}
-	if err != nil {
+	if err != nil || command.OnceStopped {
 		return err
 	}
-	l.tellRemoved(ctx, name, num, index)
+	if command.ReplacedBy == "" { // a replaced node is past its staleness bound
+		l.tellRemoved(ctx, name, num, index)
+	}
 	return l.n.change(func() raft.IndexFuture { return l.n.raft.RemoveServer(raft.ServerID(name), 0, enqueueTimeout) })
 }
 
@@ -113,7 +205,7 @@ func (l *leadership) tellRemoved(ctx context.Context, name string, num fsm.NodeN
 	ctx, cancel := context.WithTimeout(ctx, tellRemoved)
 	defer cancel()
 	err := l.n.rpc.Call(ctx, l.n.target(name), methodWaitApplied, indexRequest{index}, nil)
-	if peer.SaidByPeer(err, peer.ErrRemoved) {
+	if peer.SaidByPeer(err, peer.ErrRemoved) || l.idle(num) {
 		l.boots.end(num)
 		return
 	}

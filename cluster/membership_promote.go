@@ -27,6 +27,8 @@ func (l *leadership) watchMembership() {
 		for _, s := range l.n.configuration().Servers {
 			l.tend(s)
 		}
+		l.replaceLost()
+		l.freeLeases(l.ctx)
 	}
 }
 
@@ -34,6 +36,7 @@ func (l *leadership) watchMembership() {
 func (l *leadership) tend(s raft.Server) {
 	name := string(s.ID)
 	t := l.n.nodes.Load()
+	m := t.named(name)
 	switch {
 	case t.wasRemoved(name) && name != l.n.cfg.Name:
 		if l.lockMembership(l.ctx) != nil {
@@ -45,17 +48,19 @@ func (l *leadership) tend(s raft.Server) {
 		}
 		err := l.n.change(func() raft.IndexFuture { return l.n.raft.RemoveServer(s.ID, 0, enqueueTimeout) })
 		l.n.log.Info("a removed node left the configuration", "peer", name, "error", err)
-	case t.named(name) != nil && s.Suffrage == raft.Nonvoter && l.caughtUp(name) && l.n.clockAgrees(l.ctx, name) && l.knownToVoters(name) && l.hasHistory(name):
+	case m != nil && m.Removing:
+		l.removeIfStopped(m)
+	case m != nil && s.Suffrage == raft.Nonvoter && l.isFitToVote(name) && !l.mayHaveToReplace(m) && l.knownToVoters(name):
 		if l.lockMembership(l.ctx) != nil {
 			return
 		}
 		defer l.unlockMembership()
-		if l.n.nodes.Load().named(name) == nil {
+		if m := l.n.nodes.Load().named(name); m == nil || m.Removing {
 			return
 		}
 		err := l.place(raft.Server{ID: s.ID, Suffrage: raft.Voter}, string(s.Address))
 		l.n.log.Info("a node caught up and became a voter", "peer", name, "error", err)
-	case t.named(name) != nil && t.named(name).Addr != string(s.Address):
+	case m != nil && m.Addr != string(s.Address):
 		if l.lockMembership(l.ctx) != nil {
 			return
 		}
@@ -65,6 +70,11 @@ func (l *leadership) tend(s raft.Server) {
 			_ = l.move(s, m.Addr) // the next tick repeats it
 		}
 	}
+}
+
+// isFitToVote reports whether a node has the log, the sealed history and a right clock.
+func (l *leadership) isFitToVote(name string) bool {
+	return l.caughtUp(name) && l.n.clockAgrees(l.ctx, name) && l.hasHistory(name)
 }
 
 // caughtUp reports whether the node applies what is committed now within catchUpWithin.

@@ -47,7 +47,7 @@ func (n *Node) askToJoin(to peer.Target) {
 		n.join.accept()
 	case errors.Is(err, peer.ErrRefused):
 		n.fail(err)
-	case n.ctx.Err() == nil && n.join.say():
+	case n.ctx.Err() == nil && n.join.failures.say():
 		n.log.Warn("still trying to join", "leader", to.Name, "addr", to.Addr, "error", err)
 	}
 }
@@ -101,6 +101,10 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 	defer l.unlockMembership()
 	t := n.nodes.Load()
 	m := t.named(from.Name)
+	hasLostItsState := m != nil && r.Fresh && m.Boot > 0
+	if hasLostItsState && l.replaces() {
+		return nil, l.awaitPlace(m)
+	}
 	if err := joinable(t, m, from.Name, r); err != nil {
 		return nil, fmt.Errorf("%w: %w", peer.ErrRefused, err)
 	}
@@ -111,6 +115,9 @@ func (n *Node) joinRequested(ctx context.Context, from peer.Caller, r *joinReque
 		if err := l.twin(ctx, m, from); err != nil {
 			return nil, fmt.Errorf("%w: %w", peer.ErrRefused, err)
 		}
+	}
+	if m == nil {
+		l.boots.expect(fsm.NodeNum(len(t.nodes)+1), time.Now())
 	}
 	if m == nil || m.Addr != r.Addr {
 		n.log.Info("a node joins or has moved", "peer", from.Name, "addr", r.Addr)
@@ -149,7 +156,7 @@ func joinable(t *nodeTable, m *fsm.Node, name string, r *joinRequest) error {
 	case m != nil && r.Fresh && m.Boot > 0:
 		// What it has acknowledged as a voter is gone. An empty voter in its place could help to
 		// elect a leader that lacks committed entries.
-		return fmt.Errorf("node %q is in this cluster, but its data directory is empty: bring the directory back, or remove the node and start it again", name)
+		return fmt.Errorf("node %q is in this cluster, but its data directory is empty: bring the directory back, or remove the node and start it again; with --replace-after on every node, the cluster does that itself", name)
 	}
 	return nil
 }

@@ -1,0 +1,68 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// electing is a node that has no leader until a time.
+type electing struct {
+	until  time.Time
+	reason string
+	asked  []map[string]any
+}
+
+func (e *electing) RoundTrip(r *http.Request) (*http.Response, error) {
+	var fields map[string]any
+	_ = json.NewDecoder(r.Body).Decode(&fields)
+	e.asked = append(e.asked, fields)
+	status, body := 200, `{"allowed":true,"code":"ok"}`
+	if time.Now().Before(e.until) {
+		status, body = 503, `{"status":503,"code":"unavailable","reason":"`+e.reason+`"}`
+	}
+	return &http.Response{StatusCode: status, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+func TestClusterWaitOutlastsAnElectionAndASlowLeaderOnly(t *testing.T) {
+	for _, c := range []struct {
+		reason      string
+		lasts, wait time.Duration
+		says        string // empty: the check passes
+	}{
+		{"no_leader", 5 * time.Second, 10 * time.Second, ""},
+		{"timeout", 5 * time.Second, 10 * time.Second, ""},
+		{"no_leader", 5 * time.Second, 0, "has no leader"},
+		{"timeout", time.Minute, 10 * time.Second, "is slow to commit"},
+		{"stale", 5 * time.Second, 10 * time.Second, "has lost contact"},
+		{"lease_unreachable", 5 * time.Second, 10 * time.Second, "leased to a node that is down"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			node := &electing{until: time.Now().Add(c.lasts), reason: c.reason}
+			client, err := New(Options{Endpoints: []string{"http://node"}, Token: "t", HTTPClient: &http.Client{Transport: node}, ClusterWait: c.wait})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			_, err = client.Check(t.Context(), CheckRequest{Account: "acme"})
+			if c.says == "" {
+				if _, patient := node.asked[len(node.asked)-1]["wait_ms"]; err != nil || patient != (c.reason == "timeout") {
+					t.Errorf("%s: %v, last request %v", c.reason, err, node.asked[len(node.asked)-1])
+				}
+				return
+			}
+			request, _ := http.NewRequest(http.MethodPost, "http://gateway", nil)
+			text, _ := io.ReadAll(Refused(request, provider.OpenAI, err).Body)
+			if !errors.Is(err, ErrUnavailable) || !strings.Contains(string(text), c.says) {
+				t.Errorf("%s: %v, and callers read %s", c.reason, err, text)
+			}
+		})
+	}
+}

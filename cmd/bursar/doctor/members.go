@@ -1,0 +1,141 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cluster"
+)
+
+const setReplaceAfter = "set replace-after: 1m on every node"
+
+// checkOneCluster fails if the nodes belong to several clusters.
+func checkOneCluster(c Check, nodes []*nodeState) {
+	ids := distinct(nodes, "bursar_cluster_info", "cluster")
+	if len(ids) < 2 {
+		return
+	}
+	var groups []string
+	for _, id := range ids {
+		var names []string
+		for _, n := range nodes {
+			if n.label("bursar_cluster_info", "cluster") == id {
+				names = append(names, n.name())
+			}
+		}
+		groups = append(groups, fmt.Sprintf("%s has %s", id, strings.Join(names, ", ")))
+	}
+	c.Fail("the nodes belong to different clusters: "+strings.Join(groups, "; "),
+		"stop the node that has founded an empty cluster, empty its data directory, and start it with bootstrap-expect: 0 and join")
+}
+
+// replaces reports whether every node that was asked replaces dead nodes.
+func replaces(nodes []*nodeState) bool {
+	return !slices.ContainsFunc(nodes, func(n *nodeState) bool {
+		after, _ := n.gauge("bursar_replace_after_seconds")
+		return after == 0
+	})
+}
+
+// checkMembers judges each node's status, and the quorum.
+func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
+	voters, live := 0, 0
+	var unseen []string
+	for _, m := range state.Members {
+		checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
+		if m.Status == "live" && !slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID }) {
+			unseen = append(unseen, m.ID)
+		}
+		if m.Voter && m.Status != "removed" {
+			if voters++; m.Status == "live" {
+				live++
+			}
+		}
+	}
+	if len(unseen) > 0 {
+		r.Check("nodes", strings.Join(unseen, ", ")).Skip("readiness, certificates, disk and master key are not checked", "name every node in --admin, separated by commas")
+	}
+	checkQuorum(r, state.Leader, voters, live)
+	if voters > 1 {
+		checkHealing(r, nodes)
+	}
+}
+
+func checkMember(c Check, m client.ClusterNode, replaces bool) {
+	switch {
+	case m.Status == "dead" && replaces:
+		c.Fail("dead", "start it again; if its disk is lost, start a node with an empty data directory, which takes its place")
+	case m.Status == "dead":
+		c.Fail("dead", fmt.Sprintf("start it again; if its disk is lost, run `bursar cluster remove %s`, and start a node with an empty data directory", m.ID))
+	case m.Status == "drained":
+		c.Warn("stopped", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
+	case m.Removing:
+		c.OK("it lets its calls end, and is removed then")
+	case len(m.InDoubtLasting) > 0 && replaces:
+		c.OK("the removed node's leases of credits, and of budgets that never reset, are released 75 s after its removal")
+	case len(m.InDoubtLasting) > 0:
+		c.Warn("the removed node holds leases of credits, or of budgets that never reset", setReplaceAfter+", which releases them")
+	case len(m.InDoubt) > 0:
+		c.OK("the removed node's leases stay in doubt until their budgets reset")
+	}
+}
+
+// checkQuorum says how many more nodes may fail.
+func checkQuorum(r *Report, leader *string, voters, live int) {
+	spare, state := live-(voters/2+1), fmt.Sprintf("%d of %s live", live, count(voters, "voter"))
+	if leader == nil || spare < 0 {
+		r.Check("quorum", "").Fail("lost: "+state, "bring back a majority, and check that nodes reach each other's --peer-addr; if it is gone permanently, see `bursar salvage --help`")
+		return
+	}
+	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *leader, state))
+	switch c := r.Check("redundancy", ""); {
+	case spare == 0:
+		c.Warn("the next node that fails stops all requests", "run three or five nodes, each on its own machine")
+	case voters%2 == 0:
+		c.Warn(fmt.Sprintf("%d voters survive no more failures than %d", voters, voters-1), "add a node, or remove one")
+	default:
+		c.OK(count(spare, "node") + " may fail")
+	}
+}
+
+// checkHealing reports the settings with which a lost disk would need a person.
+func checkHealing(r *Report, nodes []*nodeState) {
+	var manual []string
+	for _, n := range nodes {
+		if after, told := n.gauge("bursar_replace_after_seconds"); told && after == 0 {
+			manual = append(manual, n.name())
+		}
+		if founds, _ := n.gauge("bursar_may_found_cluster"); founds == 1 {
+			r.Check("bootstrap", n.name()).Warn("with an empty disk it would found a second cluster, unless another node calls it within 5 s",
+				"give it bootstrap-expect: 0, and the other nodes' gossip addresses as join")
+		}
+	}
+	if len(manual) > 0 {
+		r.Check("replacement", strings.Join(manual, ", ")).Warn("a lost machine needs commands before a new one can take its place", setReplaceAfter)
+	}
+}
+
+// checkDiskSpeed names the nodes whose disks are slow.
+func checkDiskSpeed(r *Report, state client.Cluster, nodes []*nodeState) {
+	writes := map[string]time.Duration{}
+	for _, m := range state.Members {
+		if m.DiskWriteMS != nil && m.Status == "live" {
+			writes[m.ID] = time.Duration(*m.DiskWriteMS) * time.Millisecond
+		}
+	}
+	for _, n := range nodes {
+		if seconds, told := n.gauge("bursar_disk_write_seconds"); told {
+			writes[n.name()] = time.Duration(seconds * float64(time.Second))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(writes)) {
+		if write := writes[name]; write >= cluster.SlowWrite {
+			r.Check("disk", name).Warn(fmt.Sprintf("it is slow: a durable write takes %v", write.Round(time.Millisecond)),
+				"check the disk of --data-dir for faults, throttling and other load, or replace the node")
+		}
+	}
+}
