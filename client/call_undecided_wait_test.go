@@ -66,3 +66,19 @@ func TestClusterWaitOutlastsAnElectionAndASlowLeaderOnly(t *testing.T) {
 		})
 	}
 }
+
+// In an election the retries are soon used up, and a request may end at the dead leader alone.
+func TestARequestThatHasReachedOnlyOneSilentNodeIsRepeated(t *testing.T) {
+	for _, tries := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			c, requests := &Client{caller: &caller{}}, 0
+			_ = c.outlast(t.Context(), time.Now().Add(time.Second), func(time.Duration) error {
+				requests++
+				return &UnavailableError{Tries: tries, Err: io.EOF}
+			})
+			if (requests > 1) != (tries == 1) {
+				t.Errorf("%d requests of %d tries", requests, tries)
+			}
+		})
+	}
+}

@@ -244,7 +244,10 @@ func TestAFounderWithANewDiskJoinsTheClusterThatCallsIt(t *testing.T) {
 		id := founder.node.Status().ClusterID
 		founder.crash()
 		founder.wipe()
+		r.isolate(founder)
 		founder.start()
+		time.Sleep(2 * time.Second)
+		r.net.HealAll()
 		time.Sleep(replaceAfter)
 		r.settle(3)
 		if got := founder.node.Status().ClusterID; got != id {

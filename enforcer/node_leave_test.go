@@ -114,7 +114,7 @@ func TestAStaleNodeExtendsNothingOnItsLease(t *testing.T) {
 		nd.set(&nd.cut, true)
 		time.Sleep(fsm.DefaultMaxStaleness + time.Second)
 		reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 60_000})
-		if UnavailableReason(err) != "stale" {
+		if err == nil || UnavailableReason(err) != "stale" {
 			t.Errorf("%+v, %v", reply, err)
 		}
 	})
@@ -143,8 +143,12 @@ func TestASlowLeaderIsNotTakenForAnAbsentOne(t *testing.T) {
 			}
 			return nd.deliver(ctx, part)
 		})
+		for len(nd.e.agent.sends) < cap(nd.e.agent.sends) { // as on a busy node, whose parts all wait for their commit
+			nd.e.agent.sends <- struct{}{}
+			time.AfterFunc(commit, func() { <-nd.e.agent.sends })
+		}
 		answers := make(chan error)
-		for range 30 { // so that every tick has something to send
+		for range 30 {
 			go func() {
 				_, err := nd.checkAs(func(c *Call) { c.ReserveTTL, c.Wait = 600_000, 10_000 })
 				answers <- err

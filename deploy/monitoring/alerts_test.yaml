@@ -25,6 +25,8 @@ tests:
       - {series: 'bursar_ingest_unpriced_total{job="bursar", instance="a"}', values: 9x90}
       - {series: 'bursar_deliveries_oldest_pending_seconds{job="bursar", instance="a"}', values: 60x90}
       - {series: 'bursar_disk_free_bytes{job="bursar", instance="a"}', values: 5e9x90}
+      - {series: 'bursar_disk_write_seconds{job="bursar", instance="a"}', values: 0.004x90}
+      - {series: 'bursar_in_doubt{job="bursar", instance="a", capability="usd", resets="true"}', values: 5e9x90}
       - {series: 'bursar_journal_errors_total{job="bursar", instance="a"}', values: 0x90}
       - {series: 'bursar_clock_ok{job="bursar", instance="a"}', values: 1x90}
       - {series: 'bursar_clock_offset_seconds{job="bursar", instance="a", peer="b"}', values: -0.5x90}
@@ -261,6 +263,18 @@ tests:
       - eval_time: 3m
         expr: *firing
         exp_samples: [{labels: '{alertname="BursarDiskFailing"}', value: 1}]
+
+  - name: a slow disk, and a removed node's lease of credits
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x40}
+      - {series: 'bursar_disk_write_seconds{job="bursar", instance="a"}', values: 0.3x40}
+      - {series: 'bursar_cluster_members{job="bursar", instance="a", status="dead"}', values: 0x40}
+      - {series: 'bursar_in_doubt{job="bursar", instance="a", capability="usd", resets="false"}', values: 5e9x40}
+    promql_expr_test:
+      - eval_time: 35m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarDiskSlow"}', value: 1}, {labels: '{alertname="BursarLeasesInDoubt"}', value: 1}]
 
   - name: clocks disagree
     interval: 1m

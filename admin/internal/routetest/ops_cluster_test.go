@@ -44,6 +44,9 @@ func TestClusterShowsMembersAndWhatIsInDoubt(t *testing.T) {
 	if doubt["tokens"] != held.(float64)+scoped.(float64) || status(r)["n2"] != "dead" {
 		t.Errorf("in_doubt %v, want tokens %v + %v: %s", doubt, held, scoped, r.Body)
 	}
+	if chargeable := r.JSON["members"].([]any)[1].(map[string]any)["in_doubt_chargeable"]; chargeable != nil {
+		t.Errorf("a forfeit would charge %v of budgets without calls", chargeable)
+	}
 	p.Must("POST", "/v1/cluster/nodes/n2/forfeit", `{"charge":false}`)
 	if got := p.Must("GET", "/v1/accounts/acme/balances?entity=team-a", "").JSON["items"].([]any)[0].(map[string]any)["in_doubt"]; got != 0.0 {
 		t.Errorf("in_doubt after forfeit = %v, want 0", got)
@@ -83,6 +86,7 @@ func TestMetricsShowRaftAndMembers(t *testing.T) {
 	admintest.NewHandler(api.Config{Machine: p.Machine, Cluster: p.Cluster, Gatherer: reg}).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, want := range []string{
 		`bursar_cluster_members{status="dead"} 1`, `bursar_cluster_members{status="live"} 1`, `bursar_cluster_members{status="removed"} 0`,
+		`bursar_cluster_info{cluster="test"} 1`, `bursar_in_doubt{capability="usd",resets="false"} 0`,
 		"bursar_raft_leader 1", "bursar_raft_has_leader 1", "bursar_raft_term 1", `bursar_node_boot{node="n1"} 1`, `bursar_node_session{node="n1"} 1`,
 	} {
 		if !strings.Contains(rec.Body.String(), want+"\n") {

@@ -46,6 +46,8 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{`bursar_peer_round_trip_seconds{peer="m"} 0.1`, 0, "ok    distance      the longest round trip is 100.0 ms, from n to m"},
 		{`bursar_peer_round_trip_seconds{peer="m"} 0.2`, 0, "WARN  distance      the longest round trip is 200.0 ms"},
 		{"bursar_disk_free_bytes 1e8", 0, "FAIL  disk          n: 95 MiB free"},
+		{"bursar_disk_write_seconds 0.3", 0, "WARN  disk          n: it is slow: a durable write takes 300ms"},
+		{`bursar_cluster_info{cluster="b"} 1`, 0, "FAIL  cluster       the nodes belong to different clusters: a has n; b has n"},
 		{"bursar_disk_free_bytes 5e8", 0, "WARN  disk"},
 		{"bursar_secrets_readable 0", 0, "FAIL  master-key"},
 		{"bursar_secrets_readable 1", 0, "WARN  master-key"},
@@ -58,7 +60,7 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{copies(0, 0, time.Now().Unix()), 0, "ok    history       0 of 9 segments"},
 		{"bursar_build_info{version=\"v2\x1b[2J\"} 1", 0, "WARN  versions      nodes run v1 and v2 [2J"},
 	} {
-		other := fakeNode(t, "bursar_secrets_readable 1\nbursar_master_key_loaded 1\n"+`bursar_build_info{version="v1"} 1`, 0)
+		other := fakeNode(t, "bursar_secrets_readable 1\nbursar_master_key_loaded 1\nbursar_cluster_info{cluster=\"a\"} 1\n"+`bursar_build_info{version="v1"} 1`, 0)
 		var got strings.Builder
 		Cluster(t.Context(), Options{Admin: []string{fakeNode(t, c.metrics, c.skew), other}}).Print(&got)
 		if !strings.Contains(got.String(), c.want) {

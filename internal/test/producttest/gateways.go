@@ -64,7 +64,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		r.network.Crash(name)
 		time.Sleep(after.down)
 	}
-	c := newClient(func(request *http.Request) (*http.Response, error) {
+	c := newClientThatWaits(gateway.ClusterWait(gateway.FailOpen{}), func(request *http.Request) (*http.Response, error) {
 		if g.awake(); g.crashed.Load() != 0 {
 			return nil, errCrashed
 		}
@@ -162,7 +162,11 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 
 // newClient returns a Go client for the hosts.
 func newClient(send roundTripper, hosts ...string) *client.Client {
-	o := client.Options{Token: rootToken, HTTPClient: &http.Client{Transport: send}}
+	return newClientThatWaits(0, send, hosts...)
+}
+
+func newClientThatWaits(clusterWait time.Duration, send roundTripper, hosts ...string) *client.Client {
+	o := client.Options{Token: rootToken, HTTPClient: &http.Client{Transport: send}, ClusterWait: clusterWait}
 	for _, host := range hosts {
 		o.Endpoints = append(o.Endpoints, "http://"+host)
 	}

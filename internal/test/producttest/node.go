@@ -20,6 +20,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/enforcer"
@@ -259,7 +260,9 @@ type ownTransport struct {
 
 func (r *run) newOwnClient(g *gatewayProcess) *client.Client {
 	own := ownTransport{server.NewLocal(r.nodes[adminNode].Load().data.Load()), r, g}
-	return must(client.New(client.Options{Endpoints: []string{"http://" + adminNode}, Token: rootToken, HTTPClient: &http.Client{Transport: own}}))
+	return must(client.New(client.Options{
+		Endpoints: []string{"http://" + adminNode}, Token: rootToken, HTTPClient: &http.Client{Transport: own}, ClusterWait: gateway.ClusterWait(gateway.FailOpen{}),
+	}))
 }
 
 // Post implements client.LocalTransport.

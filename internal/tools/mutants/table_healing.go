@@ -48,7 +48,8 @@ var healingBugs = []bug{
 		file:   "fsm/lease_forfeit.go",
 		old:    "v >= Version8 && b.Credits != nil",
 		new:    "v >= Version8 && b.Credits != nil && b.Used < 0",
-		test:   "TestARemovedNodesLeasesAreFreedOnlyWhereNoResetWould",
+		test:   "TestScripts",
+		in:     "internal/test/producttest",
 	},
 	{
 		name:   "healing, free: while reservations may be live",

@@ -242,8 +242,7 @@ var productBugs = []bug{
 		file:   "client/call_undecided.go",
 		old:    " || askedOneSilentNode(err)",
 		new:    "",
-		test:   "TestScripts",
-		in:     "internal/test/producttest",
+		test:   "TestARequestThatHasReachedOnlyOneSilentNodeIsRepeated",
 	},
 	{
 		name:   "product: a call that a provider finishes unseen is charged what was seen",

@@ -133,6 +133,21 @@ func (s *site) onLoopback(more ...string) []string {
 		"--set-file", "caCertificates=" + s.write(filepath.Join(s.dir, "ca.pem"), s.cert)}, more)
 }
 
+// Without the archive, the new cluster would find another's marker there, and seal nothing.
+func TestTheRestoreJobTakesTheNodesArchive(t *testing.T) {
+	t.Parallel()
+	const values = "restore.enabled=true,restore.keySecret=k,existingSecret=s,backup.s3.url=s3://b/p,backup.s3.region=eu-west-1,archive.url=s3://ledger/p"
+	job := mustHelm(t, "template", chart, "--show-only", "templates/restore.yaml", "--set", values+",archive.region=us-east-2,restore.extraArgs={--set-aside}")
+	for _, flag := range []string{"--archive=s3://ledger/p", "--archive-s3-region=us-east-2", "--s3-region=eu-west-1", "--set-aside"} {
+		if !strings.Contains(job, `- "`+flag+`"`) {
+			t.Errorf("no %s in %s", flag, job)
+		}
+	}
+	if out, ok := helm(t, "template", chart, "--set", values); ok || !strings.Contains(out, "set archive.region too") {
+		t.Errorf("the archive takes the backup's region: %.300s", out)
+	}
+}
+
 func TestTheChartsClusterGovernsCallsAndIsRestoredFromItsBackup(t *testing.T) {
 	e2e.NotShort(t)
 	t.Parallel()

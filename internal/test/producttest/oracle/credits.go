@@ -110,7 +110,7 @@ func (j *judge) credited(b Budget, s Span) (least, most int64) {
 	switch {
 	case w == nil:
 		return 0, 0
-	case j.Forfeit != nil && j.Forfeit.From <= s.To || j.wallets[b] == nil: // a forfeit spends credits without a line
+	case j.forfeitPrecedesCredits(b) && j.Forfeit.From <= s.To || j.wallets[b] == nil:
 		for _, d := range w.Debits {
 			least -= d.Amount
 		}
@@ -132,6 +132,12 @@ func (j *judge) credited(b Budget, s Span) (least, most int64) {
 	return least, most
 }
 
+// forfeitPrecedesCredits reports whether a forfeit may have charged a budget, which it does not once that has credits.
+func (j *judge) forfeitPrecedesCredits(b Budget) bool {
+	w := j.Wallets[b]
+	return j.Forfeit != nil && (w == nil || !slices.ContainsFunc(w.Grants, func(g *CreditGrant) bool { return g.Written.To <= j.Forfeit.From }))
+}
+
 // checkCredits looks for a history that explains what has become of each grant, and the month's books.
 func (j *judge) checkCredits() {
 	for _, b := range j.budgets {
@@ -140,7 +146,7 @@ func (j *judge) checkCredits() {
 			continue
 		}
 		all := j.replays(b, w.ReadAt.To)
-		if j.wallets[b] = all; all == nil || j.Forfeit != nil {
+		if j.wallets[b] = all; all == nil || j.forfeitPrecedesCredits(b) {
 			continue
 		}
 		j.checkWrites(b, w)

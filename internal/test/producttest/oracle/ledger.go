@@ -33,7 +33,7 @@ type Forfeit struct {
 // forfeited returns the most that a forfeit has charged to p by t.
 func (j *judge) forfeited(p budgetPeriod, t Time) int64 {
 	switch f := j.Forfeit; {
-	case f == nil || t < f.From || p.period.From > f.To:
+	case !j.forfeitPrecedesCredits(p.Budget) || t < f.From || p.period.From > f.To:
 		return 0
 	case !slices.ContainsFunc(j.Calls, func(c *Call) bool { return c.Admitted.From <= f.To && j.mayCharge(c, p.Budget) }):
 		return 0 // the node cannot have spent any of it

@@ -1,0 +1,62 @@
+package doctor
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
+	some := map[string]int64{"usd": 5}
+	for _, c := range []struct {
+		node     client.ClusterNode
+		replaces bool
+		want     string
+	}{
+		{client.ClusterNode{Status: "dead"}, true, "which takes its place"},
+		{client.ClusterNode{Status: "dead"}, false, "`bursar cluster remove n3`"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the removed node's leases stay in doubt until"},
+		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: set replace-after"},
+		{client.ClusterNode{Status: "live", InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
+	} {
+		var r Report
+		var got strings.Builder
+		c.node.ID = "n3"
+		checkMember(r.Check("nodes", "n3"), c.node, c.replaces)
+		if r.Print(&got); !strings.Contains(got.String(), c.want) || strings.Contains(got.String(), "forfeit") {
+			t.Errorf("%+v: want %q in\n%s", c.node, c.want, &got)
+		}
+	}
+}
+
+func TestForfeitedCreditsAreFoundUntilTheyAreReturned(t *testing.T) {
+	var grants []client.CreditGrant
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var items any = grants
+		if r.URL.Path == "/v1/capabilities" {
+			items = []client.Capability{{ID: "usd", Decimals: 9}}
+		}
+		json.NewEncoder(w).Encode(map[string]any{"items": items})
+	}))
+	defer s.Close()
+	admin, err := client.NewAdmin([]string{s.URL}, "token")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	prepaid := &client.Balance{Assignment: "asg_1", Entity: "globex", Capability: "usd", Forfeited: 999_997_900_000, CreditBalance: client.CreditBalance{CreditRemaining: new(int64(1))}}
+	plain := &client.Balance{Assignment: "asg_2", Entity: "web", Capability: "usd", Forfeited: 5}
+	for _, want := range []string{"`bursar credit grant acme asg_1 999.9979 --id forfeit-return-999997900000`\n\n0 failures, 1 warning", "0 failures, 0 warnings"} {
+		var r Report
+		var got strings.Builder
+		checkForfeited(t.Context(), r.Check("credits", "acme"), admin, "acme", []*client.Balance{prepaid, plain})
+		if r.Print(&got); !strings.Contains(got.String(), want) {
+			t.Errorf("want %q in\n%s", want, &got)
+		}
+		grants = []client.CreditGrant{{ID: "pack", Amount: 1e13}, {ID: "forfeit-return-999997900000", Amount: prepaid.Forfeited}}
+	}
+}
