@@ -58,7 +58,10 @@ func (w *writeTimes) typical() time.Duration {
 	}
 	var sum time.Duration
 	taken := 0
-	for taken < count && (taken < leastWrites || sum < writeSpan) {
+	for taken < count {
+		if taken >= leastWrites && sum >= writeSpan {
+			break
+		}
 		sum += latest[taken]
 		taken++
 	}

@@ -76,7 +76,8 @@ func (l *leadership) mayHaveToReplace(m *fsm.Node) bool {
 			continue
 		}
 		// A dead node may have lost its vote to a replacement that was interrupted, and a lost voter may not be dead yet.
-		if other.Dead || slices.Contains(voters, other.Name) && !l.caughtUp(other.Name) {
+		isSilentVoter := !other.Dead && slices.Contains(voters, other.Name) && !l.caughtUp(other.Name)
+		if other.Dead || isSilentVoter {
 			if l.replacing.said.say() {
 				l.n.log.Info("a new node gets its vote once another is back, or has been dead for long enough to be replaced", "peer", m.Name, "other", other.Name)
 			}

@@ -100,7 +100,10 @@ func (n *Node) GiveUpLeadership(ctx context.Context) error {
 // isStopping reports whether a node has given its leases back, or is to be removed.
 func (n *Node) isStopping(name string) bool {
 	m := n.nodes.Load().named(name)
-	return m != nil && (m.Leaving || m.Drained || m.Removing)
+	if m == nil {
+		return false
+	}
+	return m.Leaving || m.Drained || m.Removing
 }
 
 func noVoter(name string) error {

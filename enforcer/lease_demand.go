@@ -69,7 +69,9 @@ func (n *numbers) oneCall() int64 { return min(saturate.Mul(2, n.avg), n.left/(n
 //	avail 3, waiting needs 5 and 8:  needMin 2, needSum 10
 //	avail 80, target 200, tick:      want 120, or left/16S if that is more
 func (n *numbers) ask() (needMin, needSum, want int64, ok bool) {
-	if n.inFlight || n.leaving || n.tight && !n.open && (!n.eases || n.waiting > 0) {
+	mayEase := n.eases && n.waiting == 0
+	staysTight := n.tight && !n.open && !mayEase
+	if n.inFlight || n.leaving || staysTight {
 		return 0, 0, 0, false
 	}
 	if want = max(0, n.target()-n.avail); want > 0 { // of a large budget a whole target, so that the next ask is seconds away

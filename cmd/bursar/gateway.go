@@ -172,7 +172,8 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 		return o, ctl.UsageError{Err: err}
 	}
 	o.FailOpen, _ = c.failOpen() // Validate has refused bad bounds
-	o.Client, err = client.New(client.Options{Endpoints: ctl.WithScheme(c.Endpoint), Token: token, ClusterWait: gateway.ClusterWait(o.FailOpen)})
+	wait := gateway.ClusterWait(o.FailOpen)
+	o.Client, err = client.New(client.Options{Endpoints: ctl.WithScheme(c.Endpoint), Token: token, ClusterWait: wait})
 	if err != nil {
 		return o, ctl.UsageError{Err: fmt.Errorf("--endpoint: %w", err)}
 	}

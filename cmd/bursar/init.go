@@ -154,7 +154,8 @@ func (c *initCmd) write() error {
 // permitFounding writes the --bootstrap-file of a single node on this machine, and returns its path. Several nodes need
 // none, because no one of them founds a cluster alone. Another machine gets no data directory from here.
 func (c *initCmd) permitFounding() (string, error) {
-	if c.count() > 1 || len(c.Host) == 1 && !isThisMachine(c.Host[0]) {
+	isElsewhere := len(c.Host) == 1 && !isThisMachine(c.Host[0])
+	if c.count() > 1 || isElsewhere {
 		return "", nil
 	}
 	path := c.path(initData, devNodeName(0), node.BootstrapFile)

@@ -133,7 +133,10 @@ const (
 
 func NewNode(c NodeConfig) *Node {
 	own, _ := admin.NewToken()
-	n := &Node{C: c, own: own, log: c.Logger.With("node", c.Name), joined: make(chan struct{}), failed: make(chan error, 1), clockGood: make(chan struct{}), registry: prometheus.NewRegistry()}
+	n := &Node{
+		C: c, own: own, log: c.Logger.With("node", c.Name), registry: prometheus.NewRegistry(),
+		joined: make(chan struct{}), failed: make(chan error, 1), clockGood: make(chan struct{}),
+	}
 	n.gate.set(causeStarting, &obstacle{errStarting, refuseAll})
 	n.gate.set(causeToken, &obstacle{errNoToken, refuseNothing})
 	n.gate.set(causeSegments, &obstacle{errUncounted, refuseNothing})
