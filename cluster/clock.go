@@ -190,7 +190,7 @@ func (n *Node) RoundTrip() time.Duration { return time.Duration(n.farthest.Load(
 func (n *Node) watchClocks() {
 	for {
 		n.readClocks(n.ctx)
-		n.estimateCommitTime()
+		n.followDisks()
 		every := clockEvery
 		if errors.Is(n.CheckClock(time.Now()), ErrClockUnknown) {
 			every = clockSoon

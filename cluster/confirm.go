@@ -35,6 +35,9 @@ func (t *noticeTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress,
 	if isHeartbeat(req) {
 		t.pacer.wait(id)
 	}
+	if isSilent(&t.silentIn, req) {
+		return errAbdicated
+	}
 	number := t.confirmed.sent.Add(1)
 	err := t.NetworkTransport.AppendEntries(id, at, req, resp)
 	t.parking.heartbeat(id, err == nil && resp.Success)
@@ -52,11 +55,15 @@ type confirmingPipeline struct {
 	to        raft.ServerID
 	confirmed *confirmations
 	held      *heldLog
+	silentIn  *atomic.Uint64
 	numbers   sync.Map // of the unanswered requests, by their responses
 }
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *confirmingPipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if isSilent(p.silentIn, req) {
+		return nil, errAbdicated
+	}
 	p.numbers.Store(resp, p.confirmed.sent.Add(1))
 	return p.AppendPipeline.AppendEntries(req, resp)
 }

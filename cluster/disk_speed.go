@@ -1,10 +1,15 @@
 package cluster
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -12,14 +17,18 @@ import (
 // The hazard: every entry waits for the leader's disk, and raft keeps a leader for as long as it sends heartbeats. So one
 // slow disk would slow every node. Each node times its durable writes, and tells the result whenever its clock is read.
 //
-// The invariant: leadership moves only to a disk that is muchFaster, and a node leaves service only while a majority's
-// disks are. So nothing moves while all disks are alike, however slow they are.
+// The invariant: a node gives up leadership, or leaves service, only while a majority's disks are muchFaster. So nothing moves
+// while most disks are alike, however slow they are, and no election waits for a slow disk's vote.
 
 const (
 	// SlowWrite is from when a disk counts as slow. A sound one takes a few milliseconds.
 	SlowWrite = 100 * time.Millisecond
 	// unfitWrite is from when callers are better served by another node.
 	unfitWrite = 500 * time.Millisecond
+	// stalledWrite is how long a leader waits for one append. Raft's handover would have to wait for it, too.
+	stalledWrite = 2 * time.Second
+	// voteWrites is how many write times an election is given. A vote is several writes, on the candidate and then on the voter.
+	voteWrites = 8
 	muchFaster = 4 // times
 	// diskHandOverRest is the least time between two handovers of one node for its disk.
 	diskHandOverRest = 30 * time.Second
@@ -73,6 +82,15 @@ func (w *writeTimes) typical() time.Duration {
 // idle node current.
 func (n *Node) NoteWrite(took time.Duration) { n.writes.add(took) }
 
+// timeAppend is called before an append to raft's log, and what it returns afterwards.
+func (n *Node) timeAppend() (done func()) {
+	began, stalled := time.Now(), AfterAwake(stalledWrite, n.appendStalled)
+	return func() {
+		stalled.Stop()
+		n.writes.add(time.Since(began))
+	}
+}
+
 // writeTimeOf returns how long a node's durable writes take, or 0 if it has not said so lately.
 func (n *Node) writeTimeOf(name string) time.Duration {
 	if name == n.cfg.Name {
@@ -85,23 +103,29 @@ func (n *Node) writeTimeOf(name string) time.Duration {
 	return r.write
 }
 
-// fasterVoters returns the voters whose disks are muchFaster than a write time, the fastest first.
-func (n *Node) fasterVoters(than time.Duration) []string {
-	times := map[string]time.Duration{}
-	var faster []string
-	for _, name := range n.voters() {
+// fasterMajority returns the other voters whose disks are muchFaster than a write time, the fastest first, if they are a
+// majority.
+func (n *Node) fasterMajority(than time.Duration) (faster []string) {
+	times, voters := map[string]time.Duration{}, n.voters()
+	for _, name := range voters {
+		if name == n.cfg.Name || n.isDown(name) {
+			continue
+		}
 		if write := n.writeTimeOf(name); write > 0 && write*muchFaster <= than {
 			times[name], faster = write, append(faster, name)
 		}
 	}
-	slices.SortFunc(faster, func(a, b string) int { return int(times[a] - times[b]) })
+	if len(faster) <= len(voters)/2 {
+		return nil
+	}
+	slices.SortFunc(faster, func(a, b string) int { return cmp.Compare(times[a], times[b]) })
 	return faster
 }
 
 // CheckDisk returns why callers should prefer other nodes, or nil.
 func (n *Node) CheckDisk() error {
 	own := n.writes.typical()
-	if own < unfitWrite || len(n.fasterVoters(own)) <= len(n.voters())/2 {
+	if own < unfitWrite || n.fasterMajority(own) == nil {
 		return nil
 	}
 	return fmt.Errorf("the disk of this node is slow: a write takes %v, far longer than on the other nodes", own.Round(time.Millisecond))
@@ -110,24 +134,51 @@ func (n *Node) CheckDisk() error {
 // CommitTime implements enforcer.Peers.
 func (n *Node) CommitTime() time.Duration { return time.Duration(n.commitTime.Load()) }
 
-// estimateCommitTime updates CommitTime. The leader writes an entry first, and then a majority does.
-func (n *Node) estimateCommitTime() {
+// followDisks sets CommitTime and raft's election timeout by the voters' write times.
+func (n *Node) followDisks() {
 	var writes []time.Duration
 	for _, name := range n.voters() {
-		writes = append(writes, n.writeTimeOf(name))
+		writes = append(writes, cmp.Or(n.writeTimeOf(name), time.Hour)) // one that is away is of no help
 	}
 	slices.Sort(writes)
-	commit := n.writeTimeOf(n.leader())
-	if len(writes) > 1 {
-		commit += writes[len(writes)/2]
+	var majority time.Duration
+	if len(writes) > 1 && writes[len(writes)/2] < time.Hour {
+		majority = writes[len(writes)/2]
 	}
+	commit := n.writeTimeOf(n.leader()) + majority // the leader writes an entry first
 	if commit < SlowWrite {
 		commit = 0
 	}
 	n.commitTime.Store(int64(min(commit, maxCommitTime)))
+	n.setElectionTimeout(max(n.cfg.ElectionTimeout, min(majority, maxCommitTime).Truncate(SlowWrite/2)*voteWrites))
 }
 
-// watchOwnDisk hands leadership on while another voter's disk is much faster.
+// setElectionTimeout leaves it to the next call while raft's settings are in use.
+func (n *Node) setElectionTimeout(timeout time.Duration) {
+	if !n.trimming.TryLock() {
+		return
+	}
+	defer n.trimming.Unlock()
+	if settings := n.raft.ReloadableConfig(); settings.ElectionTimeout != timeout {
+		settings.ElectionTimeout = timeout
+		_ = n.raft.ReloadConfig(settings) // it refuses only a timeout below the heartbeat's
+	}
+}
+
+var errAbdicated = errors.New("this leader has fallen silent, because its disk is slow")
+
+func isSilent(term *atomic.Uint64, req *raft.AppendEntriesRequest) bool {
+	return req.Term != 0 && req.Term == term.Load()
+}
+
+// appendStalled has a leader fall silent for the rest of its term, so that the others elect one without its disk.
+func (n *Node) appendStalled() {
+	if l := n.lead.Load(); l != nil && n.fasterMajority(stalledWrite) != nil && n.raft.transport.silentIn.Swap(l.term) != l.term {
+		n.log.Warn("leadership is given up, because the disk of this node is slow", "write", stalledWrite)
+	}
+}
+
+// watchOwnDisk hands leadership on while a majority's disks are much faster.
 func (l *leadership) watchOwnDisk() {
 	for pause.ForTick(l.ctx, leaderTick) {
 		own := l.n.writes.typical()
@@ -136,7 +187,7 @@ func (l *leadership) watchOwnDisk() {
 		if own < SlowWrite || isResting {
 			continue
 		}
-		for _, name := range l.n.fasterVoters(own) {
+		for _, name := range l.n.fasterMajority(own) {
 			if !l.n.isStopping(name) && l.handOverForDisk(name, own) {
 				break
 			}

@@ -36,7 +36,10 @@ func TestTheWriteTimeIgnoresAStallAndFollowsASlowDisk(t *testing.T) {
 	}
 }
 
-func (p *machine) slowDisk(by time.Duration) { p.stores.hook.Store(func(int) { time.Sleep(by) }) }
+func (p *machine) slowDisk(by time.Duration) {
+	p.stores.hook.Store(func(int) { time.Sleep(by) })
+	p.stores.voteTakes.Store(int64(by))
+}
 
 // writeFor keeps the log busy.
 func (r *rig) writeFor(d time.Duration) {
@@ -99,6 +102,40 @@ func TestLeadershipStaysWhileAllDisksAreSlow(t *testing.T) {
 			}
 			p.slowDisk(0)
 		}
+	})
+}
+
+func TestLeadershipStaysWhileOnlyAMinorityIsFaster(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		leader, other := r.leader(), r.followers()[1]
+		other.slowDisk(600 * time.Millisecond)
+		r.writeFor(10 * time.Second)
+		leader.slowDisk(600 * time.Millisecond)
+		term := leader.node.Status().Term
+		if r.writeFor(30 * time.Second); leader.node.Status().Term != term {
+			t.Errorf("there was an election\n%s", r.describe())
+		}
+		leader.crash()
+		leader.start()
+		r.eventually(time.Minute, "a slow majority elects a leader", func() bool { return r.leader() != nil })
+		leader.slowDisk(0)
+		other.slowDisk(0)
+	})
+}
+
+func TestAnElectionDoesNotWaitForAStalledLeadersDisk(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		r.writeFor(2 * time.Second)
+		slow, sound := r.leader(), r.followers()[0]
+		slow.slowDisk(8 * time.Second)
+		if _, err := sound.node.ProposeQuick(r.within(stalledWrite+3*time.Second), tester, fsm.PutAccount{ID: "acme"}); err != nil {
+			t.Error(err)
+		}
+		slow.slowDisk(0)
+		time.Sleep(10 * time.Second)
+		r.settle(3)
 	})
 }
 

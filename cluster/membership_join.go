@@ -181,7 +181,7 @@ func (l *leadership) configure(name, addr string) error {
 			return l.move(s, addr)
 		}
 	}
-	if _, err := l.vacate(addr); err != nil {
+	if _, err := l.vacate(addr, true); err != nil {
 		return err
 	}
 	return l.place(raft.Server{ID: raft.ServerID(name), Suffrage: raft.Nonvoter}, addr)
@@ -194,19 +194,24 @@ func (l *leadership) move(s raft.Server, addr string) error {
 	if string(s.Address) == addr {
 		return nil
 	}
-	if free, err := l.vacate(addr); !free || err != nil {
+	if free, err := l.vacate(addr, false); !free || err != nil {
 		return err
 	}
 	return l.place(s, addr)
 }
 
-// vacate takes addr from a server that has it in raft's configuration and is known to be elsewhere.
-func (l *leadership) vacate(addr string) (free bool, err error) {
+// vacate takes addr from a server that has it in raft's configuration and is known to be elsewhere. A new node also gets
+// that of a dead one, whose machine it may have.
+func (l *leadership) vacate(addr string, forNewNode bool) (free bool, err error) {
 	for _, s := range l.n.configuration().Servers {
 		if string(s.Address) != addr {
 			continue
 		}
-		if m := l.n.nodes.Load().named(string(s.ID)); m == nil || m.Addr == addr {
+		m := l.n.nodes.Load().named(string(s.ID))
+		if m == nil {
+			return false, nil
+		}
+		if isGone := forNewNode && m.Dead; m.Addr == addr && !isGone {
 			return false, nil
 		}
 		return true, l.place(s, string(s.ID)+".invalid:1")

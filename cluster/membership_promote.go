@@ -60,7 +60,7 @@ func (l *leadership) tend(s raft.Server) {
 		}
 		err := l.place(raft.Server{ID: s.ID, Suffrage: raft.Voter}, string(s.Address))
 		l.n.log.Info("a node caught up and became a voter", "peer", name, "error", err)
-	case m != nil && m.Addr != string(s.Address):
+	case m != nil && !m.Dead && m.Addr != string(s.Address):
 		if l.lockMembership(l.ctx) != nil {
 			return
 		}

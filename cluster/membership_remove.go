@@ -78,12 +78,12 @@ func (n *Node) isRemovedAsAsked(err error) bool {
 }
 
 // CallAnyMember implements enforcer.AnyMember. It asks the nodes that it can find in turn.
-func (n *Node) CallAnyMember(ctx context.Context, m enforcer.Method, req any) error {
+func (n *Node) CallAnyMember(ctx context.Context, m enforcer.Method, req, reply any) error {
 	found, _ := n.probeAll(n.addresses())
 	err := enforcer.ErrUnreachable
 	for _, i := range found {
 		try, cancel := context.WithTimeout(ctx, memberWait)
-		err = n.rpc.Call(try, peer.Target{Name: i.Name, Addr: i.Addr}, methodEnforcer+peer.Method(m), req, nil)
+		err = n.rpc.Call(try, peer.Target{Name: i.Name, Addr: i.Addr}, methodEnforcer+peer.Method(m), req, reply)
 		if cancel(); err == nil {
 			break
 		}
@@ -144,7 +144,10 @@ func (l *leadership) remove(ctx context.Context, r *removeRequest) error {
 // configuration. If only the vote was taken, watchMembership gives it back. The caller holds the
 // membership lock.
 func (l *leadership) takeOut(ctx context.Context, r *removeRequest) error {
-	name, command := r.Name, fsm.RemoveNode{Name: r.Name, ReplacedBy: r.replacedBy}
+	name, command := r.Name, fsm.RemoveNode{Name: r.Name}
+	if l.n.machine.Version() >= fsm.Version8 {
+		command.ReplacedBy = r.replacedBy
+	}
 	m := l.n.nodes.Load().named(name)
 	if m != nil && m.Removing {
 		return nil // removeIfStopped does the rest

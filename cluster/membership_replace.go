@@ -34,9 +34,7 @@ type replacing struct {
 }
 
 // replaces reports whether this leader replaces dead nodes.
-func (l *leadership) replaces() bool {
-	return l.n.cfg.ReplaceAfter > 0 && l.n.machine.Version() >= fsm.Version8
-}
+func (l *leadership) replaces() bool { return l.n.cfg.ReplaceAfter > 0 }
 
 // isLost reports whether a member has been dead for long enough to be replaced.
 func (l *leadership) isLost(m *fsm.Node) bool {
@@ -120,12 +118,20 @@ func (l *leadership) isBack(name string) bool {
 func (l *leadership) nextReplacement() (lost, successor string) {
 	t, voters := l.n.nodes.Load(), l.n.voters()
 	var candidates []*fsm.Node
+	dead := 0
 	for i := range t.nodes {
-		if m := &t.nodes[i]; l.isLost(m) {
+		m := &t.nodes[i]
+		if m.Dead && m.RemovedAt == 0 {
+			dead++
+		}
+		if l.isLost(m) {
 			candidates = append(candidates, m)
 		}
 	}
 	if len(candidates) == 0 {
+		return "", ""
+	}
+	if dead > 1 && t.settings.ClusterVersion() < fsm.Version8 { // the state cannot say yet that a node has replaced one
 		return "", ""
 	}
 	for _, m := range candidates {
@@ -153,7 +159,7 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 
 // freeLeases gives the budgets that never reset what removed nodes have leased, once the time for that has come.
 func (l *leadership) freeLeases(ctx context.Context) {
-	if !l.replaces() {
+	if !l.replaces() || l.n.machine.Version() < fsm.Version8 {
 		return
 	}
 	t, now := l.n.nodes.Load(), l.n.cfg.Wall(time.Now())

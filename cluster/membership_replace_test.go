@@ -270,3 +270,29 @@ func TestAReplacementThatEndsAfterTheDemotionIsFinished(t *testing.T) {
 		r.settle(3)
 	})
 }
+
+func TestANewNodeMayHaveTheLostOnesAddress(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startReplacing()
+		lost := r.followers()[0]
+		lost.crash()
+		p := r.add("n4", 0, []string{"n1:7000", "n2:7000", "n3:7000"})
+		p.config.PeerAddr, p.config.Network, p.config.ReplaceAfter = lost.addr, lost.config.Network, replaceAfter
+		p.start()
+		r.eventually(2*replaceAfter, "it is replaced", func() bool { return len(r.removals()) == 1 })
+		r.settle(3)
+	})
+}
+
+func TestANodeThatIsLostDuringAnUpgradeIsReplaced(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		old := r.peers["n3"]
+		old.config.Tuning.Version = fsm.Version7
+		r.startReplacing()
+		old.crash()
+		r.startNew("n4")
+		r.eventually(2*replaceAfter, "the upgrade goes on", func() bool { return r.leader() != nil && r.leader().machine.Version() == fsm.LatestVersion })
+		r.settle(3)
+		r.wantVoters("afterwards", 3)
+	})
+}

@@ -28,6 +28,7 @@ type noticeTransport struct {
 	parking   parking
 	pacer     heartbeatPacer
 	held      *heldLog
+	silentIn  atomic.Uint64 // the term in which this leader sends nothing any more; see appendStalled
 
 	mu        sync.Mutex
 	pipelines map[*noticePipeline]struct{}
@@ -69,7 +70,7 @@ func (t *noticeTransport) AppendEntriesPipeline(id raft.ServerID, addr raft.Serv
 	if err != nil {
 		return nil, err
 	}
-	counted := &confirmingPipeline{AppendPipeline: inner, to: id, confirmed: &t.confirmed, held: t.held}
+	counted := &confirmingPipeline{AppendPipeline: inner, to: id, confirmed: &t.confirmed, held: t.held, silentIn: &t.silentIn}
 	p := newNoticePipeline(counted, t.committedIn)
 	p.answered = counted.answered
 	p.park = func(req *raft.AppendEntriesRequest) {

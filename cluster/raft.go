@@ -40,7 +40,7 @@ type raftNode struct {
 }
 
 // startRaft opens raft's stores and starts it on the peer port.
-func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine, joined logPosition, writes *writeTimes) (*raftNode, error) {
+func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine, joined logPosition, timed func() func()) (*raftNode, error) {
 	base := filepath.Join(c.DataDir, raftDir)
 	if err := durable.MakeDir(c.FS, base); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm
 		return nil, err
 	}
 	guarded := newWatchdog(stores, c.Tuning.DiskStall, sm.failed)
-	guarded.appended = writes.add
+	guarded.timed = timed
 	r, err := newRaft(c, log, t, dir, m, sm, guarded, joined)
 	if err != nil {
 		stores.Close()

@@ -52,10 +52,21 @@ type machine struct {
 // memStores is raft's log on a disk in memory. It survives Close.
 type memStores struct {
 	*raft.InmemStore
-	hook atomic.Value // func(logs int), called before logs are stored; empty: nothing
+	hook      atomic.Value // func(logs int), called before logs are stored; empty: nothing
+	voteTakes atomic.Int64 // each write of a term or a vote
 }
 
 func (m *memStores) Close() error { return nil }
+
+func (m *memStores) Set(key, value []byte) error {
+	time.Sleep(time.Duration(m.voteTakes.Load()))
+	return m.InmemStore.Set(key, value)
+}
+
+func (m *memStores) SetUint64(key []byte, value uint64) error {
+	time.Sleep(time.Duration(m.voteTakes.Load()))
+	return m.InmemStore.SetUint64(key, value)
+}
 
 func (m *memStores) StoreLogs(logs []*raft.Log) error {
 	if hook, ok := m.hook.Load().(func(int)); ok {

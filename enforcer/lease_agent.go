@@ -37,8 +37,9 @@ type agent struct {
 
 	moveAll atomic.Bool // every reservation is to become a row
 
-	wake  chan struct{}
-	sends chan struct{} // one per part in flight
+	wake   chan struct{}
+	sends  chan struct{} // one per part in flight
+	loaded atomic.Int32  // of those, the parts with content: far from the leader, some heartbeat is always under way
 
 	// Only run uses these; see move.
 	tight     map[fsm.BudgetKey]bool
@@ -144,6 +145,7 @@ func (a *agent) step(ctx context.Context, sends *sync.WaitGroup, onTick bool) {
 	default:
 		return
 	}
+	a.loaded.Add(1)
 	now := time.Now()
 	part := a.e.part()
 	if onTick {
@@ -155,12 +157,19 @@ func (a *agent) step(ctx context.Context, sends *sync.WaitGroup, onTick bool) {
 	a.sendExpiries(part, now)
 	holds := a.takeQueued(part, now)
 	a.move(part, now)
-	if !onTick && part.Empty() {
+	isHeartbeat := part.Empty()
+	if isHeartbeat {
+		a.loaded.Add(-1)
+	}
+	if !onTick && isHeartbeat {
 		<-a.sends
 		return
 	}
 	sends.Go(func() {
 		a.send(ctx, part, holds)
+		if !isHeartbeat {
+			a.loaded.Add(-1)
+		}
 		<-a.sends
 		a.kickIfUrgent()
 	})
@@ -500,7 +509,7 @@ func (a *agent) stop() {
 func (a *agent) inFlight() (releases, parts int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.flight) + len(a.ends) + len(a.expired), len(a.sends)
+	return len(a.flight) + len(a.ends) + len(a.expired), int(a.loaded.Load())
 }
 
 // releasesAmounts reports whether a release of more than nothing is on its way.

@@ -187,7 +187,7 @@ func TestTheEventsOfAReplacedNodeCountOnce(t *testing.T) {
 		}
 		nd.sendThrough(func(context.Context, *fsm.Part) (*ReconcileReply, error) { return nil, ErrNoLeader })
 
-		toFirst := func(ctx context.Context, m Method, req any) error { return nd.Call(ctx, 1, m, req, new(Empty)) }
+		toFirst := func(ctx context.Context, m Method, req, reply any) error { return nd.Call(ctx, 1, m, req, reply) }
 		cutOff, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if n, err := nd.e.HandOverOutbox(cutOff, toFirst); n != 0 || !errors.Is(err, ErrUnreachable) || nd.outboxRecords() == 0 {

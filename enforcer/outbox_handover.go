@@ -24,7 +24,7 @@ type OutboxRequest struct {
 }
 
 // AnyMember has some member of the cluster answer a request. A removed node's replica may not know any.
-type AnyMember func(ctx context.Context, method Method, req any) error
+type AnyMember func(ctx context.Context, method Method, req, reply any) error
 
 // HandOverOutbox gives the events of a node that has been removed to the cluster, and returns how many. Call it after Run and
 // every ingest have returned. After an error, the rest is still in the outbox.
@@ -53,7 +53,7 @@ func (e *Enforcer) HandOverOutbox(ctx context.Context, call AnyMember) (events i
 // sendOutbox repeats a request until a member has taken it, or ctx ends.
 func sendOutbox(ctx context.Context, call AnyMember, req *OutboxRequest) error {
 	for {
-		err := call(ctx, MethodOutbox, req)
+		err := call(ctx, MethodOutbox, req, new(Empty))
 		if err == nil || !pause.For(ctx, proposeAgain) {
 			return err
 		}

@@ -100,6 +100,7 @@ const (
 
 	MethodReleaseCheck Method = 20 // ReleaseCheckRequest → ReleaseCheckReply, to anyone
 	MethodOutbox       Method = 21 // OutboxRequest → Empty, to anyone, by a node that was removed
+	MethodJournal      Method = 22 // likewise, for the calls of its gateway; cmd/bursar/node answers it
 )
 
 // Empty is a reply without content.

@@ -266,7 +266,7 @@ func (c *serveCmd) Run(ctx context.Context, root *cli) error {
 		log.Info("this node is being removed from the cluster")
 		return c.stop(n, log)
 	case err := <-n.Failed():
-		n.HandOverIfRemoved()
+		err = cmp.Or(n.HandOverIfRemoved(), err)
 		n.Leave()
 		err = node.DiskAdvice(c.DataDir, err)
 		log.Error("the node is out of service", "error", err)

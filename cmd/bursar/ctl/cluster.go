@@ -64,7 +64,11 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		fmt.Fprintf(s.Out, "Cluster %s: leader %s, term %d, commit %d. Seen by %s (%s).\n\n",
 			visible(cl.ID), cmp.Or(text(cl.Leader), "none"), cl.Term, cl.Commit, visible(cl.Node), visible(cl.State))
 		row := func(m client.ClusterNode) nodeRow {
-			return nodeRow{ClusterNode: m, inDoubt: usageText(ctx, s, m.InDoubt)}
+			inDoubt := usageText(ctx, s, m.InDoubt)
+			if m.Status == "live" && inDoubt != "" {
+				inDoubt += " (of the removed node of this name)"
+			}
+			return nodeRow{ClusterNode: m, inDoubt: inDoubt}
 		}
 		if err := tableOf(s, nodeColumns, row).list(cl.Members, nil); err != nil || cl.Version == 0 {
 			return err
@@ -160,10 +164,14 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		if err := c.remove(ctx, k, s); err != nil {
+		before, err := s.Cluster(ctx)
+		if err == nil {
+			err = c.remove(ctx, k, s)
+		}
+		if err != nil {
 			return err
 		}
-		return c.awaitStop(ctx, k, s)
+		return c.awaitStop(ctx, k, s, before.Node)
 	})
 }
 
@@ -181,17 +189,23 @@ func (c *clusterRemoveCmd) remove(ctx context.Context, k *kong.Context, s *Conn)
 	return s.RemoveNodeAcceptingLoss(ctx, c.Node)
 }
 
-// awaitStop waits while the node lets its calls end, so that its machine can go when the command has returned.
-func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Conn) error {
+// awaitStop waits while the node lets its calls end, so that its machine can go when the command has returned. asked is the
+// node that has answered last.
+func (c *clusterRemoveCmd) awaitStop(ctx context.Context, k *kong.Context, s *Conn, asked string) error {
+	isLeaving := func(m client.ClusterNode) bool { return m.ID == c.Node && m.Removing }
 	for first := true; ; first = false {
 		state, err := s.Cluster(ctx)
-		isLeaving := func(m client.ClusterNode) bool { return m.ID == c.Node && m.Removing }
-		if err != nil || !slices.ContainsFunc(state.Members, isLeaving) {
-			return ctx.Err() // the only node that was named may be the one that has stopped
-		}
-		if first {
+		switch {
+		case err != nil && asked == c.Node && ctx.Err() == nil: // it has stopped, and no other was named
+			return nil
+		case err != nil:
+			return fmt.Errorf("%s is being removed, and may still have calls; repeat this command to wait for them: %w", c.Node, err)
+		case !slices.ContainsFunc(state.Members, isLeaving):
+			return nil
+		case first:
 			fmt.Fprintf(k.Stderr, "%s has lost its vote, and stops once its calls have ended. That goes on without this command.\n", visible(c.Node))
 		}
+		asked = state.Node
 		pause.For(ctx, time.Second)
 	}
 }
@@ -248,7 +262,7 @@ reset, or by --replace-after. This command ends the doubt sooner, and first show
   --free    release them ({"charge": false}). What the node's unrecorded calls have used can be spent again.
 
 The node's reservations in the log stay: any node can settle them, and they end at their own time.
-The node must be dead or removed. A node that comes back settles its own leases, and needs no forfeit.
+Only dead and removed nodes of that name are affected. A node that comes back settles its own leases, and needs no forfeit.
 `
 }
 

@@ -37,7 +37,7 @@ func checkOneCluster(c Check, nodes []*nodeState) {
 func replaces(nodes []*nodeState) bool {
 	return !slices.ContainsFunc(nodes, func(n *nodeState) bool {
 		after, _ := n.gauge("bursar_replace_after_seconds")
-		return after == 0
+		return after == 0 && n.id() != "" // one that waits for its place has no metrics yet
 	})
 }
 
@@ -67,6 +67,8 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 
 func checkMember(c Check, m client.ClusterNode, replaces bool) {
 	switch {
+	case m.Status == "dead" && !m.Voter:
+		c.Fail("dead, and without a vote", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
 	case m.Status == "dead" && replaces:
 		c.Fail("dead", "start it again; if its disk is lost, start a node with an empty data directory, which takes its place")
 	case m.Status == "dead":
@@ -75,8 +77,10 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 		c.Warn("stopped", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
 	case m.Removing:
 		c.OK("it lets its calls end, and is removed then")
+	case m.Status == "live" && !m.Voter:
+		c.Warn("it has no vote yet", "let it catch up; if another node is dead, start, replace or remove that one")
 	case len(m.InDoubtLasting) > 0 && replaces:
-		c.OK("the removed node's leases of credits, and of budgets that never reset, are released 75 s after its removal")
+		c.OK("the removed node's leases of credits, and of budgets that never reset, will be released")
 	case len(m.InDoubtLasting) > 0:
 		c.Warn("the removed node holds leases of credits, or of budgets that never reset", setReplaceAfter+", which releases them")
 	case len(m.InDoubt) > 0:

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -17,11 +18,11 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 		replaces bool
 		want     string
 	}{
-		{client.ClusterNode{Status: "dead"}, true, "which takes its place"},
-		{client.ClusterNode{Status: "dead"}, false, "`bursar cluster remove n3`"},
+		{client.ClusterNode{Status: "dead", Voter: true}, true, "which takes its place"},
+		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
 		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the removed node's leases stay in doubt until"},
 		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: set replace-after"},
-		{client.ClusterNode{Status: "live", InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
+		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
 		var r Report
 		var got strings.Builder
@@ -40,6 +41,9 @@ func TestForfeitedCreditsAreFoundUntilTheyAreReturned(t *testing.T) {
 		if r.URL.Path == "/v1/capabilities" {
 			items = []client.Capability{{ID: "usd", Decimals: 9}}
 		}
+		if r.URL.Path == "/v1/audit" {
+			items = []client.AuditEntry{}
+		}
 		json.NewEncoder(w).Encode(map[string]any{"items": items})
 	}))
 	defer s.Close()
@@ -48,15 +52,26 @@ func TestForfeitedCreditsAreFoundUntilTheyAreReturned(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer admin.Close()
-	prepaid := &client.Balance{Assignment: "asg_1", Entity: "globex", Capability: "usd", Forfeited: 999_997_900_000, CreditBalance: client.CreditBalance{CreditRemaining: new(int64(1))}}
+	prepaid := &client.Balance{Assignment: "asg_1", Entity: "globex", Capability: "usd", Forfeited: 999_997_900_000, CreditBalance: client.CreditBalance{Overdraft: new(int64(0))}}
 	plain := &client.Balance{Assignment: "asg_2", Entity: "web", Capability: "usd", Forfeited: 5}
-	for _, want := range []string{"`bursar credit grant acme asg_1 999.9979 --id forfeit-return-999997900000`\n\n0 failures, 1 warning", "0 failures, 0 warnings"} {
+	pack, past, future := client.CreditGrant{ID: "pack", Used: 1e12}, time.Now().Add(-time.Hour), time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
+	const nothing = "0 failures, 0 warnings"
+	for _, c := range []struct {
+		grants []client.CreditGrant
+		want   string
+	}{
+		{[]client.CreditGrant{pack}, "`bursar credit grant acme asg_1 999.9979 --id forfeit-return-999997900000`\n\n0 failures, 1 warning"},
+		{[]client.CreditGrant{pack, {ID: "forfeit-return-999997900000", Amount: prepaid.Forfeited}}, nothing},
+		{[]client.CreditGrant{{Used: 1e12, Status: "voided"}, {Used: 1e12, ExpiresAt: &past}, {Used: 1e12, Renews: &client.Cadence{Every: "month"}}}, nothing},
+		{[]client.CreditGrant{{Used: 1e12, Status: "voided"}, {Used: 5e9, ExpiresAt: &future}}, " 5.00 --id forfeit-return-5000000000 --until 2099-01-01T00:00:00Z`"},
+	} {
+		grants = c.grants
+		want := c.want
 		var r Report
 		var got strings.Builder
 		checkForfeited(t.Context(), r.Check("credits", "acme"), admin, "acme", []*client.Balance{prepaid, plain})
 		if r.Print(&got); !strings.Contains(got.String(), want) {
 			t.Errorf("want %q in\n%s", want, &got)
 		}
-		grants = []client.CreditGrant{{ID: "pack", Amount: 1e13}, {ID: "forfeit-return-999997900000", Amount: prepaid.Forfeited}}
 	}
 }

@@ -152,6 +152,8 @@ func (n *nodeState) check(r *Report) bool {
 	case n.readyz.Header.Get(client.HeaderTime) != "":
 		c.Fail("this is a data plane", "give --admin the address of the node's --admin-addr, port 7080 by default")
 		return false
+	case whyNot == "the node is stopping":
+		c.Warn("it lets its calls end, and stops then", "wait for that, and start it again unless it is being removed")
 	case whyNot != "":
 		c.Fail("not ready: "+whyNot, "fix that cause; the node's log has details")
 	default:

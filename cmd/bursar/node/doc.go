@@ -3,6 +3,7 @@
 //
 //	node.go                            Node, its configuration, and how it fails
 //	node_start.go node_stop.go         the order of starting and of stopping
+//	node_removed.go                    the last events of a node that was removed without having stopped
 //	node_parts.go                      how cluster, enforcer and control plane are configured
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
 //	bootstrap.go                       whether a node without state may found a cluster

@@ -145,7 +145,7 @@ func (n *Node) join(ctx context.Context) error {
 	}
 	n.endFounding()
 	e := n.enforcer.Load()
-	n.cluster.Serve(e)
+	n.cluster.Serve(peerHandler{e, n})
 	// Heartbeats begin first: on a busy machine the control plane takes longer to build than a node may be silent.
 	n.goRun(ctx, n.runEnforcer)
 	tokens := n.newVerifier(e)

@@ -12,12 +12,8 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 )
 
-const (
-	// stepBackWait bounds the handover of leadership and leases at the beginning of a stop.
-	stepBackWait = 5 * time.Second
-	// outboxWait bounds how long a node that was removed tries to hand its events over.
-	outboxWait = 30 * time.Second
-)
+// stepBackWait bounds the handover of leadership and leases at the beginning of a stop.
+const stepBackWait = 5 * time.Second
 
 // StopCalls is the first step of a graceful stop. /readyz turns red, leadership and unused leases are given back, and after
 // StopDelay the gateway takes no more calls. Those under way end while the node can still hold and record for them.
@@ -53,45 +49,6 @@ func (n *Node) stepBack() {
 	}
 }
 
-// HandOverIfRemoved gives the cluster the events of a node that was removed without having stopped. It ends the node's calls
-// and its work. It does nothing for a node that is still a member.
-func (n *Node) HandOverIfRemoved() {
-	if !errors.Is(n.cluster.Err(), cluster.ErrRemoved) || n.cluster.Number() == 0 {
-		return
-	}
-	n.gate.set(causeStopping, &obstacle{errFailed, refuseDecisions})
-	<-n.joined // the gateway's journal may have calls from before a crash
-	if s := n.gateway.Swap(nil); s != nil {
-		if err := s.Stop(0, 0); err != nil {
-			n.log.Warn("the gateway has not recorded all calls; start the node once more", "error", err)
-		}
-	}
-	n.gate.set(causeStopping, &obstacle{errFailed, refuseAll})
-	n.cancel()
-	n.work.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), outboxWait)
-	defer cancel()
-	switch events, err := n.handOverOutbox(ctx); {
-	case err != nil:
-		n.log.Error("events of this node are not in the ledger: keep its data directory, and start it once more", "handed_over", events, "error", err)
-	case events > 0:
-		n.log.Info("the cluster has taken over the last events of this node", "events", events)
-	}
-}
-
-func (n *Node) handOverOutbox(ctx context.Context) (events int, err error) {
-	if n.data != nil { // an event that is being accepted has to be in the outbox first
-		err = n.endData(ctx)
-	}
-	if err == nil && n.enforcer.Load() == nil { // its replica has shown the removal at the start
-		err = n.openEnforcer(n.cluster.Number())
-	}
-	if err != nil {
-		return 0, err
-	}
-	return n.enforcer.Load().HandOverOutbox(ctx, n.cluster.CallAnyMember)
-}
-
 // Leave takes a failed node out of service at once, and waits for nothing. A hung disk may hold the
 // process, and with it the open ports, long after it was killed.
 func (n *Node) Leave() {
@@ -112,7 +69,9 @@ func (n *Node) Drain(ctx context.Context) error {
 	defer cancel(nil)
 	go n.watchLeaderless(ctx, cancel)
 	if err := e.Drain(ctx); err != nil {
-		n.HandOverIfRemoved() // it was taken for dead meanwhile
+		if errors.Is(n.cluster.Err(), cluster.ErrRemoved) { // it was taken for dead meanwhile
+			return n.HandOverIfRemoved()
+		}
 		return fmt.Errorf("some events or leases could not be handed over; they are kept for the next start: %w", errors.Join(err, context.Cause(ctx)))
 	}
 	return nil

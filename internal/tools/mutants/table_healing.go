@@ -189,6 +189,22 @@ var healingBugs = []bug{
 		test:   "TestLeadershipStaysWhileAllDisksAreSlow",
 	},
 	{
+		name:   "healing, disk: leadership moves to a faster minority",
+		breaks: "the election waits for a slow disk's vote",
+		file:   "cluster/disk_speed.go",
+		old:    "len(faster) <= len(voters)/2",
+		new:    "len(faster) == 0",
+		test:   "TestLeadershipStaysWhileOnlyAMinorityIsFaster",
+	},
+	{
+		name:   "healing, disk: a stalled leader goes on sending heartbeats",
+		breaks: "no entry is committed until its append returns",
+		file:   "cluster/disk_speed.go",
+		old:    "req.Term != 0 && req.Term == term.Load()",
+		new:    "req.Term == 0 && req.Term == term.Load()",
+		test:   "TestAnElectionDoesNotWaitForAStalledLeadersDisk",
+	},
+	{
 		name:   "healing, founder: it does not wait for callers",
 		breaks: "a lost disk makes a second cluster",
 		file:   "cluster/membership_bootstrap.go",

@@ -52,6 +52,8 @@ func TestARunningNodeThatIsRemovedCostsNoCall(t *testing.T) {
 func TestAReplacedNodeThatComesBackHandsItsEventsOver(t *testing.T) {
 	onlyInFull(t)
 	f := newFleet(t, 3, func(f *fleet) { f.flags = []string{"--replace-after=15s"} })
+	go f.call("http://"+f.addr(gatewayPort, 2), f.keys[0], "", time.Minute, &tally{reasons: map[string]int{}})
+	time.Sleep(time.Second)
 	f.freeze(0, true)
 	f.freeze(1, true)
 	event := object{"events": []object{{"account": "acme", "id": "kept", "entities": []string{"customer"}, "usage": object{"usd": 7}}}}
@@ -59,7 +61,6 @@ func TestAReplacedNodeThatComesBackHandsItsEventsOver(t *testing.T) {
 	if status, body, err := f.Do(t.Context(), http.MethodPost, "http://"+f.Nodes[2].HTTP+"/v1/ingest", event); status != http.StatusAccepted {
 		t.Fatalf("%d %s %v", status, body, err)
 	}
-	f.billed.Add(7)
 	f.Nodes[2].Kill()
 	f.freeze(0, false)
 	f.freeze(1, false)
@@ -71,7 +72,9 @@ func TestAReplacedNodeThatComesBackHandsItsEventsOver(t *testing.T) {
 	if code := f.Nodes[2].Wait(e2e.StopWithin); code != 1 || !strings.Contains(f.Nodes[2].Logged(), "removed from the cluster") {
 		t.Errorf("exit code %d: %s", code, f.Nodes[2].Tail())
 	}
-	f.awaitExactLedger()
+	if lines := f.bursar("ledger", "list", "acme", "-o", "ndjson"); strings.Count(lines, "\n") != 2 || !strings.Contains(lines, `"kept"`) {
+		t.Errorf("want the event and the stream that was cut: %s", lines)
+	}
 	if report, _ := f.try(e2e.Program(t), "doctor"); strings.Contains(report, "forfeit") || strings.Contains(report, "FAIL  nodes") {
 		t.Error(report)
 	}

@@ -54,6 +54,7 @@ export function Cluster() {
                 <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} led={!!data.leader} />)}</tbody>
               </table>
             </div>
+            {doubtful.filter((m) => m.status === "live").map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> has replaced a node of its name, whose leases are in doubt until their budgets reset.</Text>)}
             {members.filter((m) => why[m.status]).map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> {why[m.status]}</Text>)}
           </section>
           {data.leader && <Deletions />}

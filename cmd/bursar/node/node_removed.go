@@ -1,0 +1,149 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/server"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/unpack"
+)
+
+// A node that was removed without having stopped may have events in its outbox, and calls in its gateway's journal. It gives
+// both to a member. Its own replica is of no use for those calls: it may lack their accounts, and will never catch up.
+
+const (
+	// handOverWait bounds how long a removed node tries.
+	handOverWait = 30 * time.Second
+	// journalWait is what a gateway needs to take up the calls in its journal.
+	journalWait = time.Second
+	pathIngest  = "/v1/ingest"
+)
+
+// HandOverIfRemoved ends the calls and the work of a node that was removed, and gives its events to the cluster. It does
+// nothing for a node that is still a member.
+func (n *Node) HandOverIfRemoved() error {
+	if !errors.Is(n.cluster.Err(), cluster.ErrRemoved) || n.cluster.Number() == 0 {
+		return nil
+	}
+	n.gate.set(causeStopping, &obstacle{errFailed, refuseDecisions})
+	<-n.joined
+	if s := n.gateway.Swap(nil); s != nil {
+		_ = s.Stop(0, 0) // what it cannot record stays in its journal
+	}
+	n.gate.set(causeStopping, &obstacle{errFailed, refuseAll})
+	n.cancel()
+	n.work.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
+	defer cancel()
+	if err := errors.Join(n.handOverOutbox(ctx), n.handOverJournal(ctx)); err != nil {
+		return fmt.Errorf("this node was removed from the cluster, and has events that the ledger lacks: keep its data directory, and start it once more: %w", err)
+	}
+	return nil
+}
+
+func (n *Node) handOverOutbox(ctx context.Context) (err error) {
+	if n.data != nil { // an event that is being accepted has to be in the outbox first
+		err = n.endData(ctx)
+	}
+	if err == nil && n.enforcer.Load() == nil { // its replica has shown the removal at the start
+		err = n.openEnforcer(n.cluster.Number())
+	}
+	if err != nil {
+		return err
+	}
+	events, err := n.enforcer.Load().HandOverOutbox(ctx, n.cluster.CallAnyMember)
+	if events > 0 {
+		n.log.Info("the cluster has taken over the last events of this node", "events", events)
+	}
+	return err
+}
+
+// handOverJournal opens a gateway that takes no calls, and records its journal through a member.
+func (n *Node) handOverJournal(ctx context.Context) error {
+	dir := filepath.Join(n.C.DataDir, gatewayDir)
+	if _, err := os.Stat(dir); err != nil {
+		return nil // it has never had a gateway
+	}
+	c, err := client.New(client.Options{Endpoints: []string{"http://cluster"}, Token: n.own, HTTPClient: &http.Client{Transport: toMember{n.cluster}}})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	g, err := gateway.New(gateway.Options{Client: c, Providers: gateway.Fixed{}, Dir: dir, Logger: n.log})
+	if err != nil {
+		return err
+	}
+	pause.For(ctx, journalWait)
+	return g.Close(ctx)
+}
+
+// relayed is a request to the data plane, or its response, between two nodes.
+type relayed struct {
+	Path        string `msgpack:"p,omitempty"` // with the query
+	Status      int    `msgpack:"s,omitempty"`
+	ContentType string `msgpack:"t"`
+	Body        []byte `msgpack:"b"`
+}
+
+// toMember has a member answer the ingests of a removed node's gateway.
+type toMember struct{ cluster *cluster.Node }
+
+// RoundTrip implements http.RoundTripper.
+func (t toMember) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path != pathIngest {
+		return nil, cluster.ErrRemoved
+	}
+	defer r.Body.Close()
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, err
+	}
+	var answer relayed
+	request := &relayed{Path: r.URL.RequestURI(), ContentType: r.Header.Get("Content-Type"), Body: body}
+	if err := t.cluster.CallAnyMember(r.Context(), enforcer.MethodJournal, request, &answer); err != nil {
+		return nil, err
+	}
+	header := http.Header{"Content-Type": {answer.ContentType}}
+	return &http.Response{StatusCode: answer.Status, Header: header, Body: io.NopCloser(bytes.NewReader(answer.Body)), Request: r}, nil
+}
+
+// peerHandler answers other nodes: the enforcer does, except for what needs the data plane's server.
+type peerHandler struct {
+	*enforcer.Enforcer
+	node *Node
+}
+
+// Handle implements cluster.Handler.
+func (h peerHandler) Handle(ctx context.Context, from fsm.NodeNum, method enforcer.Method, body []byte) ([]byte, error) {
+	if method != enforcer.MethodJournal {
+		return h.Enforcer.Handle(ctx, from, method, body)
+	}
+	var request, answer relayed
+	if err := unpack.Msgpack(body, &request); err != nil {
+		return nil, err
+	}
+	if path, _, _ := strings.Cut(request.Path, "?"); path != pathIngest {
+		return nil, fmt.Errorf("only %s is relayed", pathIngest)
+	}
+	if err := h.node.Ready(); err != nil { // it may have no server yet
+		return nil, err
+	}
+	answer.Status, answer.ContentType, _, answer.Body = server.NewLocal(h.node.data).Post(request.Path, h.node.own, request.ContentType, request.Body)
+	return msgpack.Marshal(answer)
+}
