@@ -184,7 +184,8 @@ func (l *leadership) watchOwnDisk() {
 		own := l.n.writes.typical()
 		last := l.n.diskHandOver.Load()
 		isResting := last != nil && time.Since(*last) < diskHandOverRest
-		if own < SlowWrite || isResting {
+		hasFallenSilent := l.n.raft.transport.silentIn.Load() == l.term
+		if own < SlowWrite || isResting || hasFallenSilent {
 			continue
 		}
 		for _, name := range l.n.fasterMajority(own) {
