@@ -295,8 +295,8 @@ var ruleBugs = []bug{
 		name:   "N11: a tight budget is never asked again",
 		breaks: "calls go through the log for the rest of the period",
 		file:   "enforcer/lease_demand.go",
-		old:    "(!n.eases || n.waiting > 0)",
-		new:    "true",
+		old:    "mayEase := n.eases && n.waiting == 0",
+		new:    "mayEase := false",
 		test:   "TestABudgetWithRoomAgainGoesBackToLeases",
 	},
 	{
