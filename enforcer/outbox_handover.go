@@ -107,13 +107,18 @@ func (e *Enforcer) concludeRefused(ctx context.Context, items []*IngestItem) err
 	return nil
 }
 
-// unsettled returns the events that the outbox keeps, oldest first.
+// unsettled returns the events that the outbox keeps: the backlog, oldest first, and then those that are parked.
 func (s *shipper) unsettled() []*shipment {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := slices.Clone(s.late)
 	for sh := s.oldest; sh != nil; sh = sh.newer {
 		if sh.stored {
+			all = append(all, sh)
+		}
+	}
+	for _, sh := range s.events {
+		if sh.stored && sh.parked {
 			all = append(all, sh)
 		}
 	}

@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,5 +69,28 @@ func TestParkedEventsAreKeptAndHoldUpNoOther(t *testing.T) {
 			t.Errorf("%d events are still parked", st.s.parking.count)
 		}
 		mustDo(t, st.s.drained(t.Context()), st.s.close())
+	})
+}
+
+func TestARemovedNodeHandsItsParkedEventsOverToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st := openShipTest(t, vfs.NewMem())
+		defer func() { mustDo(t, st.s.close()) }()
+		var all []*shipment
+		for _, id := range []string{"new", "old"} {
+			sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: id, ReceivedAt: 1}, admitBatch(t, st.s, 1))
+			all = append(all, sh)
+		}
+		if !st.s.tryPark(all[1]) {
+			t.Fatal("it is not parked")
+		}
+		mustDo(t, st.s.store(all))
+		if got := st.s.unsettled(); !slices.Equal(got, all) {
+			t.Fatalf("%d of 2 events would be handed over", len(got))
+		}
+		mustDo(t, st.s.forget(all))
+		if left := len(st.s.unsettled()); left != 0 || st.s.parking.count != 0 {
+			t.Errorf("%d are left, and %d parked", left, st.s.parking.count)
+		}
 	})
 }
