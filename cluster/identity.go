@@ -73,20 +73,25 @@ func CheckOwner(dir, node string) error {
 	return err
 }
 
-// rememberedCluster returns the id of the cluster that a data directory belongs to, or "".
-func rememberedCluster(fs vfs.FS, dir string) (string, error) {
+// remembered returns what a data directory says of its node. A new one says nothing.
+func remembered(fs vfs.FS, dir string) (v identityFields, _ error) {
 	b, err := readFile(fs, filepath.Join(dir, identityFile))
 	if errors.Is(err, os.ErrNotExist) {
-		return "", nil
+		return v, nil
 	}
-	var v identityFields
 	if err == nil {
 		err = json.Unmarshal(b, &v)
 	}
 	if err != nil {
-		return "", fmt.Errorf("read %s in %s: %w", identityFile, dir, err)
+		return v, fmt.Errorf("read %s in %s: %w", identityFile, dir, err)
 	}
-	return v.Cluster, nil
+	return v, nil
+}
+
+// rememberedCluster returns the id of the cluster that a data directory belongs to, or "".
+func rememberedCluster(fs vfs.FS, dir string) (string, error) {
+	v, err := remembered(fs, dir)
+	return v.Cluster, err
 }
 
 func (id *identity) get() identityFields {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -128,6 +129,23 @@ func (n *Node) number() fsm.NodeNum {
 		return num
 	}
 	return n.nodes.Load().num(n.cfg.Name)
+}
+
+// NumberOnDisk returns the number of a node that is about to start, or 0 if it must wait until it is Admitted. A power cut
+// can take a replacement's replica back to where the replaced node had its name.
+func NumberOnDisk(fs vfs.FS, dir, name string, replica *fsm.Machine) (num fsm.NodeNum, _ error) {
+	replica.View(func(v *fsm.View) {
+		for _, node := range v.Nodes() {
+			if node.Name == name && node.RemovedAt == 0 {
+				num = node.Num
+			}
+		}
+	})
+	told, err := remembered(fs, dir)
+	if told.Number > num {
+		return 0, nil
+	}
+	return num, err
 }
 
 // removedIn reports whether t shows this node as removed, and not merely an earlier one with its name.

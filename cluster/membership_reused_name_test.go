@@ -191,3 +191,21 @@ func TestNothingFromBeforeTheJoinPointPasses(t *testing.T) {
 		t.Errorf("entries of the cluster's log: %v", err)
 	}
 }
+
+// A power cut can take a replacement's replica back to before its admission.
+func TestAReplacementNeverStartsWithTheNumberOfTheReplacedNode(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		p := r.followers()[0]
+		own := p.node.Number()
+		if num, err := NumberOnDisk(p.fs, "/data", p.name, p.node.machine); num != own || err != nil {
+			t.Fatalf("node %d starts as %d, %v", own, num, err)
+		}
+		if err := p.node.identity.update(func(v *identityFields) { v.Number = 4 }); err != nil {
+			t.Fatal(err)
+		}
+		if num, err := NumberOnDisk(p.fs, "/data", p.name, p.node.machine); num != 0 || err != nil {
+			t.Errorf("node 4 starts as %d, %v", num, err)
+		}
+	})
+}

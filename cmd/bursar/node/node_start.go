@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer/server"
@@ -62,7 +64,11 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.Machine.Claim(); err != nil { // only now, so that a wrong flag does not lock the older binary out
 		return fmt.Errorf("marking the state in --data-dir %s: %w", n.C.DataDir, err)
 	}
-	if num := n.numberInReplica(); num != 0 {
+	num, err := cluster.NumberOnDisk(vfs.Default, n.C.DataDir, n.C.Name, n.Machine)
+	if err != nil {
+		return err
+	}
+	if num != 0 {
 		if err := n.openEnforcer(num); err != nil {
 			return err
 		}
@@ -183,18 +189,6 @@ func (n *Node) becomeMember(ctx context.Context) error {
 		return fmt.Errorf("the cluster knows this node as number %d, its own state as %d: start it again", num, n.num)
 	}
 	return nil
-}
-
-// numberInReplica returns this node's number according to its disk, or 0.
-func (n *Node) numberInReplica() (num fsm.NodeNum) {
-	n.Machine.View(func(v *fsm.View) {
-		for _, node := range v.Nodes() {
-			if node.Name == n.C.Name && node.RemovedAt == 0 {
-				num = node.Num
-			}
-		}
-	})
-	return num
 }
 
 // endStarting ends the starting server's turns on the ports of the data plane and the gateway.

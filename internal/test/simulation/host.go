@@ -144,7 +144,11 @@ func (p *process) open() (err error) {
 	if err != nil {
 		return err
 	}
-	if num := p.numberInReplica(); num != 0 {
+	num, err := cluster.NumberOnDisk(fs, "/data", p.h.name, p.machine)
+	if err != nil {
+		return err
+	}
+	if num != 0 {
 		if err := p.openEnforcer(num); err != nil {
 			return err
 		}
@@ -195,17 +199,6 @@ func (p *process) failWith(ctx context.Context, err error) {
 		}
 		go p.h.crash(p, false, "it has failed: "+err.Error())
 	})
-}
-
-func (p *process) numberInReplica() (num fsm.NodeNum) {
-	p.machine.View(func(v *fsm.View) {
-		for _, node := range v.Nodes() {
-			if node.Name == p.h.name && node.RemovedAt == 0 {
-				num = node.Num
-			}
-		}
-	})
-	return num
 }
 
 func (p *process) openEnforcer(num fsm.NodeNum) error {

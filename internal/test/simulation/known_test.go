@@ -24,6 +24,8 @@ var known = []struct {
 	{"a release was answered while the origin's disk was full, and charged on expiry after a restart", []uint64{4000001835}},
 	{"a replacement was interrupted after the dead node had lost its vote, and never finished", []uint64{7000000066}},
 	{"a replaced node whose replica had not reached its disk found no member to take its outbox", []uint64{7000000343}},
+	{"a replaced node kept the events that waited for a sealed segment", []uint64{7300000130}},
+	{"after a power cut, a replacement took the number of the node whose name it has", []uint64{7300000449}},
 	{"a node far from its leader never drained, because a heartbeat was always under way", []uint64{7567613309752}},
 	{"a removal that was repeated was refused", []uint64{6017239}},
 	{"the simulation took a node for cut off that reached one that had joined", []uint64{6002375, 6004492}},

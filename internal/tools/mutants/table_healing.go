@@ -125,6 +125,22 @@ var healingBugs = []bug{
 		test:   "TestTheEventsOfAReplacedNodeCountOnce",
 	},
 	{
+		name:   "healing, outbox: a removed node keeps its parked events",
+		breaks: "acknowledged events are lost",
+		file:   "enforcer/outbox_handover.go",
+		old:    "sh.stored && sh.parked",
+		new:    "sh.stored && sh.parked && sh.done",
+		test:   "TestARemovedNodeHandsItsParkedEventsOverToo",
+	},
+	{
+		name:   "healing, replace: a node believes a replica from before its admission",
+		breaks: "it acts under the replaced node's number",
+		file:   "cluster/membership_reused_name.go",
+		old:    "told.Number > num {",
+		new:    "told.Number > num && num == 0 {",
+		test:   "TestAReplacementNeverStartsWithTheNumberOfTheReplacedNode",
+	},
+	{
 		name:   "healing, replace: at once",
 		breaks: "a node that reboots loses its place",
 		file:   "cluster/membership_replace.go",
