@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/fsm/period"
+import (
+	"cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+)
 
 // Account is a tenant. Its id is also the id of its root entity.
 type Account struct {
@@ -12,6 +16,10 @@ type Account struct {
 	UpdatedAt int64  `msgpack:"updated_at"`
 
 	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any; from Version6 on
+
+	// AlignBudgets says that a new budget takes the account's time zone and counts its period so far, unless its write
+	// says otherwise. The control plane completes the write, so no command reads this. From Version8 on.
+	AlignBudgets bool `msgpack:"align_budgets,omitempty"`
 }
 
 // Zone returns the name of the account's time zone.
@@ -35,6 +43,9 @@ func (t *txn) account(id string) (*tenant, *Error) {
 
 // Needs implements Versioned.
 func (c PutAccount) Needs() Version {
+	if c.AlignBudgets != nil {
+		return Version8
+	}
 	if c.Pseudonymize != nil {
 		return Version6
 	}
@@ -64,8 +75,9 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 		c.Timezone = tn.Timezone
 	}
 	pseudonyms := c.Pseudonymize.next(tn.Pseudonyms, tn.ledgerSeq > 0)
+	align := *cmp.Or(c.AlignBudgets, &tn.AlignBudgets)
 	switch {
-	case tn.Name == c.Name && tn.Timezone == c.Timezone && tn.Pseudonyms == pseudonyms:
+	case tn.Name == c.Name && tn.Timezone == c.Timezone && tn.Pseudonyms == pseudonyms && tn.AlignBudgets == align:
 		return nil
 	case tn.Timezone != c.Timezone && tn.ledgerSeq > 0:
 		err := conflict("the time zone of account %q is %q and its usage of %d lines is summed by it; it can be changed only before the first line", c.ID, tn.Zone(), tn.ledgerSeq)
@@ -74,7 +86,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 	}
 	from := tn.Account
 	to := from
-	to.Name, to.Timezone, to.UpdatedAt = c.Name, c.Timezone, t.s.now
+	to.Name, to.Timezone, to.AlignBudgets, to.UpdatedAt = c.Name, c.Timezone, align, t.s.now
 	if to.Pseudonyms = pseudonyms; from.Pseudonyms == nil && pseudonyms != nil && c.Pseudonymize.Taken > 0 {
 		t.setLastPseudonym(tn, c.Pseudonymize.Taken)
 	}
@@ -90,6 +102,7 @@ func (t *txn) applyPutAccount(c PutAccount) *Error {
 // createAccount creates an account and its root entity, which has the account's name.
 func (t *txn) createAccount(c PutAccount) {
 	a := Account{ID: c.ID, Name: c.Name, Timezone: c.Timezone, CreatedAt: t.s.now, UpdatedAt: t.s.now, Pseudonyms: c.Pseudonymize.next(nil, false)}
+	a.AlignBudgets = c.AlignBudgets != nil && *c.AlignBudgets
 	tn := newTenant(a)
 	t.s.accounts[c.ID] = tn
 	t.storeAccount(tn, a)

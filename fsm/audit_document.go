@@ -14,10 +14,14 @@ type accountDocument struct {
 	UpdatedAt string `json:"updated_at"`
 
 	Pseudonymize []string `json:"pseudonymize,omitempty"`
+	AlignBudgets bool     `json:"align_budgets,omitempty"`
 }
 
 func (a *Account) document() any {
-	return accountDocument{ID: a.ID, Name: a.Name, Frozen: a.Frozen, Timezone: a.Zone(), CreatedAt: timestamp(a.CreatedAt), UpdatedAt: timestamp(a.UpdatedAt), Pseudonymize: a.Pseudonyms.Covered()}
+	return accountDocument{
+		ID: a.ID, Name: a.Name, Frozen: a.Frozen, Timezone: a.Zone(), CreatedAt: timestamp(a.CreatedAt), UpdatedAt: timestamp(a.UpdatedAt),
+		Pseudonymize: a.Pseudonyms.Covered(), AlignBudgets: a.AlignBudgets,
+	}
 }
 
 type entityTypeDocument struct {
@@ -90,14 +94,15 @@ type assignmentDocument struct {
 	Models      []string        `json:"models,omitempty"`
 	Subject     string          `json:"subject,omitempty"`
 	Default     string          `json:"default,omitempty"`
-	CarryOver   *carryDocument  `json:"carry_over,omitempty"`
+	CarryOver   *CarryDocument  `json:"carry_over,omitempty"`
 	Guarantee   bool            `json:"guarantee_allocations,omitempty"`
 	LowBalance  int64           `json:"low_balance,omitempty"`
 	CreatedAt   string          `json:"created_at"`
 	UpdatedAt   string          `json:"updated_at"`
 }
 
-type carryDocument struct {
+// CarryDocument is a carry-over in the audit trail.
+type CarryDocument struct {
 	Max  int64 `json:"max"`
 	Debt bool  `json:"debt"`
 }
@@ -112,10 +117,16 @@ func (a *Assignment) document() any {
 	if !a.Unlimited {
 		d.Limit = &a.Limit
 	}
-	if a.Carries() {
-		d.CarryOver = &carryDocument{a.CarryMax, a.CarryDebt}
-	}
+	d.CarryOver = a.CarryDocument()
 	return d
+}
+
+// CarryDocument returns nil if nothing carries over.
+func (a *Assignment) CarryDocument() *CarryDocument {
+	if !a.Carries() {
+		return nil
+	}
+	return &CarryDocument{a.CarryMax, a.CarryDebt}
 }
 
 type raiseDocument struct {

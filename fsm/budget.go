@@ -80,7 +80,7 @@ func (a *Assignment) Spender() Spender { return Spender{a.Entity, a.Subject} }
 // limitsAs reports whether a has the terms of b that a default can give.
 func (a *Assignment) limitsAs(b *Assignment) bool {
 	return a.Limit == b.Limit && a.Unlimited == b.Unlimited && a.Enforcement == b.Enforcement && slices.Equal(a.Thresholds, b.Thresholds) &&
-		a.LowBalance == b.LowBalance
+		a.LowBalance == b.LowBalance && a.carriesAs(b)
 }
 
 // NodeNum is the number of a node. It is given at admission and never reused. Zero is no node.

@@ -178,7 +178,7 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 		byMeter[m] = g
 	}
 	if orphan != nil {
-		return nil, orphaned(orphan, above)
+		return nil, orphaned(orphan, above, p.s.amounts(orphan.Capability))
 	}
 	if credited != nil {
 		return nil, notDivisible(credited)
@@ -188,7 +188,7 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 	}
 	for _, num := range slices.Sorted(maps.Keys(shares)) {
 		if s := shares[num]; saturate.Add(s.others, s.requested) > s.limit {
-			return nil, s.overcommitted(p.tn, p.s.now)
+			return nil, s.overcommitted(p.tn, p.s.now, p.s.amounts(s.parent.Capability))
 		}
 	}
 	return byMeter, nil
@@ -255,14 +255,14 @@ func (p prospect) find(entity string, like *Assignment) *Assignment {
 	return nil
 }
 
-func orphaned(a, above *Assignment) *Error {
+func orphaned(a, above *Assignment, amounts amountWriter) *Error {
 	var err *Error
 	if above == nil {
-		err = conflict("%q has %d of %s allocated, and no ancestor would have an assignment of the same capability, scope and cadence to carve it from; make that one first, or use mode cap",
-			a.Entity, a.Limit, a.Capability)
+		err = conflict("%q has %s allocated, and no ancestor would have an assignment of the same capability, scope and cadence to carve it from; make that one first, or use mode cap",
+			a.Entity, amounts.text(a.Limit, " of "))
 	} else {
-		err = conflict("%q has %d of %s allocated, and %q, which it is carved from, would have no limit; give that one a limit, or use mode cap",
-			a.Entity, a.Limit, a.Capability, above.Entity)
+		err = conflict("%q has %s allocated, and %q, which it is carved from, would have no limit; give that one a limit, or use mode cap",
+			a.Entity, amounts.text(a.Limit, " of "), above.Entity)
 	}
 	err.Numbers = map[string]int64{"allocated": a.Limit}
 	return err
@@ -270,21 +270,21 @@ func orphaned(a, above *Assignment) *Error {
 
 // overcommitted explains that a parent would have given out more than it has. If the command cuts
 // the parent's limit, the numbers are those of the cut.
-func (s *share) overcommitted(tn *tenant, now int64) *Error {
+func (s *share) overcommitted(tn *tenant, now int64, amounts amountWriter) *Error {
 	p := s.parent
 	for r := range tn.entities[p.Entity].records() {
 		was := ceiling(r.limit, raisedIn(r.raises(), now), 0)
 		if s.requested > 0 || r.num != p.Num || was <= s.limit {
 			continue
 		}
-		err := conflict("%q has allocated %d of its %d %s to entities below it; its limit cannot fall to %d before theirs do: lower or delete theirs first",
-			p.Entity, s.others, was, p.Capability, s.limit)
+		err := conflict("%q has allocated %s of its %s to entities below it; its limit cannot fall to %s before theirs do: lower or delete theirs first",
+			p.Entity, amounts.text(s.others, ""), amounts.text(was, " "), amounts.text(s.limit, ""))
 		err.Numbers = map[string]int64{"limit": was, "allocated": s.others, "requested": s.limit, "available": saturate.Sub(was, s.others)}
 		return err
 	}
 	available := saturate.Sub(s.limit, s.others)
-	err := conflict("%q has %d of its %d %s left to allocate (%d are allocated) and %d are asked for: ask for less, lower what others below it have, or raise its limit",
-		p.Entity, available, s.limit, p.Capability, s.others, s.requested)
+	err := conflict("%q has %s of its %s left to allocate (%s are allocated) and %s are asked for: ask for less, lower what others below it have, or raise its limit",
+		p.Entity, amounts.text(available, ""), amounts.text(s.limit, " "), amounts.text(s.others, ""), amounts.text(s.requested, ""))
 	err.Numbers = map[string]int64{"limit": s.limit, "allocated": s.others, "requested": s.requested, "available": available}
 	return err
 }

@@ -190,8 +190,9 @@ func (d redivision) checkUnspent(backfilled map[uint64]int64) *Error {
 			available = saturate.Sub(available, d.t.presentBudget(d.t.s.assignment(rest)).Held)
 		}
 		if available = max(0, available); requested > available {
-			err := conflict("%q has %d of %s that are neither spent, reserved nor guaranteed in this period, and %d are asked for: ask for less, raise its limit, or wait until it resets",
-				pool.Entity, available, pool.Capability, requested)
+			amounts := d.t.s.amounts(pool.Capability)
+			err := conflict("%q has %s that are neither spent, reserved nor guaranteed in this period, and %s are asked for: ask for less, raise its limit, or wait until it resets",
+				pool.Entity, amounts.text(available, " of "), amounts.text(requested, ""))
 			err.Numbers = map[string]int64{"requested": requested, "available": available}
 			return err
 		}

@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"cmp"
+	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,7 +44,7 @@ func (p *assignmentPut) backfill() (map[int]int64, *Error) {
 		return nil, conflict("the present period begins at %s, and lines of events until %s were dropped by retention; make the assignment without backfill",
 			timestamp(oldest), timestamp(p.tn.mark.DroppedLast))
 	}
-	used, summed, stale := p.sealedUse(targets)
+	used, summed, stale := p.summedUse(targets)
 	if stale != nil {
 		return nil, stale
 	}
@@ -90,28 +93,66 @@ type BackfillSum struct {
 	Amount     int64  `msgpack:"a"`
 }
 
-// sealedUse returns the sums that the command carries, by index of change, and the last line in them.
-func (p *assignmentPut) sealedUse(targets map[string][]backfillTarget) (used map[int]int64, through uint64, stale *Error) {
-	used = map[int]int64{}
-	if p.tn.mark.Evicted <= p.tn.mark.Dropped {
-		return used, 0, nil
+// summedUse returns the sums that the command carries, by index of change, and the last line in them. Without sums that
+// fit, the entry reads all lines itself, unless some have left the store.
+func (p *assignmentPut) summedUse(targets map[string][]backfillTarget) (used map[int]int64, through uint64, stale *Error) {
+	storeHasAll := p.tn.mark.Evicted <= p.tn.mark.Dropped
+	if storeHasAll && p.t.s.version() < Version8 {
+		return map[int]int64{}, 0, nil
 	}
 	c, _ := p.t.cmd.Body.(PutAssignments)
-	if c.History == nil || c.History.Through < p.tn.mark.Evicted {
-		return nil, 0, staleHistory(p.tn)
+	used, fits := c.History.usedBy(targets)
+	switch {
+	case fits && c.History.Through >= p.tn.mark.Evicted:
+		return used, c.History.Through, nil
+	case storeHasAll:
+		return map[int]int64{}, 0, nil
 	}
+	return nil, 0, staleHistory(p.tn)
+}
+
+// usedBy returns the sum of each target, by index of change. fits is false if one is missing, as after the end of a period.
+func (h *History) usedBy(targets map[string][]backfillTarget) (used map[int]int64, fits bool) {
+	if h == nil {
+		return nil, false
+	}
+	used = map[int]int64{}
 	for entity, list := range targets {
 		for _, target := range list {
-			i := slices.IndexFunc(c.History.Used, func(s BackfillSum) bool {
+			i := slices.IndexFunc(h.Used, func(s BackfillSum) bool {
 				return s == BackfillSum{entity, target.capability, target.start, target.end, s.Amount}
 			})
-			if i < 0 { // the period has ended meanwhile
-				return nil, 0, staleHistory(p.tn)
+			if i < 0 {
+				return nil, false
 			}
-			used[target.change] = c.History.Used[i].Amount
+			used[target.change] = h.Used[i].Amount
 		}
 	}
-	return used, c.History.Through, nil
+	return used, true
+}
+
+// historyToBackfill returns the sums with their amounts. From Version8 on that is so even if no line is sealed: every
+// new budget may have a backfill, and an entry that read the month's lines would hold up all others.
+func (m *Machine) historyToBackfill(ctx context.Context, account string, sums []BackfillSum) (out *History, err error) {
+	if m.Version() < Version8 {
+		return m.collect(ctx, account, func(r *lineRecorder) error { return r.sumBackfills(sums) })
+	}
+	out = &History{}
+	ledger := cmp.Or(m.origin, m) // a sandbox has none
+	return out, ledger.readHistory(ctx, account, func(h *history) error {
+		return (&lineRecorder{history: h, into: out}).sumBackfills(sums)
+	})
+}
+
+// CanBackfill reports whether a new budget accepts a backfill of its period at a time.
+func (v *View) CanBackfill(a *Assignment, now int64) bool {
+	tn := v.s.accounts[a.Account]
+	countsPart := len(a.Scope) > 0 || len(a.Models) > 0 || a.Subject != ""
+	if tn == nil || countsPart || ValidateCadence("cadence", a.Cadence) != nil {
+		return false
+	}
+	start, _ := a.Cadence.Period(now)
+	return !tn.closed(start)
 }
 
 // backfillsOf returns the sums that a command needs now, without amounts.
@@ -151,8 +192,8 @@ func (r *lineRecorder) sumBackfills(sums []BackfillSum) (err error) {
 	}
 	for period, entities := range periods {
 		f := LedgerFilter{From: period.start, To: period.end}
-		if len(sums) == 1 {
-			f.Entity = sums[0].Entity
+		if len(entities) == 1 {
+			f.Entity = slices.Collect(maps.Keys(entities))[0]
 		}
 		err := r.eachTotal(&f, r.into.Through, func(l *Line, _ int64) error {
 			for _, id := range l.Event.Chain {

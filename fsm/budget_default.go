@@ -51,6 +51,9 @@ func (DeleteDefault) kind() kind { return kindDeleteDefault }
 
 // Needs implements Versioned.
 func (c PutDefault) Needs() Version {
+	if AnyCarries(c.Default.Budgets) {
+		return Version8
+	}
 	if len(c.Default.ApprovalLimits) > 0 {
 		return max(Version5, VersionFor(c.Default.Budgets...))
 	}
@@ -153,6 +156,7 @@ func (d *Default) normalize() {
 		d.Budgets[i] = Assignment{
 			Capability: b.Capability, Cadence: b.Cadence.Normal(), Models: NewModels(b.Models), Limit: b.Limit, Unlimited: b.Unlimited,
 			Enforcement: cmp.Or(b.Enforcement, Hard), Mode: Cap, Thresholds: b.Thresholds, LowBalance: b.LowBalance,
+			CarryMax: b.CarryMax, CarryDebt: b.CarryDebt,
 		}
 	}
 }
@@ -287,6 +291,7 @@ type defaultBudgetDocument struct {
 	Enforcement Enforcement     `json:"enforcement"`
 	Thresholds  []int           `json:"alert_thresholds"`
 	LowBalance  int64           `json:"low_balance,omitempty"`
+	CarryOver   *CarryDocument  `json:"carry_over,omitempty"`
 }
 
 func (d *Default) document() any {
@@ -296,6 +301,7 @@ func (d *Default) document() any {
 	}
 	for _, b := range d.Budgets {
 		x := defaultBudgetDocument{Capability: b.Capability, Cadence: cadenceDocumentOf(b.Cadence), Models: b.Models, Enforcement: b.Enforcement, Thresholds: list(b.Thresholds), LowBalance: b.LowBalance}
+		x.CarryOver = b.CarryDocument()
 		if !b.Unlimited {
 			x.Limit = &b.Limit
 		}

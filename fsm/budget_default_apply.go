@@ -168,7 +168,10 @@ func (tn *tenant) steps(sp Spender) (steps []step) {
 // follows reports whether r has the terms of a due with its meter.
 func (r *record) follows(x due) bool {
 	t := r.terms
-	return t.Default == x.from.ID && x.limitsAs(&Assignment{Limit: r.limit, Unlimited: t.Unlimited, Enforcement: t.Enforcement, Thresholds: t.Thresholds, LowBalance: t.LowBalance})
+	return t.Default == x.from.ID && x.limitsAs(&Assignment{
+		Limit: r.limit, Unlimited: t.Unlimited, Enforcement: t.Enforcement, Thresholds: t.Thresholds, LowBalance: t.LowBalance,
+		CarryMax: t.CarryMax, CarryDebt: t.CarryDebt,
+	})
 }
 
 // assignment returns the due as an assignment of a spender, in place of old unless that is nil.

@@ -289,3 +289,18 @@ func TestReplicasAgreeOnDefaults(t *testing.T) {
 		other.reopen()
 	})
 }
+
+func TestABudgetOfADefaultCarriesOver(t *testing.T) {
+	r := newRig(t)
+	alice, put := Spender{Entity: "alice"}, eachUser("users", "acme", 100)
+	r.must(put)
+	r.tidy()
+	put.Default.Budgets[0].CarryMax = 30
+	r.must(put)
+	r.tidy()
+	r.spend(alice, 10)
+	r.now += dayMS
+	r.spend(alice, 1)
+	r.shows(alice, "1/130 users")
+	newRigAt(t, Version7).refused(CodeConflict, put)
+}

@@ -46,6 +46,7 @@ func (t *txn) adoptPolicy(tn *tenant, r *record, budget *Assignment) {
 	next := *old
 	next.Policy, next.UpdatedAt = budget.Policy, t.s.now
 	next.Limit, next.Unlimited, next.Enforcement, next.Thresholds = budget.Limit, budget.Unlimited, budget.Enforcement, budget.Thresholds
+	next.CarryMax, next.CarryDebt = budget.CarryMax, budget.CarryDebt
 	t.changeAssignment(tn, old, &next)
 }
 

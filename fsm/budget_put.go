@@ -203,17 +203,21 @@ func (p *assignmentPut) checkNumbers(f *faults, i int, a *Assignment) {
 	} else if a.LowBalance > 0 && a.Cadence.Every != EveryNever {
 		f.add(p.field(i, "low_balance"), "is for credit grants, which need a budget that never resets; use alert_thresholds instead")
 	}
+	f.carryOver(p.field(i, "carry_over"), a)
+}
+
+func (f *faults) carryOver(field string, a *Assignment) {
 	if a.CarryMax < 0 || a.CarryMax > MaxAmount {
-		f.add(p.field(i, "carry_over.max"), "is %d; use 0 to %d", a.CarryMax, MaxAmount)
+		f.add(field+".max", "is %d; use 0 to %d", a.CarryMax, MaxAmount)
 	}
 	switch {
 	case !a.Carries():
 	case a.Mode == Allocated:
-		f.add(p.field(i, "carry_over"), "does not go with mode allocated: the next period would have more than its part of the parent's limit; leave it out, or use mode cap")
+		f.add(field, "does not go with mode allocated: the next period would have more than its part of the parent's limit; leave it out, or use mode cap")
 	case a.Unlimited:
-		f.add(p.field(i, "carry_over"), "needs a limit of which something can be left; give limit a number, or leave it out")
+		f.add(field, "needs a limit of which something can be left; give limit a number, or leave it out")
 	case a.Cadence.Every == EveryNever:
-		f.add(p.field(i, "carry_over"), "needs a next period, and this budget never resets; leave it out, or choose another cadence")
+		f.add(field, "needs a next period, and this budget never resets; leave it out, or choose another cadence")
 	}
 }
 
@@ -252,7 +256,7 @@ func (p *assignmentPut) plan() *Error {
 			}
 			next.ID, next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = old.ID, old.Num, old.BirthFrom, old.CreatedAt, now
 			next.Backfill, next.Raises = old.Backfill, old.Raises
-			if !old.limitsAs(&next) || old.Mode != next.Mode || !old.carriesAs(&next) || old.Guarantee != next.Guarantee || old.Default != "" && follows == "" {
+			if !old.limitsAs(&next) || old.Mode != next.Mode || old.Guarantee != next.Guarantee || old.Default != "" && follows == "" {
 				p.changes = append(p.changes, assignmentChange{old: old, next: &next})
 			}
 			continue

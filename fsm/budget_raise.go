@@ -151,7 +151,9 @@ func (t *txn) checkRaise(c *RaiseLimit) (write func(), err *Error) {
 		}
 	}
 	if sum := saturate.Add(a.Limit, raisedIn(next.Raises, t.s.now)); sum < 0 || sum > MaxAmount {
-		e := invalid("amount", "is %d, but the limit is %d now; the two together must be 0 to %d", g.Amount, a.limitAt(t.s.now), MaxAmount)
+		amounts := t.s.amounts(a.Capability)
+		e := invalid("amount", "is %s, but the limit is %s now; the two together must be 0 to %s",
+			amounts.text(g.Amount, ""), amounts.text(a.limitAt(t.s.now), ""), amounts.text(MaxAmount, ""))
 		e.Numbers = map[string]int64{"limit": a.limitAt(t.s.now), "requested": g.Amount}
 		return nil, e
 	}

@@ -18,6 +18,11 @@ func VersionFor(budgets ...Assignment) Version {
 	return Version1
 }
 
+// AnyCarries reports whether one of some budgets carries over. Those of a default or a policy need Version8 for that.
+func AnyCarries(budgets []Assignment) bool {
+	return slices.ContainsFunc(budgets, func(b Assignment) bool { return b.Carries() })
+}
+
 // Needs implements Versioned.
 func (c PutAssignments) Needs() (v Version) {
 	for i := range c.Items {

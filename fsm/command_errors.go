@@ -3,6 +3,9 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"strconv"
+
+	"github.com/bursar-dev/bursar/internal/amount"
 )
 
 // Code classifies an Error. It is part of the log format, because a replica returns it as the
@@ -51,6 +54,38 @@ var (
 	ErrTooLarge = &Error{Code: CodeTooLarge}
 	ErrCorrupt  = &Error{Code: CodeCorrupt}
 )
+
+// amountWriter writes the amounts of a capability in a rejection. Before Version5 a rejection's words are part of the
+// checksum, so there an amount stays a number of the smallest unit.
+type amountWriter struct {
+	capability string
+	decimals   int
+	asStored   bool
+}
+
+func (s *state) amounts(capability string) amountWriter {
+	w := amountWriter{capability: capability, asStored: s.version() < Version5}
+	if c := s.caps[capability]; c != nil {
+		w.decimals = int(c.Decimals)
+	}
+	return w
+}
+
+// text writes an amount. before is what preceded the capability before Version5; empty: it was left out.
+func (w amountWriter) text(n int64, before string) string {
+	switch {
+	case !w.asStored:
+		return amount.Words(w.capability, n, w.decimals)
+	case before == "":
+		return strconv.FormatInt(n, 10)
+	}
+	return strconv.FormatInt(n, 10) + before + w.capability
+}
+
+// AmountText writes an amount for a rejection: $1,250.50.
+func (v *View) AmountText(capability string, n int64) string {
+	return v.s.amounts(capability).text(n, "")
+}
 
 func invalid(field, format string, args ...any) *Error {
 	m := fmt.Sprintf(format, args...)

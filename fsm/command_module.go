@@ -46,6 +46,7 @@ type ModuleView interface {
 	LimitOf(a *Assignment) int64
 	PoolOf(a *Assignment) *Assignment
 	ApprovalLimit(a *Assignment) int64
+	AmountText(capability string, n int64) string
 }
 
 // Plan is what a module's command does. The zero Plan does nothing.
@@ -325,6 +326,9 @@ func (f *Faults) Text(field, text string, maxBytes int) {
 
 // Thresholds checks at which percentages of a budget there are alerts.
 func (f *Faults) Thresholds(field string, percents []int) { f.f.thresholds(field, percents) }
+
+// CarryOver checks what a budget carries over to its next period.
+func (f *Faults) CarryOver(field string, a *Assignment) { f.f.carryOver(field, a) }
 
 // Err returns the rejection, or nil if nothing was wrong.
 func (f *Faults) Err() *Error { return f.f.err() }

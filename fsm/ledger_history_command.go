@@ -59,7 +59,7 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 		return c, err
 	case PutAssignments:
 		if sums := m.backfillsOf(&c); len(sums) > 0 {
-			c.History, err = m.collect(ctx, c.Account, func(r *lineRecorder) error { return r.sumBackfills(sums) })
+			c.History, err = m.historyToBackfill(ctx, c.Account, sums)
 		}
 		return c, err
 	}

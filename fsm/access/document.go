@@ -109,6 +109,8 @@ type budgetDocument struct {
 	Anchor      *string         `json:"anchor,omitempty"`
 	Enforcement fsm.Enforcement `json:"enforcement"`
 	Models      []string        `json:"models,omitempty"`
+
+	CarryOver *fsm.CarryDocument `json:"carry_over,omitempty"`
 }
 
 func (p *Policy) document() any {
@@ -138,6 +140,7 @@ func (p *Policy) document() any {
 	}
 	for _, b := range p.Budgets {
 		x := budgetDocument{Capability: b.Capability, Every: b.Cadence.Every, Count: b.Cadence.Count, Timezone: b.Cadence.Timezone, Anchor: timestamp(b.Cadence.Anchor), Enforcement: b.Enforcement, Models: b.Models}
+		x.CarryOver = b.CarryDocument()
 		if !b.Unlimited {
 			x.Limit = &b.Limit
 		}

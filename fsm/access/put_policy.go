@@ -30,6 +30,9 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
+	if fsm.AnyCarries(c.Policy.Budgets) {
+		return fsm.Version8
+	}
 	if c.Policy.Providers != nil || c.Policy.OwnNames || c.Policy.WaitOwnKeysOnly {
 		return fsm.Version7
 	}
@@ -188,6 +191,7 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 	f.Cadence(field+".cadence", b.Cadence)
 	f.Models(field+".models", b.Models)
 	f.Thresholds(field+".alert_thresholds", b.Thresholds)
+	f.CarryOver(field+".carry_over", b)
 	if b.LowBalance != 0 {
 		f.Add(field+".low_balance", "is for credit grants, which a policy's budget cannot hold; leave it out")
 	}

@@ -98,7 +98,8 @@ func (w *spread) set(p *Policy, entity string) {
 // budget that it has.
 func equal(a, b *fsm.Assignment) bool {
 	return a.Capability == b.Capability && a.Cadence == b.Cadence && a.Limit == b.Limit && a.Unlimited == b.Unlimited &&
-		a.Enforcement == b.Enforcement && a.Mode == b.Mode && slices.Equal(a.Thresholds, b.Thresholds) && slices.Equal(a.Models, b.Models)
+		a.Enforcement == b.Enforcement && a.Mode == b.Mode && slices.Equal(a.Thresholds, b.Thresholds) && slices.Equal(a.Models, b.Models) &&
+		a.CarryMax == b.CarryMax && a.CarryDebt == b.CarryDebt
 }
 
 // clear takes all budgets of a policy from an entity.

@@ -176,8 +176,8 @@ func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Erro
 		return nil, conflict("the budget that request %q is about is gone; deny it", r.ID)
 	}
 	if limit := v.LimitOf(a); limit != r.Limit || a.Unlimited {
-		err := conflict("the budget has changed since: its limit was %d when %s asked at %s, and is %d now; deny the request, and let it be made again if it is not enough",
-			r.Limit, r.By, time.UnixMilli(r.CreatedAt).UTC().Format(time.RFC3339), limit)
+		err := conflict("the budget has changed since: its limit was %s when %s asked at %s, and is %s now; deny the request, and let it be made again if it is not enough",
+			v.AmountText(a.Capability, r.Limit), r.By, time.UnixMilli(r.CreatedAt).UTC().Format(time.RFC3339), v.AmountText(a.Capability, limit))
 		err.Numbers = map[string]int64{"asked_at_limit": r.Limit, "limit": limit}
 		return nil, err
 	}

@@ -45,7 +45,11 @@ type sandboxCluster struct{ box *fsm.Sandbox }
 
 var errNotInSandbox = InvalidField("path", "changes the cluster's nodes or a sign-in, which has no preview")
 
-func (c *sandboxCluster) Propose(_ context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
+func (c *sandboxCluster) Propose(ctx context.Context, actor fsm.Actor, body fsm.Body) (uint64, error) {
+	body, err := c.box.WithHistory(ctx, body)
+	if err != nil {
+		return 0, err
+	}
 	return c.box.Try(actor, body, Now())
 }
 func (*sandboxCluster) Barrier(context.Context) (uint64, error)          { return 0, nil }

@@ -1,0 +1,84 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/jsonescape"
+)
+
+// The hazard: an edit reads a resource, changes a part, and writes the whole. That would undo a write in between.
+//
+// Every change of a setting is on the audit trail, with its log index. So the trail says whether something has changed
+// since it was read, and no resource needs a counter of its own.
+//
+// Invariant: a command with a Revision takes effect only if no entry of the trail after the revision is about what it read.
+
+// Revision names what an edit has read, and when. It needs Version8.
+type Revision struct {
+	Index   uint64   `msgpack:"i"`           // that was applied before the reading began
+	Account string   `msgpack:"a,omitempty"` // empty: the resources are the cluster's
+	Targets []string `msgpack:"t,omitempty"` // ids of the resources, as the trail has them
+
+	// Mentions are ids whose mention in a change of anything counts, too. A sign-up is a change of its entity, but it
+	// names the policy whose bindings it changes.
+	Mentions []string `msgpack:"m,omitempty"`
+}
+
+// maxEntriesSinceRevision bounds the entries of the trail that one command reads. An older revision is stale.
+const maxEntriesSinceRevision = 10_000
+
+const numberStaleRevision = "stale_revision"
+
+// IsStaleRevision reports whether the numbers of a rejection say that its command's Revision was stale.
+func IsStaleRevision(numbers map[string]int64) bool { return numbers[numberStaleRevision] != 0 }
+
+// checkRevision refuses a command if what its actor has read has changed since.
+func (t *txn) checkRevision() *Error {
+	r := t.cmd.Actor.Revision
+	if r == nil || t.isUnchangedSince(r) {
+		return nil
+	}
+	err := conflict("it was changed by another request while this one was in progress; retry")
+	err.Numbers = map[string]int64{numberStaleRevision: int64(r.Index)}
+	return err
+}
+
+// isUnchangedSince reads the trail backwards, up to the revision.
+func (t *txn) isUnchangedSince(r *Revision) bool {
+	mentions := make([][]byte, len(r.Mentions))
+	concealer := t.concealer(r.Account)
+	for i, id := range r.Mentions {
+		// The trail may have a pseudonym in place of such an id. It stays empty, which every entry mentions.
+		if concealer == nil || !concealer.mayHaveName(id) {
+			mentions[i] = jsonescape.AppendString(nil, id)
+		}
+	}
+	for seq := t.s.auditSeq; seq > 0; seq-- {
+		var e AuditEntry
+		found, _ := t.get(auditKey(seq), &e) // a read that fails, fails the entry
+		switch {
+		case !found: // it is sealed
+			return false
+		case e.Index <= r.Index:
+			return true
+		case t.s.auditSeq-seq >= maxEntriesSinceRevision:
+			return false
+		case e.Account == r.Account && e.changes(r.Targets, mentions):
+			return false
+		}
+	}
+	return true
+}
+
+// changes reports whether an entry is a change of one of the targets, or a change with one of the JSON strings.
+func (e *AuditEntry) changes(targets []string, mentions [][]byte) bool {
+	if e.Outcome() == OutcomeRefused {
+		return false
+	}
+	if e.Action == actionErase { // it does not list what it has changed
+		return true
+	}
+	isMentioned := func(text []byte) bool { return bytes.Contains(e.From, text) || bytes.Contains(e.To, text) }
+	return slices.Contains(targets, e.Target) || slices.ContainsFunc(mentions, isMentioned)
+}
