@@ -12,17 +12,19 @@ import (
 type Account struct {
 	ID       string      `json:"id,omitempty" readOnly:"true"`
 	Name     string      `json:"name" required:"false" minLength:"1" doc:"required for a new account"`
-	Timezone string      `json:"timezone,omitempty" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
-	SignIn   *SignInRule `json:"sign_in,omitempty" doc:"sign-in requirement; absent: none"`
+	Timezone string      `json:"timezone,omitempty" omitted:"stays" unset:"UTC" label:"time zone" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
+	SignIn   *SignInRule `json:"sign_in,omitempty" omitted:"stays" label:"sign-in" file:"-" doc:"sign-in requirement; absent: none"`
 
-	DetectSubjects *bool `json:"detect_subjects,omitempty" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if omitted, it stays"`
+	DetectSubjects *bool `json:"detect_subjects,omitempty" omitted:"stays" unset:"true" label:"detection of end users and sessions" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if omitted, it stays"`
 
-	EndUserHeader *string `json:"end_user_header,omitempty" maxLength:"64" doc:"a request header from which gateways take the subject end_user, such as X-OpenWebUI-User-Email. Empty: none; if omitted, it stays"`
-	MemberHeader  *string `json:"member_header,omitempty" maxLength:"64" doc:"a request header that gateways read like Bursar-Member. Empty: none; if omitted, it stays"`
+	EndUserHeader *string `json:"end_user_header,omitempty" omitted:"stays" maxLength:"64" doc:"a request header from which gateways take the subject end_user, such as X-OpenWebUI-User-Email. Empty: none; if omitted, it stays"`
+	MemberHeader  *string `json:"member_header,omitempty" omitted:"stays" maxLength:"64" doc:"a request header that gateways read like Bursar-Member. Empty: none; if omitted, it stays"`
 
-	Pseudonymize *[]string `json:"pseudonymize,omitempty" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user; if omitted, they stay"`
+	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user; if omitted, they stay"`
 
-	EmbedOrigins *[]string  `json:"embed_origins,omitempty" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
+	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"false" label:"alignment of new budgets" doc:"true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise. The setup turns it on. Absent in a response: false; if omitted, it stays"`
+
+	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
 	PurgeAt      *time.Time `json:"purge_at,omitempty" readOnly:"true" doc:"set if the account is deleted: until then it can be undeleted"`
 	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`
 	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`
@@ -33,7 +35,7 @@ type Account struct {
 func (a *Admin) PutAccount(ctx context.Context, account Account) (Account, error) {
 	return write[Account](ctx, a, http.MethodPut, accountPath(account.ID), repeatable, Account{
 		Name: account.Name, Timezone: account.Timezone, DetectSubjects: account.DetectSubjects, Pseudonymize: account.Pseudonymize,
-		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins,
+		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins, AlignBudgets: account.AlignBudgets,
 	})
 }
 

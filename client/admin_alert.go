@@ -60,16 +60,16 @@ type Channel struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
 	Type      string     `json:"type" enum:"webhook,slack,email"`
 	URL       string     `json:"url,omitempty" doc:"of a webhook or of Slack; https, or http to addresses that --outbound-allow names. The end of Slack's is a secret and is returned as …"`
-	To        []string   `json:"to,omitempty" doc:"mail addresses, with type email"`
+	To        []string   `json:"to,omitempty" label:"recipients" doc:"mail addresses, with type email"`
 	Events    []string   `json:"events" required:"false" nullable:"false" doc:"events, and groups as budget.*; if omitted: all"`
-	Entity    *string    `json:"entity" required:"false" doc:"only alerts for this entity and its descendants; null: all"`
+	Entity    *string    `json:"entity" cleared:"The channel now gets the alerts of the whole account." required:"false" doc:"only alerts for this entity and its descendants; null: all"`
 	Secret    string     `json:"secret,omitempty" readOnly:"true" doc:"signs a webhook's requests; returned only once"`
-	Status    string     `json:"status,omitempty" enum:"active,disabled" doc:"if omitted: active"`
+	Status    string     `json:"status,omitempty" unset:"active" enum:"active,disabled" doc:"if omitted: active"`
 	Reason    string     `json:"reason,omitempty" readOnly:"true" doc:"why it is disabled"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
-	ToConcerned bool   `json:"to_concerned,omitempty" doc:"with type email: also write to the member whose budget an alert is about, to those who may decide a request, and to its requester when it is decided"`
+	ToConcerned bool   `json:"to_concerned,omitempty" label:"mail to those concerned" doc:"with type email: also write to the member whose budget an alert is about, to those who may decide a request, and to its requester when it is decided"`
 	Failing     string `json:"failing,omitempty" readOnly:"true" doc:"why an active channel cannot deliver, or why its latest attempt has failed"`
 }
 

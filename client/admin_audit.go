@@ -114,6 +114,9 @@ type AuditEntry struct {
 	AccountHash *string         `json:"account_hash" doc:"chains it to the account's entry before it"`
 
 	Names map[string]string `json:"names,omitempty" doc:"the names behind the entry's pseudonyms, unless they were erased; the hashes do not cover them"`
+
+	Title   string        `json:"title,omitempty" doc:"in a page: whose budget or raise the entry is about, such as daily budget of ada@example.com in Web; the hashes do not cover it"`
+	Changes []ChangeWords `json:"changes,omitempty" doc:"in a page: how from and to differ, for people; the hashes do not cover them"`
 }
 
 // Actor is who made a change.

@@ -243,7 +243,7 @@ type IdentityProvider struct {
 	ClientSecret string      `json:"client_secret,omitempty" writeOnly:"true" doc:"omit it to keep the stored one, if issuer and client are unchanged"`
 	SecretSet    bool        `json:"client_secret_set" required:"false" readOnly:"true"`
 	Domains      []string    `json:"domains" nullable:"false" required:"false" doc:"email domains that it may sign in, such as acme.test"`
-	GroupsClaim  string      `json:"groups_claim,omitempty" doc:"the claim that lists a person's groups; default groups"`
+	GroupsClaim  string      `json:"groups_claim,omitempty" unset:"groups" doc:"the claim that lists a person's groups; default groups"`
 	Roles        []GroupRole `json:"roles" nullable:"false" required:"false" doc:"roles granted to groups. They are updated at each sign-in; manually granted roles are kept"`
 	RedirectURI  string      `json:"redirect_uri,omitempty" readOnly:"true" doc:"the redirect URI to register with the provider"`
 	CreatedAt    *time.Time  `json:"created_at,omitempty" readOnly:"true"`
@@ -261,7 +261,7 @@ type GroupRole struct {
 
 // SignInRule is how people have to sign in to enter an account.
 type SignInRule struct {
-	Require string `json:"require" required:"false" enum:",oidc,second_factor" doc:"oidc: SSO only; second_factor: 2FA, a passkey or SSO; empty: a password is enough"`
+	Require string `json:"require" label:"%s requirement" required:"false" enum:",oidc,second_factor" doc:"oidc: SSO only; second_factor: 2FA, a passkey or SSO; empty: a password is enough"`
 }
 
 // Reset is the body of POST /v1/persons/reset.

@@ -14,12 +14,12 @@ type Trust struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Issuer      string            `json:"issuer" doc:"the claim iss, exactly"`
 	Audience    string            `json:"audience" doc:"a value of the claim aud, or the client_id of a token without aud. Only one account can have an issuer with an audience"`
-	Claims      map[string]string `json:"claims,omitempty" doc:"patterns that must all match, by claim; * stands for any text, and a dot leads into an object"`
+	Claims      map[string]string `json:"claims,omitempty" label:"claim" doc:"patterns that must all match, by claim; * stands for any text, and a dot leads into an object"`
 	Key         string            `json:"key,omitempty" doc:"id of the key that a token acts as"`
 	MemberClaim string            `json:"member_claim,omitempty" doc:"the claim with the email of the member that a token acts as"`
 	Entity      string            `json:"entity,omitempty" doc:"with member_claim: where all members spend. Default: where each holds a role with key:own"`
-	Subjects    map[string]string `json:"subjects,omitempty" doc:"the claim that sets each subject; headers cannot override it"`
-	JWKS        *KeySet           `json:"jwks,omitempty" doc:"the issuer's public keys. Default: those that its discovery document names"`
+	Subjects    map[string]string `json:"subjects,omitempty" label:"subject" doc:"the claim that sets each subject; headers cannot override it"`
+	JWKS        *KeySet           `json:"jwks,omitempty" merge:"whole" label:"public keys" doc:"the issuer's public keys. Default: those that its discovery document names"`
 	SigningKeys []string          `json:"signing_keys" required:"false" nullable:"false" readOnly:"true" doc:"ids of the keys that verify tokens now; empty: none could be fetched yet"`
 	Unsafe      string            `json:"unsafe,omitempty" readOnly:"true" doc:"only on a trust from before cluster version 6 that accepts tokens which strangers can get: why, and the fix"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
@@ -28,7 +28,7 @@ type Trust struct {
 
 // KeySet is a JSON Web Key Set (RFC 7517).
 type KeySet struct {
-	Keys []map[string]any `json:"keys" nullable:"false"`
+	Keys []map[string]any `json:"keys" label:"%s" nullable:"false"`
 }
 
 func trustsPath(account string) string { return accountPath(account) + "/trusts" }

@@ -10,18 +10,18 @@ import (
 
 // Capability is something metered.
 type Capability struct {
-	ID       string `json:"id"`
+	ID       string `json:"id" identity:""`
 	Unit     string `json:"unit" minLength:"1"`
 	Decimals int    `json:"decimals" required:"false" minimum:"0" maximum:"18" doc:"10^decimals of the smallest unit make one unit"`
 	Builtin  bool   `json:"builtin" required:"false" readOnly:"true"`
 
-	FromCost *FromCost `json:"from_cost,omitempty" required:"false" doc:"derives it from each call's cost; if omitted, that stays as it is"`
+	FromCost *FromCost `json:"from_cost,omitempty" omitted:"stays" label:"derivation from cost" required:"false" doc:"derives it from each call's cost; if omitted, that stays as it is"`
 }
 
 // FromCost derives a capability from cost. The zero value ends that.
 type FromCost struct {
-	Rate       string          `json:"rate,omitempty" doc:"units for one dollar, a decimal such as 100 or 0.5; amounts are rounded up. An empty object: it is derived no longer"`
-	Exceptions []RateException `json:"exceptions,omitempty" maxItems:"64" doc:"the first that lists a model counts"`
+	Rate       string          `json:"rate,omitempty" label:"rate per dollar" doc:"units for one dollar, a decimal such as 100 or 0.5; amounts are rounded up. An empty object: it is derived no longer"`
+	Exceptions []RateException `json:"exceptions,omitempty" label:"rates of models" maxItems:"64" doc:"the first that lists a model counts"`
 }
 
 // RateException is the rate of some models.
@@ -38,38 +38,41 @@ type Capabilities struct {
 // Assignment gives an entity a budget. A nil Limit is unlimited, and still metered.
 type Assignment struct {
 	ID              string     `json:"id,omitempty" readOnly:"true"`
-	Entity          string     `json:"entity"`
-	Capability      string     `json:"capability"`
-	Limit           *int64     `json:"limit" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
-	Cadence         Cadence    `json:"cadence"`
-	Enforcement     string     `json:"enforcement,omitempty" enum:"hard,soft" doc:"default hard"`
-	Mode            string     `json:"mode,omitempty" enum:"cap,allocated" doc:"default cap"`
-	Scope           []string   `json:"scope" required:"false" nullable:"false" doc:"it applies only to calls that are charged to all of these entities"`
-	AlertThresholds []int      `json:"alert_thresholds" required:"false" nullable:"false" doc:"percent"`
-	CarryOver       *CarryOver `json:"carry_over,omitempty" required:"false" doc:"absent: unused budget does not carry over"`
+	Entity          string     `json:"entity" identity:""`
+	Capability      string     `json:"capability" identity:"" alias:"metric"`
+	Limit           *int64     `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
+	Cadence         Cadence    `json:"cadence" identity:"" label:"period"`
+	Enforcement     string     `json:"enforcement,omitempty" unset:"hard" cleared:"Calls are now refused at the limit." enum:"hard,soft" doc:"default hard"`
+	Mode            string     `json:"mode,omitempty" unset:"cap" cleared:"The budget is no longer set aside from its parent's." enum:"cap,allocated" doc:"default cap"`
+	Scope           []string   `json:"scope" identity:"" required:"false" nullable:"false" doc:"it applies only to calls that are charged to all of these entities"`
+	AlertThresholds []int      `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
+	CarryOver       *CarryOver `json:"carry_over,omitempty" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
 	Policy          string     `json:"policy,omitempty" readOnly:"true" doc:"the policy that it belongs to, and is deleted with"`
-	Backfill        bool       `json:"backfill" required:"false" doc:"count usage so far this period when the budget is created; not with a scope. It cannot be changed later"`
+	Backfill        bool       `json:"backfill" omitted:"stays" required:"false" doc:"count usage so far this period when the budget is created; not with a scope, models or a subject. It cannot be changed later. If omitted: true in an account with align_budgets, where the budget accepts it"`
 	CreatedAt       *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt       *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
-	Models  []string `json:"models,omitempty" doc:"names and patterns such as claude-opus-*; only these models count against it"`
-	Subject string   `json:"subject,omitempty" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
+	Models  []string `json:"models,omitempty" identity:"" doc:"names and patterns such as claude-opus-*; only these models count against it"`
+	Subject string   `json:"subject,omitempty" identity:"" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 
-	GuaranteeAllocations bool `json:"guarantee_allocations,omitempty" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit"`
+	GuaranteeAllocations bool `json:"guarantee_allocations,omitempty" label:"guarantee of allocations" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit"`
 
-	LowBalance int64 `json:"low_balance,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
+	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
+
+	// DefaultBackfill has PutAssignments leave out a Backfill that is false, so that Account.AlignBudgets decides.
+	DefaultBackfill bool `json:"-"`
 }
 
 // Guarantee is the body of PUT …/assignments/{id}/guarantee.
 type Guarantee struct {
-	GuaranteeAllocations bool `json:"guarantee_allocations"`
+	GuaranteeAllocations bool `json:"guarantee_allocations" label:"guarantee of allocations"`
 }
 
 // CarryOver puts what is left of a period on top of the next.
 type CarryOver struct {
-	Max  int64 `json:"max" minimum:"0" maximum:"1000000000000000000" doc:"the most that carries over"`
-	Debt bool  `json:"debt" required:"false" doc:"deduct overage from the next period"`
+	Max  int64 `json:"max" unit:"capability" label:"%s" minimum:"0" maximum:"1000000000000000000" doc:"the most that carries over"`
+	Debt bool  `json:"debt" label:"%s of debt" required:"false" doc:"deduct overage from the next period"`
 }
 
 // Assignments is the body of PUT …/assignments and its answer.
@@ -151,7 +154,18 @@ func (a *Admin) Capabilities(ctx context.Context) iter.Seq2[Capability, error] {
 // PutAssignments creates or changes assignments and returns them as stored. Two assignments are the
 // same if their entity, subject, capability, scope, models and cadence are.
 func (a *Admin) PutAssignments(ctx context.Context, account string, assignments []Assignment) ([]Assignment, error) {
-	out, err := write[Assignments](ctx, a, http.MethodPut, accountPath(account)+"/assignments", repeatable, Assignments{Assignments: assignments})
+	type item struct {
+		Assignment
+		Backfill *bool `json:"backfill,omitempty"`
+	}
+	items := make([]item, len(assignments))
+	for i, x := range assignments {
+		items[i].Assignment = x
+		if x.Backfill || !x.DefaultBackfill {
+			items[i].Backfill = &x.Backfill
+		}
+	}
+	out, err := write[Assignments](ctx, a, http.MethodPut, accountPath(account)+"/assignments", repeatable, map[string][]item{"assignments": items})
 	return out.Assignments, err
 }
 
@@ -194,16 +208,18 @@ func (f AssignmentFilter) query() url.Values {
 // Budget is an Assignment without its entity, which is where it stands. Limit nil is unlimited but metered.
 type Budget struct {
 	Assignment      string  `json:"assignment,omitempty" readOnly:"true" doc:"id of the budget"`
-	Capability      string  `json:"capability"`
-	Limit           *int64  `json:"limit" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
-	Cadence         Cadence `json:"cadence"`
-	Enforcement     string  `json:"enforcement,omitempty" enum:"hard,soft" doc:"default hard"`
-	AlertThresholds []int   `json:"alert_thresholds" required:"false" nullable:"false" doc:"percent"`
+	Capability      string  `json:"capability" identity:"" alias:"metric"`
+	Limit           *int64  `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
+	Cadence         Cadence `json:"cadence" identity:"" label:"period"`
+	Enforcement     string  `json:"enforcement,omitempty" unset:"hard" cleared:"Calls are now refused at the limit." enum:"hard,soft" doc:"default hard"`
+	AlertThresholds []int   `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
 
-	Models  []string `json:"models,omitempty" doc:"names and patterns such as claude-opus-*; only these models count against it"`
+	Models  []string `json:"models,omitempty" identity:"" doc:"names and patterns such as claude-opus-*; only these models count against it"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 
-	LowBalance int64 `json:"low_balance,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
+	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
+
+	CarryOver *CarryOver `json:"carry_over,omitempty" since:"8" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
 }
 
 // Balances lists the present balance of each assignment of an account.

@@ -12,9 +12,9 @@ import (
 // allowance. Its amounts add up over all renewals: Granted = Used + Expired + Voided + Debited + Remaining.
 type CreditGrant struct {
 	ID        string     `json:"id,omitempty" readOnly:"true" doc:"chosen by the caller, such as a payment's ID"`
-	Amount    int64      `json:"amount" minimum:"1" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
-	Priority  *int       `json:"priority,omitempty" minimum:"0" maximum:"100" doc:"default 50. The lowest is spent first, then what expires first, then the oldest"`
-	ExpiresAt *time.Time `json:"expires_at,omitempty" doc:"absent: never"`
+	Amount    int64      `json:"amount" unit:"capability" minimum:"1" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
+	Priority  *int       `json:"priority,omitempty" unset:"50" minimum:"0" maximum:"100" doc:"default 50. The lowest is spent first, then what expires first, then the oldest"`
+	ExpiresAt *time.Time `json:"expires_at,omitempty" label:"expiry" doc:"absent: never"`
 	Renews    *Cadence   `json:"renews,omitempty" doc:"at each boundary the rest expires, and amount is granted again"`
 	Reason    string     `json:"reason,omitempty" maxLength:"1000" doc:"the customer sees it"`
 
@@ -33,7 +33,7 @@ type CreditGrant struct {
 // CreditDebit takes credits back, also spent ones, as after a chargeback. What the grants cannot pay is an overdraft.
 type CreditDebit struct {
 	ID        string     `json:"id,omitempty" readOnly:"true" doc:"chosen by the caller, such as a dispute's ID"`
-	Amount    int64      `json:"amount" minimum:"1" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
+	Amount    int64      `json:"amount" unit:"capability" minimum:"1" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
 	Grant     string     `json:"grant,omitempty" doc:"the grant to take from first; then, or without it, those that would be spent last"`
 	Reason    string     `json:"reason,omitempty" maxLength:"1000" doc:"the customer sees it"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`

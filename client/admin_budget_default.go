@@ -12,17 +12,17 @@ import (
 // has its budgets for itself.
 type Default struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
-	Under     string     `json:"under,omitempty" doc:"the entity below which it applies; default: the account"`
+	Under     string     `json:"under,omitempty" unset:"=account" label:"place" cleared:"The default now covers the whole account." doc:"the entity below which it applies; default: the account"`
 	Type      string     `json:"type,omitempty" doc:"an entity type, or key; not with subject"`
 	Subject   string     `json:"subject,omitempty" doc:"member, or a subject that calls name, such as end_user; not with type"`
 	Budgets   []Budget   `json:"budgets" nullable:"false" minItems:"1" maxItems:"16"`
-	Max       int        `json:"max,omitempty" minimum:"1" maximum:"10000000" doc:"how many values the subject may have; default 100000"`
-	IdleDays  int        `json:"idle_days,omitempty" minimum:"1" maximum:"3650" doc:"days without spend after which a value is forgotten; default 35"`
+	Max       int        `json:"max,omitempty" unset:"100000" label:"most values" minimum:"1" maximum:"10000000" doc:"how many values the subject may have; default 100000"`
+	IdleDays  int        `json:"idle_days,omitempty" unset:"35" minimum:"1" maximum:"3650" doc:"days without spend after which a value is forgotten; default 35"`
 	Values    *int       `json:"values,omitempty" readOnly:"true" doc:"how many values the subject has"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
-	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" maxProperties:"16" doc:"with the subject member, by capability: how much a member's leads may add to that member's budget in a period. A lead has request:approve where the member has a role"`
+	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" unit:"key" label:"approval limit" maxProperties:"16" doc:"with the subject member, by capability: how much a member's leads may add to that member's budget in a period. A lead has request:approve where the member has a role"`
 }
 
 // SubjectValue is one value of a default's subject, with its budgets.

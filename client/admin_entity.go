@@ -12,7 +12,7 @@ import (
 
 // EntityType is a kind of node in the tree.
 type EntityType struct {
-	ID      string   `json:"id"`
+	ID      string   `json:"id" identity:""`
 	Name    string   `json:"name" required:"false"`
 	Parents []string `json:"parents" required:"false" nullable:"false" doc:"allowed parent types; empty: any"`
 }
@@ -24,9 +24,9 @@ type EntityTypes struct {
 
 // Entity is a node of an account's tree.
 type Entity struct {
-	ID        string            `json:"id"`
+	ID        string            `json:"id" identity:""`
 	Type      string            `json:"type"`
-	Parent    *string           `json:"parent" required:"false" doc:"default: the account's root; null for the root itself"`
+	Parent    *string           `json:"parent" unset:"=account" required:"false" doc:"default: the account's root; null for the root itself"`
 	Name      string            `json:"name" required:"false"`
 	Metadata  map[string]string `json:"metadata" required:"false"`
 	Archived  bool              `json:"archived" required:"false" readOnly:"true"`

@@ -13,12 +13,12 @@ import (
 // type "key" below Entity: its id may be named wherever an entity may.
 type Key struct {
 	ID         string     `json:"id,omitempty" readOnly:"true"`
-	Name       string     `json:"name" required:"false"`
-	Entity     string     `json:"entity" required:"false" doc:"the entity that the key is charged to; it changes only when its member is moved"`
+	Name       string     `json:"name" omitted:"stays" required:"false"`
+	Entity     string     `json:"entity" omitted:"stays" required:"false" doc:"the entity that the key is charged to; it changes only when its member is moved"`
 	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`
-	Policies   []string   `json:"policies" required:"false" nullable:"false" doc:"bound to the key itself"`
-	ExpiresAt  *time.Time `json:"expires_at" required:"false" doc:"null: never"`
-	Budgets    []Budget   `json:"budgets" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
+	Policies   []string   `json:"policies" omitted:"stays" required:"false" nullable:"false" doc:"bound to the key itself"`
+	ExpiresAt  *time.Time `json:"expires_at" omitted:"stays" label:"expiry" required:"false" doc:"null: never"`
+	Budgets    []Budget   `json:"budgets" omitted:"stays" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
 	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"returned only once"`
 	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the first and last characters of the secret, to identify it"`
 	Status     string     `json:"status,omitempty" enum:"active,disabled,expired,revoked" readOnly:"true"`
@@ -28,7 +28,7 @@ type Key struct {
 	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
-	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's personal key, whose calls count toward the caller's budgets; always true with only key:own"`
+	Own    bool   `json:"own,omitempty" file:"-" writeOnly:"true" doc:"make it the caller's personal key, whose calls count toward the caller's budgets; always true with only key:own"`
 	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
 	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
 

@@ -50,7 +50,7 @@ func (a *Admin) BackupSegment(ctx context.Context, account string, through uint6
 // Retention says how long an account's ledger lines are kept.
 type Retention struct {
 	Days          *int `json:"days" nullable:"true" doc:"since a line was settled, 30 to 36500; null: forever"`
-	RequireExport bool `json:"require_export" required:"false" doc:"drop only lines that were acknowledged as exported"`
+	RequireExport bool `json:"require_export" label:"required export" cleared:"Lines are now dropped without an export." required:"false" doc:"drop only lines that were acknowledged as exported"`
 
 	Paused          bool       `json:"paused,omitempty" readOnly:"true" doc:"by a restore: nothing is dropped until the retention is set again"`
 	LastSeq         uint64     `json:"last_seq" required:"false" readOnly:"true"`

@@ -14,38 +14,38 @@ import (
 type Policy struct {
 	ID         string      `json:"id,omitempty" readOnly:"true"`
 	Name       string      `json:"name" required:"false"`
-	Mode       string      `json:"mode,omitempty" enum:"enforce,observe" doc:"observe: refuse nothing, and list and count what would have been refused. Default enforce"`
+	Mode       string      `json:"mode,omitempty" unset:"enforce" enum:"enforce,observe" doc:"observe: refuse nothing, and list and count what would have been refused. Default enforce"`
 	Models     ModelLists  `json:"models" required:"false" doc:"names and patterns (openai/*); a model is compared by all names that the price book has for it, without regard to case"`
-	IPs        IPLists     `json:"ips" required:"false" doc:"addresses and CIDR ranges"`
+	IPs        IPLists     `json:"ips" label:"IP addresses" matches:"ranges" required:"false" doc:"addresses and CIDR ranges"`
 	Members    MemberLists `json:"members" required:"false" doc:"names and patterns (*@acme.test)"`
-	RateLimits []RateLimit `json:"rate_limits" required:"false" nullable:"false"`
-	Concurrent *int64      `json:"concurrent" required:"false" minimum:"1" doc:"concurrency limit: the most open reservations; null: no limit"`
+	RateLimits []RateLimit `json:"rate_limits" alias:"rates" required:"false" nullable:"false"`
+	Concurrent *int64      `json:"concurrent" label:"concurrency limit" required:"false" minimum:"1" doc:"concurrency limit: the most open reservations; null: no limit"`
 	Budgets    []Budget    `json:"budgets" required:"false" nullable:"false" doc:"given to each key or entity that the policy is bound to, and deleted with the binding"`
 	Fallbacks  []Fallback  `json:"fallbacks,omitempty" doc:"models that gateways try when a budget for some models refuses a call; the first match decides"`
-	Holds      string      `json:"holds,omitempty" enum:"full" doc:"full: AI calls reserve their maximum cost (max_tokens); default: their usual cost"`
-	Strict     bool        `json:"strict,omitempty" doc:"the provider enforces hard limits: gateways reserve each call's whole output limit, lower it to what the budgets can pay, and refuse what has no price"`
-	Default    bool        `json:"default" required:"false" doc:"it counts for the whole account, after all others; an account has one"`
+	Holds      string      `json:"holds,omitempty" label:"reservations" enum:"full" doc:"full: AI calls reserve their maximum cost (max_tokens); default: their usual cost"`
+	Strict     bool        `json:"strict,omitempty" label:"strict enforcement" doc:"the provider enforces hard limits: gateways reserve each call's whole output limit, lower it to what the budgets can pay, and refuse what has no price"`
+	Default    bool        `json:"default" label:"default for the account" cleared:"The policy now governs only what it is bound to." required:"false" doc:"it counts for the whole account, after all others; an account has one"`
 	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"in a list: the caller may not change it"`
 	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"warnings, such as a rule that can never match or that blocks every call"`
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 
-	AllowUnpriced       bool `json:"allow_unpriced,omitempty" doc:"gateways pass calls whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
-	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty" doc:"under a hard dollar budget, every check whose model, tier or speed has no price is refused, as in a gateway, unless another policy of the call has allow_unpriced"`
-	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" doc:"gateways refuse requests that offer a hosted tool without a price"`
-	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" doc:"keys under this policy make no child keys, and those that exist are refused"`
-	ConfineObjects      bool `json:"confine_objects,omitempty" doc:"files, batches and stored responses can be used only by keys of the project that made them; outside any project, of the team"`
+	AllowUnpriced       bool `json:"allow_unpriced,omitempty" label:"allowing calls without a price" doc:"gateways pass calls whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
+	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty" label:"refusing calls without a price" doc:"under a hard dollar budget, every check whose model, tier or speed has no price is refused, as in a gateway, unless another policy of the call has allow_unpriced"`
+	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" label:"refusing tools without a price" doc:"gateways refuse requests that offer a hosted tool without a price"`
+	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" label:"ban on child keys" doc:"keys under this policy make no child keys, and those that exist are refused"`
+	ConfineObjects      bool `json:"confine_objects,omitempty" label:"confinement of objects" doc:"files, batches and stored responses can be used only by keys of the project that made them; outside any project, of the team"`
 
-	NamedEntities string `json:"named_entities,omitempty" enum:"own" doc:"own: a call with an API key is refused if it names an entity that is neither above the key nor below the key's entity"`
+	NamedEntities string `json:"named_entities,omitempty" since:"7" label:"limit on named entities" enum:"own" doc:"own: a call with an API key is refused if it names an entity that is neither above the key nor below the key's entity"`
 
 	Unbound           bool  `json:"unbound,omitempty" readOnly:"true" doc:"in a list: it is bound to nothing and is not the default, so it applies to no call"`
-	WaitForApprovalMS int64 `json:"wait_for_approval_ms,omitempty" doc:"a gateway call that a budget refuses files a request for more, or joins the pending one, and waits this long at most; up to 1800000. Of several policies the longest counts"`
-	WaitOwnKeysOnly   bool  `json:"wait_own_keys_only,omitempty" doc:"wait_for_approval_ms is only for members' own keys and logins; shared keys are refused at once"`
+	WaitForApprovalMS int64 `json:"wait_for_approval_ms,omitempty" unit:"ms" doc:"a gateway call that a budget refuses files a request for more, or joins the pending one, and waits this long at most; up to 1800000. Of several policies the longest counts"`
+	WaitOwnKeysOnly   bool  `json:"wait_own_keys_only,omitempty" since:"7" label:"waiting for own keys only" doc:"wait_for_approval_ms is only for members' own keys and logins; shared keys are refused at once"`
 
 	Tools      *ToolLists `json:"tools,omitempty" doc:"MCP tools as SERVER/TOOL, or patterns (*/delete_*). hosted:mcp stands for the MCP servers that providers call by themselves"`
 	Guardrails []string   `json:"guardrails,omitempty" doc:"ids of the account's guardrails that gateways ask about the calls' texts; at most 8"`
 
-	Providers *ProviderLists `json:"providers,omitempty" doc:"ids of the providers that calls may be sent to, or patterns (*-eu). Gateways skip the others"`
+	Providers *ProviderLists `json:"providers,omitempty" since:"7" doc:"ids of the providers that calls may be sent to, or patterns (*-eu). Gateways skip the others"`
 }
 
 // NamedEntitiesOwn is the value of Policy.NamedEntities that keeps a key to its own part of the tree.
@@ -59,47 +59,47 @@ type Fallback struct {
 
 // ModelLists say which models pass: none that Block has, and if Allow is not empty, only those that it has.
 type ModelLists struct {
-	Allow []string `json:"allow" required:"false" nullable:"false"`
-	Block []string `json:"block" required:"false" nullable:"false"`
+	Allow []string `json:"allow" rule:"allow" required:"false" nullable:"false"`
+	Block []string `json:"block" rule:"block" required:"false" nullable:"false"`
 }
 
 // ToolLists are ModelLists of MCP tools. Case matters in Allow, and not in Block.
 type ToolLists struct {
-	Allow []string `json:"allow" required:"false" nullable:"false"`
-	Block []string `json:"block" required:"false" nullable:"false"`
+	Allow []string `json:"allow" rule:"allow" required:"false" nullable:"false"`
+	Block []string `json:"block" rule:"block" required:"false" nullable:"false"`
 }
 
 // ProviderLists are ModelLists of providers.
 type ProviderLists struct {
-	Allow []string `json:"allow" required:"false" nullable:"false"`
-	Block []string `json:"block" required:"false" nullable:"false"`
+	Allow []string `json:"allow" rule:"allow" required:"false" nullable:"false"`
+	Block []string `json:"block" rule:"block" required:"false" nullable:"false"`
 }
 
 // IPLists are ModelLists of addresses.
 type IPLists struct {
-	Allow []string `json:"allow" required:"false" nullable:"false"`
-	Block []string `json:"block" required:"false" nullable:"false"`
+	Allow []string `json:"allow" rule:"allow" required:"false" nullable:"false"`
+	Block []string `json:"block" rule:"block" required:"false" nullable:"false"`
 }
 
 // MemberLists are ModelLists of members.
 type MemberLists struct {
-	Allow []string `json:"allow" required:"false" nullable:"false"`
-	Deny  []string `json:"deny" required:"false" nullable:"false"`
+	Allow []string `json:"allow" rule:"allow" required:"false" nullable:"false"`
+	Deny  []string `json:"deny" rule:"block" required:"false" nullable:"false"`
 }
 
 // RateLimit lets Limit through in each period, and up to Burst at once. It holds across the cluster.
 type RateLimit struct {
-	Capability string `json:"capability" enum:"requests,tokens,usd"`
-	Limit      int64  `json:"limit" minimum:"0" maximum:"1000000000000000000"`
-	Every      string `json:"every" enum:"second,minute,hour,day"`
-	Burst      int64  `json:"burst,omitempty" minimum:"1" maximum:"1000000000000000000" doc:"default: as much as limit, so that up to twice the limit may pass in one period"`
-	Per        string `json:"per,omitempty" enum:"key,binding,member" doc:"who shares the limit; default: key where the policy is bound to a key or is the default, else binding"`
+	Capability string `json:"capability" identity:"" alias:"metric" enum:"requests,tokens,usd"`
+	Limit      int64  `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000"`
+	Every      string `json:"every" identity:"/" enum:"second,minute,hour,day"`
+	Burst      int64  `json:"burst,omitempty" unit:"capability" unset:"=limit" minimum:"1" maximum:"1000000000000000000" doc:"default: as much as limit, so that up to twice the limit may pass in one period"`
+	Per        string `json:"per,omitempty" identity:" per |key" label:"sharing" enum:"key,binding,member" doc:"who shares the limit; default: key where the policy is bound to a key or is the default, else binding"`
 }
 
 // Bindings are what a policy is bound to, by id. A binding to an entity covers all below it.
 type Bindings struct {
-	Keys     []string `json:"keys" required:"false" nullable:"false"`
-	Entities []string `json:"entities" required:"false" nullable:"false"`
+	Keys     []string `json:"keys" merge:"add" required:"false" nullable:"false"`
+	Entities []string `json:"entities" merge:"add" required:"false" nullable:"false"`
 
 	Locked []string `json:"locked,omitempty" readOnly:"true" doc:"those that were bound from above, and that the caller may not unbind"`
 }
@@ -265,7 +265,7 @@ type HeldRole struct {
 
 // EntityPolicies are the policies that are bound to one entity, without those of the entities above it.
 type EntityPolicies struct {
-	Policies []string `json:"policies" nullable:"false" maxItems:"16" doc:"ids of policies; empty: none"`
+	Policies []string `json:"policies" merge:"add" nullable:"false" maxItems:"16" doc:"ids of policies; empty: none"`
 }
 
 func entityPoliciesPath(account, entity string) string {

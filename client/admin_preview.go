@@ -11,7 +11,8 @@ type Write struct {
 	Method string          `json:"method" enum:"PUT,PATCH,POST,DELETE"`
 	Path   string          `json:"path" maxLength:"2048" doc:"with its query, such as /v1/accounts/acme/policies/careful"`
 	Body   json.RawMessage `json:"body,omitempty" required:"false" doc:"as the write takes it"`
-	Only   []string        `json:"only,omitempty" maxItems:"100" doc:"with PUT: change only these fields, such as limit or models.block, and keep the others. Maps, budgets, rate limits and bindings gain what the body has; other lists are replaced"`
+	Only   []string        `json:"only,omitempty" maxItems:"100" doc:"with PUT: change only these fields, such as limit or models.block, and keep the others. Maps, budgets, rate limits and bindings gain what the body has; other lists are replaced. A name such as budgets.enforcement is for the budgets that the body lists"`
+	From   json.RawMessage `json:"from,omitempty" required:"false" doc:"with PUT, in place of only: the body as it was before the caller changed it. Only what differs is changed: a list or a map gains and loses those items, and keeps its others"`
 }
 
 // PreviewRequest is the body of POST /v1/preview.
@@ -34,6 +35,7 @@ type WriteResult struct {
 	ID       string `json:"id" doc:"empty if the write would choose it"`
 	Name     string `json:"name" doc:"what people call it, such as usd/month of web"`
 	Action   string `json:"action" enum:"create,change,delete,none"`
+	Title    string `json:"title,omitempty" doc:"for a sentence, such as monthly budget of web"`
 }
 
 // FieldChange is a field of a resource before and after a write. A missing field is null.
@@ -44,13 +46,21 @@ type FieldChange struct {
 	Field    string          `json:"field" doc:"such as models.block or budgets[usd/month].limit"`
 	From     json.RawMessage `json:"from"`
 	To       json.RawMessage `json:"to"`
-	FromText string          `json:"from_text" doc:"for people: amounts as decimals, and times in the account's zone"`
+	FromText string          `json:"from_text" doc:"as a command takes it: amounts as decimals, and times in the account's zone"`
 	ToText   string          `json:"to_text"`
+	Words    *ChangeWords    `json:"words,omitempty" doc:"absent: the field only gets its default"`
+}
+
+// ChangeWords is a change as people read it, in a preview and on the audit trail.
+type ChangeWords struct {
+	Setting string `json:"setting" doc:"such as limit of the daily budget"`
+	From    string `json:"from" doc:"such as $20.00; empty: none"`
+	To      string `json:"to"`
 }
 
 // WriteWarning is a consequence of a write.
 type WriteWarning struct {
-	Code     string `json:"code" doc:"cleared, unbound, matches_nothing, second_budget, other_zone, other_limit_applies, stops_callers, frees_callers, small_amount, price_lost, needs_price, takes_models or advice; later versions may add others"`
+	Code     string `json:"code" doc:"cleared, unbound, matches_nothing, second_budget, other_zone, other_limit_applies, stops_callers, frees_callers, starts_at_zero, small_amount, price_lost, needs_price, takes_models or advice; later versions may add others"`
 	Detail   string `json:"detail"`
 	Keepable bool   `json:"keepable,omitempty" doc:"it follows from what the body leaves out, so only would prevent it"`
 	Expected bool   `json:"expected,omitempty" doc:"it is what such a write is usually for, and needs no confirmation"`
@@ -61,7 +71,8 @@ func (a *Admin) Preview(ctx context.Context, r PreviewRequest) (Preview, error) 
 	return write[Preview](ctx, a, http.MethodPost, "/v1/preview", repeatable, r)
 }
 
-// Edit makes a PUT that changes only the fields in w.Only, and returns the PUT's response.
+// Edit makes a PUT that changes only the fields in w.Only, or what differs from w.From, and returns the PUT's response.
+// It undoes no write that is made at the same time.
 func (a *Admin) Edit(ctx context.Context, w Write) (json.RawMessage, error) {
 	return write[json.RawMessage](ctx, a, http.MethodPost, "/v1/edit", repeatable, w)
 }

@@ -12,11 +12,11 @@ import (
 type CostReport struct {
 	ID        string   `json:"id,omitempty" readOnly:"true"`
 	Kind      string   `json:"kind" enum:"openai,anthropic"`
-	BaseURL   string   `json:"base_url,omitempty" maxLength:"2000" doc:"with /v1 for OpenAI, without for Anthropic; default: the provider's public API"`
+	BaseURL   string   `json:"base_url,omitempty" unset:"kind: openai=https://api.openai.com/v1 anthropic=https://api.anthropic.com" maxLength:"2000" doc:"with /v1 for OpenAI, without for Anthropic; default: the provider's public API"`
 	AdminKey  string   `json:"admin_key,omitempty" writeOnly:"true" maxLength:"4096" doc:"encrypted at rest and never returned; omit it to keep the stored one, if kind and base_url are unchanged"`
 	Providers []string `json:"providers,omitempty" maxItems:"100" doc:"ids of the providers whose requests it bills: the account's own, or the cluster's for a report of the cluster; without providers and models: the provider with the report's id"`
 	Models    []string `json:"models,omitempty" maxItems:"100" doc:"patterns, such as gpt-*: it also bills events of these models that did not go through a gateway"`
-	Tolerance string   `json:"tolerance,omitempty" doc:"USD by which a day's totals may differ; if omitted: 1.00"`
+	Tolerance string   `json:"tolerance,omitempty" unset:"1.00" doc:"USD by which a day's totals may differ; if omitted: 1.00"`
 
 	Status    string     `json:"status,omitempty" readOnly:"true" enum:"pending,matches,differs,failed" doc:"of the last run; pending: a run was asked for and has not ended"`
 	LastRunAt *time.Time `json:"last_run_at,omitempty" readOnly:"true"`

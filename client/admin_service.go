@@ -13,13 +13,13 @@ import (
 type MCPServer struct {
 	ID            string            `json:"id,omitempty" readOnly:"true"`
 	URL           string            `json:"url" doc:"its Streamable HTTP endpoint, such as https://mcp.example.com/mcp"`
-	Credential    string            `json:"credential,omitempty" writeOnly:"true" doc:"sent as a bearer token; encrypted at rest and never returned. Omit it to keep the stored one, if the URL is unchanged"`
-	CredentialSet bool              `json:"credential_set" required:"false" readOnly:"true"`
-	Headers       map[string]string `json:"headers,omitzero" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones"`
-	HeaderNames   []string          `json:"header_names" required:"false" nullable:"false" readOnly:"true"`
-	Prices        map[string]int64  `json:"prices,omitzero" doc:"nano-dollars for each call, by tool or by a pattern such as search_*; * is every other tool. A hard dollar budget refuses a tool without a price"`
+	Credential    string            `json:"credential,omitempty" shownBy:"credential_set" writeOnly:"true" doc:"sent as a bearer token; encrypted at rest and never returned. Omit it to keep the stored one, if the URL is unchanged"`
+	CredentialSet bool              `json:"credential_set" label:"credential" required:"false" readOnly:"true"`
+	Headers       map[string]string `json:"headers,omitzero" shownBy:"header_names" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones"`
+	HeaderNames   []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`
+	Prices        map[string]int64  `json:"prices,omitzero" unit:"usd" label:"price" doc:"nano-dollars for each call, by tool or by a pattern such as search_*; * is every other tool. A hard dollar budget refuses a tool without a price"`
 	FreeErrors    bool              `json:"free_errors,omitempty" doc:"results with isError cost nothing; default: they are charged"`
-	TimeoutMS     int64             `json:"timeout_ms,omitempty" doc:"how long the server may be silent during a request, 100 to 3600000; default 120000"`
+	TimeoutMS     int64             `json:"timeout_ms,omitempty" unit:"ms" unset:"120000" doc:"how long the server may be silent during a request, 100 to 3600000; default 120000"`
 	CreatedAt     *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt     *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }
@@ -30,18 +30,18 @@ type Guardrail struct {
 	ID               string            `json:"id,omitempty" readOnly:"true"`
 	Type             string            `json:"type" enum:"http,bedrock" doc:"http: LiteLLM's generic guardrail contract. bedrock: ApplyGuardrail"`
 	URL              string            `json:"url,omitempty" doc:"http: the URL, called as it is. bedrock: an endpoint in place of the region's"`
-	Credential       string            `json:"credential,omitempty" writeOnly:"true" doc:"http: sent as x-api-key. bedrock: an API key, or AWS keys as JSON. Encrypted at rest and never returned. Omit it to keep the stored one, if type, URL and region are unchanged"`
-	CredentialSet    bool              `json:"credential_set" required:"false" readOnly:"true"`
-	Headers          map[string]string `json:"headers,omitzero" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones"`
-	HeaderNames      []string          `json:"header_names" required:"false" nullable:"false" readOnly:"true"`
+	Credential       string            `json:"credential,omitempty" shownBy:"credential_set" writeOnly:"true" doc:"http: sent as x-api-key. bedrock: an API key, or AWS keys as JSON. Encrypted at rest and never returned. Omit it to keep the stored one, if type, URL and region are unchanged"`
+	CredentialSet    bool              `json:"credential_set" label:"credential" required:"false" readOnly:"true"`
+	Headers          map[string]string `json:"headers,omitzero" shownBy:"header_names" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones"`
+	HeaderNames      []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`
 	Region           string            `json:"region,omitempty" doc:"bedrock: the AWS region"`
 	GuardrailID      string            `json:"guardrail_id,omitempty" doc:"bedrock: the guardrail's id or ARN"`
 	GuardrailVersion string            `json:"guardrail_version,omitempty" doc:"bedrock: a number, or DRAFT"`
-	Scan             string            `json:"scan,omitempty" enum:"requests,responses,both" doc:"default requests"`
-	Mode             string            `json:"mode,omitempty" enum:"enforce,redact,observe" doc:"enforce, the default: block or mask as the service says. redact: a fixed notice replaces a blocked text, and the call goes on. observe: change nothing"`
+	Scan             string            `json:"scan,omitempty" unset:"requests" enum:"requests,responses,both" doc:"default requests"`
+	Mode             string            `json:"mode,omitempty" unset:"enforce" enum:"enforce,redact,observe" doc:"enforce, the default: block or mask as the service says. redact: a fixed notice replaces a blocked text, and the call goes on. observe: change nothing"`
 	FailOpen         bool              `json:"fail_open,omitempty" doc:"calls go on unscanned while the service fails; default: they are refused"`
-	TimeoutMS        int64             `json:"timeout_ms,omitempty" doc:"100 to 60000; default 5000"`
-	Params           map[string]any    `json:"params,omitempty" doc:"http: sent as additional_provider_specific_params; at most 4 KiB, and not secret"`
+	TimeoutMS        int64             `json:"timeout_ms,omitempty" unit:"ms" unset:"5000" doc:"100 to 60000; default 5000"`
+	Params           map[string]any    `json:"params,omitempty" label:"parameter" doc:"http: sent as additional_provider_specific_params; at most 4 KiB, and not secret"`
 	Providers        []string          `json:"providers,omitempty" doc:"ids of providers: it scans only the calls that may go to one of them, and no MCP calls. Default: all calls"`
 	CreatedAt        *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt        *time.Time        `json:"updated_at,omitempty" readOnly:"true"`

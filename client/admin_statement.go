@@ -51,7 +51,7 @@ type Statement struct {
 // StatementLayout says which lines share a row.
 type StatementLayout struct {
 	EntityType  string `json:"entity_type,omitempty" doc:"group lines by the first entity of their chain that has this type"`
-	Depth       *int   `json:"depth,omitempty" minimum:"0" maximum:"31" doc:"or under the entity so many levels below the root, or under the one it names if that is higher; 0: the account as a whole; 1 unless an entity_type is given"`
+	Depth       *int   `json:"depth,omitempty" unset:"1" minimum:"0" maximum:"31" doc:"or under the entity so many levels below the root, or under the one it names if that is higher; 0: the account as a whole; 1 unless an entity_type is given"`
 	MergeModels bool   `json:"merge_models" required:"false" doc:"lines of all models share a row"`
 	GroupBy     string `json:"group_by,omitempty" doc:"metadata:KEY groups the rows by cost center: the value of the nearest entity that has the key. subject:NAME groups them by a tag"`
 }
@@ -136,11 +136,11 @@ type InvoiceSettings struct {
 	Seller        Party            `json:"seller" required:"false"`
 	Buyer         Party            `json:"buyer" required:"false"`
 	TaxNote       string           `json:"tax_note" required:"false"`
-	Currency      string           `json:"currency,omitempty" doc:"ISO 4217; USD if omitted"`
-	Capability    string           `json:"capability,omitempty" doc:"the capability that is invoiced as money; default: usd"`
+	Currency      string           `json:"currency,omitempty" unset:"USD" doc:"ISO 4217; USD if omitted"`
+	Capability    string           `json:"capability,omitempty" unset:"usd" doc:"the capability that is invoiced as money; default: usd"`
 	DueDays       int              `json:"due_days" required:"false" minimum:"0" maximum:"3650" doc:"days after the date; 0: no due date"`
 	Numbers       *InvoiceNumbers  `json:"numbers" required:"false" doc:"null: invoices are not numbered automatically"`
-	CloseLagHours *int             `json:"close_lag_hours,omitempty" minimum:"0" maximum:"744" doc:"how long after its end a month can be finalized; default: 24"`
+	CloseLagHours *int             `json:"close_lag_hours,omitempty" unset:"24" minimum:"0" maximum:"744" doc:"how long after its end a month can be finalized; default: 24"`
 	Layout        *StatementLayout `json:"layout,omitempty"`
 	UpdatedAt     *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
 	Markups       []Markup         `json:"markups,omitempty" maxItems:"1000"`

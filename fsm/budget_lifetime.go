@@ -38,11 +38,12 @@ func (a *Assignment) takeZone(stored []*Assignment) bool {
 // in groups: the first group that has a budget's kind decides.
 func DropZones(budgets []Assignment, stored ...[]*Assignment) {
 	for i := range budgets {
-		budgets[i].dropZone(stored...)
+		budgets[i].DropZone(stored...)
 	}
 }
 
-func (a *Assignment) dropZone(stored ...[]*Assignment) {
+// DropZone is DropZones for one budget.
+func (a *Assignment) DropZone(stored ...[]*Assignment) {
 	if a.isLifetime() && !slices.ContainsFunc(stored, a.takeZone) {
 		a.Cadence.Timezone = "UTC"
 	}
@@ -62,16 +63,14 @@ func (v *View) OwnBudgetsOf(account string, sp Spender) []*Assignment {
 	return slices.DeleteFunc(v.BudgetsOf(account, sp), func(a *Assignment) bool { return a.Policy != "" })
 }
 
-// DropZone is DropZones for one budget of a spender. An allocation has to be of its pool's kind.
-func (v *View) DropZone(a *Assignment) {
-	if !a.isLifetime() {
-		return
-	}
+// BudgetsMeantBy returns the budgets that one of a spender may mean, as groups for DropZone. An allocation has to be of
+// its pool's kind.
+func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
 	stored := [][]*Assignment{v.OwnBudgetsOf(a.Account, a.Spender())}
 	for e := v.Entity(a.Account, a.Entity); a.Mode == Allocated && e != nil && e.Parent != ""; e = v.Entity(a.Account, e.Parent) {
 		stored = append(stored, v.OwnBudgetsOf(a.Account, Spender{Entity: e.Parent}))
 	}
-	a.dropZone(stored...)
+	return stored
 }
 
 // DefaultBudgetsFor returns the budgets that an account's defaults give to a type, or to the values of a subject.
@@ -106,7 +105,7 @@ func (v *View) DropDefaultZones(d *Default) {
 			credited = v.creditedIn(tn, d, b)
 		}
 		if len(credited) == 0 || credited[0].Cadence != given {
-			b.dropZone(own, credited, v.DefaultBudgetsFor(d.Account, d.Type, d.Subject))
+			b.DropZone(own, credited, v.DefaultBudgetsFor(d.Account, d.Type, d.Subject))
 		}
 	}
 }

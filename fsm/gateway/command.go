@@ -107,7 +107,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 			}
 			k.CreatedAt = old.CreatedAt
 			if k.Sealed == nil {
-				if len(old.Headers) > 0 && server(k.URL) != server(old.URL) {
+				if len(old.Headers) > 0 && old.Moved(k.URL) {
 					f.Add("headers", "the stored ones are not sent to another server; give them again, or {} for none")
 				}
 				k.Sealed, k.Headers = old.Sealed, old.Headers
@@ -260,3 +260,6 @@ func (k *Sink) document() any {
 		"id": k.ID, "type": k.Type, "url": k.URL, "headers": k.Headers, "entity": k.Entity, "sample": float64(k.Sample) / 1e6, "privacy": !k.Content,
 	}
 }
+
+// Moved reports whether a URL is of another server than the sink's, which must not get the stored headers.
+func (k *Sink) Moved(url string) bool { return server(url) != server(k.URL) }

@@ -69,14 +69,16 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	if err := checkUserHeaders(&in.Body); err != nil {
 		return nil, err
 	}
-	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
+	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone, AlignBudgets: in.Body.AlignBudgets}
 	var err error
 	if put.Pseudonymize, err = h.pseudonymize(ctx, in.Account, in.Body.Pseudonymize); err != nil {
 		return nil, err
 	}
 	if put.Name == "" {
 		old, err := h.readAccount(in.Account)
-		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil && !hasGatewaySettings(&in.Body) && in.Body.Pseudonymize == nil {
+		x := &in.Body
+		hasSettings := x.SignIn != nil || x.EmbedOrigins != nil || hasGatewaySettings(x) || x.Pseudonymize != nil || x.AlignBudgets != nil
+		if err != nil || !hasSettings {
 			return nil, api.InvalidField("name", "is required: the account's display name")
 		}
 		put.Name = old.Body.Name
@@ -157,7 +159,7 @@ func (h *Handlers) readAccount(id string) (*api.Response[client.Account], error)
 func describeAccount(registry huma.Registry) {
 	s := registry.SchemaFromRef(registry.Schema(reflect.TypeFor[client.Account](), true, "").Ref)
 	s.AnyOf = []*huma.Schema{{Required: []string{"name"}}, {Required: []string{"sign_in"}}, {Required: []string{"embed_origins"}}, {Required: []string{"detect_subjects"}}, {Required: []string{"pseudonymize"}},
-		{Required: []string{"end_user_header"}}, {Required: []string{"member_header"}}}
+		{Required: []string{"end_user_header"}}, {Required: []string{"member_header"}}, {Required: []string{"align_budgets"}}}
 }
 
 func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
@@ -171,6 +173,9 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 	settings := gateway.Of(v).Settings(x.ID)
 	if out.EndUserHeader, out.MemberHeader = api.OrNull(settings.EndUserHeader), api.OrNull(settings.MemberHeader); settings.NoDetection {
 		out.DetectSubjects = new(false)
+	}
+	if x.AlignBudgets {
+		out.AlignBudgets = new(true)
 	}
 	if subjects := x.Pseudonyms.Covered(); len(subjects) > 0 {
 		out.Pseudonymize = &subjects

@@ -54,7 +54,7 @@ func Decode(t *testing.T, r Reply, into any) {
 }
 
 // Decoded returns the value of a JSON body.
-func Decoded[T any](t *testing.T, body []byte) (out T) {
+func Decoded[T any](t testing.TB, body []byte) (out T) {
 	t.Helper()
 	if err := json.Unmarshal(body, &out); err != nil {
 		t.Fatalf("%v: %s", err, body)

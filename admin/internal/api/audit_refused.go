@@ -139,6 +139,9 @@ func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *Prob
 	if a.origin != nil || rt.Forwards || !rt.Writes() || who.actor.ID == "" || p.Status != http.StatusForbidden && p.Status != http.StatusConflict && p.Status != http.StatusNotFound {
 		return
 	}
+	if IsStale(p) { // the edit retries
+		return
+	}
 	account, target := who.account, cmp.Or(who.target, who.account)
 	if who.In(account) == nil {
 		// It is on the trail of the caller's account. The other one must not learn of him.

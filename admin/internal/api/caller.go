@@ -39,6 +39,7 @@ type Identity struct {
 	judged  *bool  // the caller's rights to what the request changes have been judged
 
 	sent *http.Request // whose credentials API.Call repeats
+	body []byte        // of that request
 }
 
 // Token returns the caller's access token of the cluster; nil: another caller.

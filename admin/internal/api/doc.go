@@ -28,6 +28,7 @@
 //	api.go, outside.go    what the API is made of, and how it reaches people
 //	state.go, nodes.go    reading the replica, and proposing commands
 //	route_precheck.go     judging a write before a preview or an edit works on it
+//	edit.go               keeping a write from undoing a concurrent one, or what its program cannot know
 //	sandbox.go            the same routes over a copy of the state, and requests that a handler makes as its caller
 //	providers.go          an account's providers, as a gateway routes by them
 //	secret.go, vault.go   new secrets; secrets that are read back later

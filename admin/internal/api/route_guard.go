@@ -38,7 +38,7 @@ func (a *API) guard(rt *Route, op *huma.Operation, w http.ResponseWriter, r *htt
 		a.refusedWrite(r.Context(), rt, who, ProblemOf(err))
 		return nil, nil, err
 	}
-	who.request, who.stale, who.sent = w.Header().Get(HeaderRequestID), stale, r
+	who.request, who.stale, who.sent, who.body = w.Header().Get(HeaderRequestID), stale, r, body
 	return context.WithValue(a.InBrowser(w, r), identityKey{}, who), body, nil
 }
 

@@ -39,7 +39,7 @@ func (a *API) routePrecheck(ctx context.Context, w client.Write, trial *precheck
 		return err
 	}
 	trial.header = http.Header{}
-	trial.partial = len(w.Only) > 0
+	trial.partial = len(w.Only) > 0 || len(w.From) > 0
 	a.mux.ServeHTTP(trial, r)
 	return trial.refusal
 }

@@ -35,7 +35,14 @@ func (a *API) Propose(ctx context.Context, body fsm.Body) error {
 	if !*who.judged {
 		panic(fmt.Sprintf("admin: %T is proposed for %s before the caller's permissions are checked", body, who.actor.ID))
 	}
+	read := revisionOf(ctx)
+	if read != nil {
+		who.actor.Revision = new(*read)
+	}
 	index, err := a.cluster.Propose(ctx, who.actor, body)
+	if err == nil && read != nil {
+		read.Index = index // nothing had changed until then, and the edit's next command must not trip over this one
+	}
 	if err == nil {
 		err = a.machine.WaitApplied(ctx, index)
 	}

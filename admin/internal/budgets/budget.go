@@ -2,6 +2,7 @@ package budgets
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -58,6 +59,7 @@ func (h *Handlers) assignmentsSeen(ctx context.Context, account string, filter f
 
 type putAssignmentsInput struct {
 	Account string `path:"account"`
+	RawBody []byte
 	Body    client.Assignments
 }
 
@@ -75,12 +77,26 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 	}
 	h.Machine().View(func(v *fsm.View) {
 		for i := range put.Items {
-			v.DropZone(&put.Items[i].Assignment)
+			a := &put.Items[i].Assignment
+			stored := v.BudgetsMeantBy(a)
+			a.DropZone(stored...)
+			alignCadence(v.Account(in.Account), a, in.Body.Assignments[i].Cadence, stored)
 		}
 	})
 	if err := h.allocateFromPools(ctx, &put); err != nil {
 		return nil, err
 	}
+	var given struct{ Assignments []struct{ Backfill *bool } } // false and a missing field differ
+	if err := json.Unmarshal(in.RawBody, &given); err != nil {
+		return nil, err
+	}
+	h.Machine().View(func(v *fsm.View) {
+		for i := range put.Items {
+			if given.Assignments[i].Backfill == nil {
+				put.Items[i].Backfill = backfillsByDefault(v, &put.Items[i].Assignment)
+			}
+		}
+	})
 	if err := h.Propose(ctx, put); err != nil {
 		return nil, err
 	}

@@ -63,6 +63,7 @@ func WireBudget(b *fsm.Assignment) client.Budget {
 	return client.Budget{
 		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wire.Cadence(b.Cadence),
 		Enforcement: string(b.Enforcement), AlertThresholds: api.OrNone(b.Thresholds), Models: b.Models, Default: b.Default, LowBalance: b.LowBalance,
+		CarryOver: wireCarryOver(b),
 	}
 }
 
@@ -71,7 +72,7 @@ func DomainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
 	for _, b := range budgets {
 		out = append(out, DomainAssignment("", "", &client.Assignment{
 			Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, LowBalance: b.LowBalance,
-			Models: b.Models, Default: b.Default,
+			Models: b.Models, Default: b.Default, CarryOver: b.CarryOver,
 		}))
 	}
 	return out

@@ -73,6 +73,16 @@ type putDefaultInput struct {
 
 func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Response[client.Default], error) {
 	x := &in.Body
+	var old *fsm.Default
+	_, err := h.View(func(v *fsm.View) error {
+		if old = v.Default(in.Account, in.ID); old == nil {
+			return nil
+		}
+		return api.KeepUnknown(ctx, x, wireDefault(v, old))
+	})
+	if err != nil {
+		return nil, err
+	}
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
 		Budgets: DomainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays,
@@ -80,18 +90,19 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	for _, capability := range slices.Sorted(maps.Keys(x.ApprovalLimits)) {
 		d.ApprovalLimits = append(d.ApprovalLimits, fsm.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
 	}
-	var old *fsm.Default
-	h.Machine().View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
-	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, old, "assignment:write")); err != nil {
+	if err := cmp.Or(h.allowDefault(ctx, &d, "assignment:write"), h.allowDefault(ctx, cmp.Or(old, &d), "assignment:write")); err != nil {
 		return nil, err
 	}
-	h.Machine().View(func(v *fsm.View) { v.DropDefaultZones(&d) })
+	h.Machine().View(func(v *fsm.View) {
+		v.DropDefaultZones(&d)
+		own := fsm.Pointers(cmp.Or(old, new(fsm.Default)).Budgets)
+		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Type, d.Subject))
+	})
 	if err := h.Propose(ctx, fsm.PutDefault{Default: d}); err != nil {
 		return nil, err
 	}
 	h.TidyDefaults(ctx, in.Account)
 	var out api.Response[client.Default]
-	var err error
 	out.Index, err = h.View(func(v *fsm.View) error {
 		stored := v.Default(in.Account, in.ID)
 		if stored == nil {

@@ -142,7 +142,7 @@ func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []s
 			if err := checkProposed(v, fmt.Sprintf("assignments[%d]", i), &d); err != nil {
 				return err
 			}
-			v.DropZone(&d)
+			d.DropZone(v.BudgetsMeantBy(&d)...)
 			p.Assignments = append(p.Assignments, d)
 		}
 		for i, x := range p.Policies {

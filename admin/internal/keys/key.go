@@ -133,7 +133,9 @@ type putKeyInput struct {
 func (h *Handlers) keyBudgets(account, id string, given []client.Budget) []fsm.Assignment {
 	all := budgets.DomainBudgets(given)
 	h.Machine().View(func(v *fsm.View) {
-		fsm.DropZones(all, v.OwnBudgetsOf(account, fsm.Spender{Entity: id}), v.DefaultBudgetsFor(account, fsm.TypeKey, ""))
+		stored := [][]*fsm.Assignment{v.OwnBudgetsOf(account, fsm.Spender{Entity: id}), v.DefaultBudgetsFor(account, fsm.TypeKey, "")}
+		fsm.DropZones(all, stored...)
+		budgets.Align(v, account, all, given, stored...)
 	})
 	return all
 }
@@ -144,6 +146,9 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 		return nil, err
 	}
 	x := &in.Body
+	if err := api.KeepUnknown(ctx, x, now.Body); err != nil {
+		return nil, err
+	}
 	if x.Entity != "" && x.Entity != now.Body.Entity {
 		return nil, api.Conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
 	}

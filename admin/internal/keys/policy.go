@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -93,10 +94,12 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 	if in.ID == "effective" {
 		return nil, api.InvalidField("id", "is %q, which is the path of another call; choose another", in.ID)
 	}
+	stored, _ := h.readPolicy(in.Account, in.ID) // a new policy has nothing to keep
+	if err := api.KeepUnknown(ctx, &in.Body, stored.Body); err != nil {
+		return nil, err
+	}
 	if s := api.Caller(ctx).Screen(); s != nil {
-		if stored, err := h.readPolicy(in.Account, in.ID); err == nil {
-			s.KeepHidden(&in.Body, &stored.Body)
-		}
+		s.KeepHidden(&in.Body, &stored.Body)
 	}
 	p, err := domainPolicy(in.Account, in.ID, &in.Body)
 	if err != nil {
@@ -109,6 +112,8 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 	h.Machine().View(func(v *fsm.View) {
 		before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account)
 		access.Of(v).DropZones(p)
+		old := cmp.Or(access.Of(v).Policy(in.Account, in.ID), new(access.Policy))
+		budgets.Align(v, in.Account, p.Budgets, in.Body.Budgets, fsm.Pointers(old.Budgets))
 	})
 	if err := h.Propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
@@ -120,7 +125,7 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 		if err != nil {
 			return nil, err
 		}
-		out.Body.Warnings = policy.Advise(p, book)
+		out.Body.Warnings = append(policy.Advise(p, book), api.PossiblyUnknown(ctx, stored.Body)...)
 		if p.Default && before != nil && before.ID != p.ID {
 			out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("default: it replaces %q as the account's default policy", before.ID))
 		}

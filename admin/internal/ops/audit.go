@@ -115,6 +115,9 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 		return nil, err
 	}
 	list := api.ListOf(items, api.SeqCursor(next), namedAudit(h.Machine()))
+	for i := range list.Items {
+		h.wordEntry(&list.Items[i])
+	}
 	return api.NewStream(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", api.TypeJSON)
 		w.Header().Set(api.HeaderIndex, strconv.FormatUint(index, 10))

@@ -9,5 +9,5 @@
 //	alert.go           alerts; package deliver carries them to people
 //	alert_channel.go   who gets them
 //	alert_spike.go     the leader's look for unusual spend
-//	audit*.go          the audit trail, and its signed checkpoints
+//	audit*.go          the audit trail, its changes in words, and its signed checkpoints
 package ops

@@ -4,22 +4,33 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // maxEditItems bounds the resources of an edit, because each is read by itself.
 const maxEditItems = 100
 
-// Bounds of a name in Only. Each part of a name becomes a level of the body.
+// Bounds of a name in Only.
 const (
 	maxFieldNameBytes = 512
 	maxFieldNameParts = 16 // no body may be nested deeper
+)
+
+// How an edit retries while other writes come first. It pauses for a random part of a time that doubles, so that many
+// edits of one resource take turns, and do not fill the log with refusals.
+const (
+	firstEditPause = 4 * time.Millisecond
+	maxEditPause   = 2 * time.Second
+	maxEditTime    = 20 * time.Second // less than a client waits
 )
 
 // checkFieldNames refuses a name that is too long to be a field's. field names the list in errors.
@@ -40,205 +51,127 @@ type editInput struct{ Body client.Write }
 
 // edit reads a resource, changes some of its fields, and writes it.
 //
-// Invariant: the edits of one path on this node take turns, and each reads after a barrier that follows its turn.
+// Invariant: the write takes effect only if the resource is as it was read; see fsm.Revision.
 func (h *Handlers) edit(ctx context.Context, in *editInput) (*api.Response[json.RawMessage], error) {
 	t, err := targetOf(h.API, in.Body, "")
 	if err != nil {
 		return nil, err
 	}
-	if len(t.Only) == 0 {
-		return nil, api.InvalidField("only", "is required: the fields to change, such as limit")
+	if !t.isEdit() {
+		return nil, api.InvalidField("only", "or from is required: the fields to change, such as limit, or the body as it was")
 	}
 	if err := h.PrecheckEdit(ctx, t.Write); err != nil {
 		return nil, err
 	}
-	unlock, err := h.edits.lock(ctx, t.read)
-	if err != nil {
-		return nil, err
+	deadline := time.Now().Add(maxEditTime)
+	for pause := firstEditPause; ; pause = min(2*pause, maxEditPause) {
+		body, read, err := t.complete(ctx, h.API)
+		if err != nil {
+			return nil, err
+		}
+		response, err := h.CallEdit(ctx, read, t.Path, body)
+		if !api.IsStale(err) || time.Now().After(deadline) {
+			return &api.Response[json.RawMessage]{Index: h.Applied(), Body: response}, err
+		}
+		select {
+		case <-time.After(rand.N(pause)):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if err := h.Barrier(ctx); err != nil {
+			return nil, err
+		}
 	}
-	defer unlock()
-	if err := h.Barrier(ctx); err != nil {
-		return nil, err
-	}
-	if err := t.complete(ctx, h.API); err != nil {
-		return nil, err
-	}
-	response, err := h.Call(ctx, t.Method, t.Path, t.Body)
-	return &api.Response[json.RawMessage]{Index: h.Applied(), Body: response}, err
 }
 
-// complete gives the body the stored value of each field that Only does not name.
-func (t *target) complete(ctx context.Context, a *api.API) error {
-	if len(t.Only) == 0 {
-		return nil
+// isEdit reports whether the write changes only some fields.
+func (t *target) isEdit() bool { return len(t.Only) > 0 || len(t.From) > 0 }
+
+// complete returns the whole body of an edit's PUT, and what it has read for that.
+func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage, read fsm.Revision, err error) {
+	read = fsm.Revision{Index: a.Applied(), Account: t.account}
+	items, from := t.resourcesIn(t.Body), t.resourcesIn(t.From)
+	if err := t.checkEdit(items, from); err != nil {
+		return nil, read, err
 	}
+	for i, item := range items {
+		id, stored, err := t.stored(ctx, a, item)
+		if err != nil {
+			return nil, read, err
+		}
+		t.noteRead(&read, id, item)
+		switch {
+		case len(t.Only) > 0:
+			items[i] = t.setting.Merge(stored, item, t.Only)
+		case stored == nil:
+			return nil, read, api.NotFound("the %s to change does not exist; it may have been deleted", change.Noun(t.kind))
+		default:
+			items[i] = t.setting.Rebase(stored, from[i], item)
+		}
+		if t.bulk != "" && item["id"] != nil {
+			items[i]["id"] = item["id"]
+		}
+	}
+	if t.bulk != "" {
+		return change.Encode(object{t.bulk: items}), read, nil
+	}
+	return change.Encode(items[0]), read, nil
+}
+
+func (t *target) checkEdit(items, from []object) error {
 	for _, name := range t.Only {
-		if top, _, _ := strings.Cut(name, "."); t.schema == nil || t.schema.Properties[top] == nil {
+		if t.setting.Find(name) == nil {
 			return api.InvalidField("only", "has %q, which is not a field of this resource", name)
 		}
 	}
-	items := t.given()
-	if len(items) > maxEditItems {
-		return api.InvalidField("body."+t.bulk, "has %d items; with only, list at most %d", len(items), maxEditItems)
-	}
-	for i, item := range items {
-		stored, err := t.stored(ctx, a, item)
-		if err != nil {
-			return err
-		}
-		items[i] = t.merge(stored, item)
-	}
-	if t.bulk != "" {
-		t.Body = encode(object{t.bulk: items})
-	} else {
-		t.Body = encode(items[0])
+	switch {
+	case len(items) > maxEditItems:
+		return api.InvalidField("body."+t.bulk, "has %d items; an edit may list at most %d", len(items), maxEditItems)
+	case len(t.From) > 0 && len(from) != len(items):
+		return api.InvalidField("from."+t.bulk, "has %d items, and the body has %d; list the same ones, in the same order", len(from), len(items))
 	}
 	return nil
 }
 
-// stored returns the resource that an item of the body would replace, or nil.
-func (t *target) stored(ctx context.Context, a *api.API, item object) (object, error) {
+// noteRead adds a resource to a revision. id is empty for a budget that does not exist yet.
+func (t *target) noteRead(read *fsm.Revision, id string, item object) {
+	if id == "" && t.kind == kindBudget {
+		read.Mentions = append(read.Mentions, change.Text(item["entity"]))
+		return
+	}
+	read.Targets = append(read.Targets, id)
+	// Bindings change with the policy, the entity or the key, and a key's budgets by themselves.
+	if slices.Contains([]string{kindBindings, kindPlans, kindKey}, t.kind) {
+		read.Mentions = append(read.Mentions, id)
+	}
+}
+
+// stored returns the resource that an item of the body would replace, or nil, with its id.
+func (t *target) stored(ctx context.Context, a *api.API, item object) (id string, _ object, _ error) {
 	one, query := *t, url.Values{}
 	switch {
 	case t.bulk == "":
 	case t.kind == kindBudget:
-		query = url.Values{"entity": {text(item["entity"])}, "capability": {text(item["capability"])}, "subject": {text(item["subject"])}}
+		b := change.BudgetOf(item)
+		query = url.Values{"entity": {b.Entity}, "capability": {b.Capability}, "subject": {b.Subject}}
 		maps.DeleteFunc(query, func(_ string, v []string) bool { return v[0] == "" })
 	default:
-		one.id = text(item["id"])
+		one.id = change.Text(item["id"])
 		if own := t.read + "/" + url.PathEscape(one.id); a.OperationAt("GET", own) != nil {
 			one.read, one.paged = own, false
 		}
 	}
 	all, err := one.resources(ctx, a, query)
 	if t.kind != kindBudget || t.bulk == "" {
-		return all[one.id], err
+		return one.id, all[one.id], err
 	}
-	for _, budget := range all {
-		if budgetName(measureOf(budget)) == budgetName(measureOf(item)) {
-			return budget, nil
-		}
+	ids := sortedKeys(all)
+	budgets := make([]object, len(ids))
+	for i, id := range ids {
+		budgets[i] = all[id]
 	}
-	return nil, err
-}
-
-// merge returns a stored resource with the fields of given that Only names.
-func (t *target) merge(stored, given object) object {
-	if stored == nil {
-		if budgets, ok := given["budgets"].([]any); ok {
-			given["budgets"] = slices.DeleteFunc(budgets, func(b any) bool { o, _ := b.(object); return itemName(o) == "" })
-		}
-		return given
+	if i := t.setting.Meant(budgets, item); i >= 0 {
+		return ids[i], budgets[i], nil
 	}
-	if t.bulk != "" && given["id"] != nil {
-		stored["id"] = given["id"]
-	}
-	if t.kind == kindKey {
-		stored = object{} // its PUT keeps what it omits, and sending the rest would need more permissions
-	}
-	for _, name := range slices.Sorted(slices.Values(t.Only)) { // a list comes before the fields of its items
-		if inner, ok := strings.CutPrefix(name, "budgets."); ok {
-			if listed := objects(given["budgets"]); len(listed) > 0 {
-				for _, budget := range objects(stored["budgets"]) {
-					set(budget, inner, at(listed[len(listed)-1], inner))
-				}
-			}
-			continue
-		}
-		set(stored, name, t.combine(at(stored, name), at(given, name)))
-	}
-	return stored
-}
-
-// combine returns the value of a field that an edit names.
-func (t *target) combine(stored, given any) any {
-	storedMap, wasMap := stored.(object)
-	givenMap, _ := given.(object)
-	switch items := objects(given); {
-	case wasMap && len(givenMap) > 0 && givenMap["keys"] == nil: // a set of signing keys is one value
-		maps.Copy(storedMap, givenMap)
-		return storedMap
-	case t.kind == kindBindings || t.kind == kindPlans:
-		return slices.Compact(slices.Sorted(slices.Values(slices.Concat(texts(stored), texts(given)))))
-	case len(items) > 0 && itemName(items[0]) != "":
-		return mergeItems(objects(stored), items)
-	}
-	return given
-}
-
-// mergeItems changes the budgets or rate limits that given names, and adds those that are new.
-func mergeItems(stored, given []object) (all []any) {
-	for _, item := range given {
-		i := slices.IndexFunc(stored, func(o object) bool { return itemName(o) == itemName(item) })
-		if i < 0 && item["cadence"] != nil { // the edit moves it to another zone
-			i = slices.IndexFunc(stored, func(o object) bool { return measureName(measureOf(o)) == measureName(measureOf(item)) })
-		}
-		switch {
-		case itemName(item) == "": // it only carries values for all budgets
-		case i < 0:
-			stored = append(stored, item)
-		default:
-			if stored[i]["burst"] == stored[i]["limit"] {
-				delete(stored[i], "burst") // it follows the limit
-			}
-			for name, value := range item {
-				if name == "limit" || !isEmpty(value) {
-					stored[i][name] = value
-				}
-			}
-		}
-	}
-	for _, item := range stored {
-		all = append(all, item)
-	}
-	return all
-}
-
-// set writes the value at a path such as models.block.
-func set(o object, path string, value any) {
-	name, rest, nested := strings.Cut(path, ".")
-	if !nested {
-		o[name] = value
-		return
-	}
-	inner, ok := o[name].(object)
-	if !ok && value == nil {
-		return
-	} else if !ok {
-		inner = object{}
-		o[name] = inner
-	}
-	set(inner, rest, value)
-}
-
-// pathLocks lets one request at a time hold each path. The zero value is ready.
-type pathLocks struct {
-	mu   sync.Mutex
-	held map[string]chan struct{} // closed when the path is free again
-}
-
-func (l *pathLocks) lock(ctx context.Context, path string) (unlock func(), err error) {
-	for {
-		l.mu.Lock()
-		freed, busy := l.held[path]
-		if !busy {
-			if freed = make(chan struct{}); l.held == nil {
-				l.held = map[string]chan struct{}{}
-			}
-			l.held[path] = freed
-			l.mu.Unlock()
-			return func() {
-				l.mu.Lock()
-				defer l.mu.Unlock()
-				delete(l.held, path)
-				close(freed)
-			}, nil
-		}
-		l.mu.Unlock()
-		select {
-		case <-freed:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
+	return "", nil, err
 }

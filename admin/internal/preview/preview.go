@@ -1,8 +1,8 @@
 package preview
 
 import (
-	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -12,20 +12,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Bounds of a preview.
 const (
-	maxChanges   = 20_000 // a whole bulk write of new resources has fewer
-	maxListItems = 1_000  // of a list in a change
-	maxWarnings  = 100
-	sandboxWait  = 10 * time.Second // for another preview to end
+	maxChanges     = 20_000 // a whole bulk write of new resources has fewer
+	maxListItems   = 1_000  // of a list in a change
+	maxWarnings    = 100
+	maxLedgerReads = 100              // for new budgets
+	sandboxWait    = 10 * time.Second // for another preview to end
 )
 
 // run is one preview.
@@ -34,11 +35,13 @@ type run struct {
 	real    *api.API
 	sandbox *api.API
 	box     *fsm.Sandbox
-	zone    *time.Location // of the account
+	scope   change.Scope
 	out     client.Preview
 
 	models   []string        // see knownModels
 	patterns map[string]bool // that have been compared with them
+
+	ledgerReads int // see hasCallsSince
 }
 
 type previewInput struct{ Body client.PreviewRequest }
@@ -63,7 +66,7 @@ func (h *Handlers) preview(ctx context.Context, in *previewInput) (*api.Response
 			return nil, err
 		}
 	}
-	p := &run{target: t, real: h.API, zone: time.UTC, patterns: map[string]bool{}}
+	p := &run{target: t, real: h.API, patterns: map[string]bool{}}
 	select {
 	case sandbox := <-h.sandboxes:
 		defer func() { h.sandboxes <- sandbox }()
@@ -80,7 +83,7 @@ func (h *Handlers) preview(ctx context.Context, in *previewInput) (*api.Response
 	defer p.box.Discard()
 	defer p.sandbox.Use(nil)
 	for _, w := range earlier {
-		if _, err := p.sandbox.Call(ctx, w.Method, w.Path, w.Body); err != nil {
+		if _, err := w.call(ctx, p.sandbox); err != nil {
 			return nil, err
 		}
 	}
@@ -98,8 +101,10 @@ func (p *run) open(ctx context.Context, earlier []*target) (err error) {
 		scope.Names[rights.ID] = true
 	}
 	for _, t := range append(earlier, p.target) {
-		if err := t.complete(ctx, p.real); err != nil {
-			return err
+		if t.isEdit() {
+			if t.Body, _, err = t.complete(ctx, p.real); err != nil {
+				return err
+			}
 		}
 		scope.Below, scope.Prices = scope.Below || t.kind == kindDefault, scope.Prices || t.kind == kindPrices
 		if t.kind == kindPrices {
@@ -110,7 +115,7 @@ func (p *run) open(ctx context.Context, earlier []*target) (err error) {
 			name, _ := url.PathUnescape(segment)
 			scope.Names[name] = true
 		}
-		addNames(scope.Names, decodeObject(t.Body))
+		addNames(scope.Names, change.Decode(t.Body))
 	}
 	p.real.Machine().View(func(v *fsm.View) {
 		if d := v.Default(p.account, p.id); d != nil && p.kind == kindDefault {
@@ -124,7 +129,16 @@ func (p *run) open(ctx context.Context, earlier []*target) (err error) {
 		return err
 	}
 	p.sandbox.Use(p.box)
+	p.scope = p.sandbox.ScopeOf(p.account)
 	return nil
+}
+
+// call makes the write, whose body is complete.
+func (t *target) call(ctx context.Context, sandbox *api.API) ([]byte, error) {
+	if t.isEdit() {
+		ctx = api.WithAllFields(ctx)
+	}
+	return sandbox.Call(ctx, t.Method, t.Path, t.Body)
 }
 
 func addNames(names map[string]bool, value any) {
@@ -160,24 +174,21 @@ func (p *run) try(ctx context.Context) error {
 	governed := p.governed(ctx, p.id)
 	providers := p.providers()
 
-	body, err := p.sandbox.Call(ctx, p.Method, p.Path, p.Body)
+	body, err := p.call(ctx, p.sandbox)
 	if err != nil {
 		return err
 	}
-	p.box.View(func(v *fsm.View) {
-		if a := v.Account(p.account); a != nil {
-			p.zone = location(a.Zone())
-		}
-	})
+	p.scope = p.sandbox.ScopeOf(p.account) // the write may have given the account its zone
+	p.scope.Capability = p.capabilityInPath()
 	after, err := p.observe(ctx, p.target)
 	if err != nil {
 		return err
 	}
-	response := decodeObject(body)
+	response := change.Decode(body)
 	for _, w := range p.written(response) {
 		if before[w.id] != nil || after[w.id] != nil {
-			name, changed := p.compare(w.id, before[w.id], after[w.id])
-			p.warnOfCleared(name, governed, before[w.id], after[w.id], w.given, changed)
+			result, changed := p.compare(w.id, before[w.id], after[w.id])
+			p.warnOfLosses(result, governed, before[w.id], after[w.id], w.given, changed)
 			p.warnOfTerms(before[w.id], after[w.id], w.given)
 			p.warnOfNames(ctx, after[w.id])
 			p.warnOfSelfHosted(after[w.id])
@@ -189,11 +200,19 @@ func (p *run) try(ctx context.Context) error {
 		}
 	}
 	p.warnOfTakenModels(ctx, providers, p.providers())
-	p.passOnAdvice(texts(response["warnings"]))
+	p.passOnAdvice(change.Texts(response["warnings"]))
 	p.warnOfBudgets(ctx, budgets, p.box.Budgets(p.account, now))
 	// Another kind of write reaches only what it names.
 	p.out.Sample = p.out.Sample || p.box.Sampled && slices.Contains([]string{kindBudget, kindDefault, kindPolicy, kindBindings}, p.kind)
 	return nil
+}
+
+// capabilityInPath returns the capability of the budget whose credits or raises the write changes, or "".
+func (p *run) capabilityInPath() string {
+	_, rest, _ := strings.Cut(p.read, "/assignments/")
+	id, _, _ := strings.Cut(rest, "/")
+	budget, _ := p.box.Assignment(p.account, id) // without one, the write is of something else
+	return budget.Capability
 }
 
 // observe reads a target's resources in the sandbox. A caller who may write them but not read them sees none.
@@ -212,32 +231,34 @@ type written struct {
 }
 
 func (p *run) written(response object) (all []written) {
-	given := p.given()
+	given := p.resourcesIn(p.Body)
 	switch {
 	case p.bulk != "":
-		for i, item := range objects(response[p.bulk]) {
-			all = append(all, written{text(item["id"]), given[min(i, len(given)-1)]})
+		for i, item := range change.Objects(response[p.bulk]) {
+			all = append(all, written{change.Text(item["id"]), given[min(i, len(given)-1)]})
 		}
 		return all
-	case p.Method == http.MethodPost && p.schema != nil:
-		return []written{{text(response["id"]), given[0]}}
+	case p.Method == http.MethodPost && !p.acts:
+		return []written{{change.Text(response["id"]), given[0]}}
 	}
 	return []written{{p.id, given[0]}}
 }
 
-// compare notes how a resource has changed, and returns its name with the differences.
-func (p *run) compare(id string, before, after object) (string, []difference) {
+// compare notes how a resource has changed, and returns that with the differences.
+func (p *run) compare(id string, before, after object) (client.WriteResult, []change.Difference) {
 	result := client.WriteResult{Resource: p.kind, ID: id, Name: id, Action: "change"}
 	resource := after
 	if after == nil {
 		resource = before
 	}
-	if p.kind == kindBudget && !p.part {
-		result.Name = budgetName(measureOf(resource))
-	} else if p.kind == kindKey {
-		result.Name = text(resource["name"]) + " of " + text(resource["entity"])
+	if p.kind == kindKey {
+		result.Name = change.Text(resource["name"]) + " of " + change.Text(resource["entity"])
 	}
-	changed := differences(before, after)
+	result.Title = change.Noun(p.kind) + " " + result.Name
+	if p.kind == kindBudget && !p.part {
+		result.Name, result.Title = p.setting.NameOf(resource), p.scope.BudgetWords(change.BudgetOf(resource))
+	}
+	changed := p.scope.Diff(p.setting, before, after)
 	switch {
 	case before == nil && (p.kind == kindBudget || p.kind == kindKey):
 		result.Action, result.ID = "create", ""
@@ -252,25 +273,30 @@ func (p *run) compare(id string, before, after object) (string, []difference) {
 	for _, d := range changed {
 		p.change(result, d)
 	}
-	return result.Name, changed
+	return result, changed
 }
 
-func (p *run) change(of client.WriteResult, d difference) {
+func (p *run) change(of client.WriteResult, d change.Difference) {
 	if len(p.out.Changes) == maxChanges {
 		p.out.Sample = true
 		return
 	}
-	bounded := func(value any) any {
-		if list, ok := value.([]any); ok && len(list) > maxListItems {
-			p.out.Sample = true
-			return list[:maxListItems]
+	value := func(f change.Field) json.RawMessage {
+		list, _ := f.Value.([]any)
+		if f.Setting.Shape != change.List && f.Setting.Shape != change.Items {
+			return change.Encode(f.Value)
 		}
-		return value
+		p.out.Sample = p.out.Sample || len(list) > maxListItems
+		return change.Encode(api.OrNone(list[:min(len(list), maxListItems)]))
 	}
-	p.out.Changes = append(p.out.Changes, client.FieldChange{
-		Resource: of.Resource, ID: of.ID, Name: of.Name, Field: d.name,
-		From: encode(bounded(d.from.value)), To: encode(bounded(d.to.value)), FromText: p.show(d.from), ToText: p.show(d.to),
-	})
+	c := client.FieldChange{
+		Resource: of.Resource, ID: of.ID, Name: of.Name, Field: d.Path,
+		From: value(d.From), To: value(d.To), FromText: api.Shown(p.scope.Text(d.From)), ToText: api.Shown(p.scope.Text(d.To)),
+	}
+	if !d.OnlyDefault() {
+		c.Words = new(api.ShownWords(p.scope.Describe(d)))
+	}
+	p.out.Changes = append(p.out.Changes, c)
 }
 
 // defaultPolicy returns the account's default policy as it is, if the write is of another policy, which may displace it.
@@ -289,7 +315,7 @@ func (p *run) defaultPolicy(ctx context.Context) (t *target, now map[string]obje
 
 func (p *run) compareDisplaced(ctx context.Context, t *target, before map[string]object) error {
 	after, err := p.observe(ctx, t)
-	if len(differences(before[t.id], after[t.id])) > 0 {
+	if len(p.scope.Diff(p.setting, before[t.id], after[t.id])) > 0 {
 		p.compare(t.id, before[t.id], after[t.id])
 		p.warn(client.WriteWarning{Code: "unbound"}, "Policy %s replaces %s as the account's only default policy, so %s now governs only what it is bound to.", p.id, t.id, t.id)
 	}
@@ -311,19 +337,6 @@ func (p *run) warn(w client.WriteWarning, format string, args ...any) {
 func (p *run) readsAll(ctx context.Context, needs people.Permission) (all bool) {
 	p.real.Machine().View(func(v *fsm.View) { all = api.Sees(ctx, v, p.account, needs) == nil })
 	return all
-}
-
-func (p *run) decimals(capability string) (n int) {
-	p.box.View(func(v *fsm.View) { n = int(cmp.Or(v.Capability(capability), &fsm.Capability{}).Decimals) })
-	return n
-}
-
-// location returns a stored time zone.
-func location(name string) *time.Location {
-	if zone, err := period.Location(cmp.Or(name, "UTC")); err == nil {
-		return zone
-	}
-	return time.UTC
 }
 
 func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }

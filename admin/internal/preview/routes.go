@@ -17,7 +17,6 @@ const (
 type Handlers struct {
 	*api.API
 	sandboxes chan func() *api.API // those not in use; each is made at its first use
-	edits     pathLocks
 }
 
 // New returns the handlers. They serve nothing before Register. newSandbox calls api.API.NewSandbox.
@@ -41,5 +40,5 @@ func (h *Handlers) Register() {
 	}
 	api.Register(h.API, rt, op, h.preview)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/edit", ID: "edit-resource", Tag: "changes", Forwards: true,
-		Summary: "Make a PUT that changes only some fields; it needs the permissions to read and to write the resource", Reach: api.OfAny, Needs: api.AnyMember}, h.edit)
+		Summary: "Make a PUT that changes only some fields, and undoes no other write; it needs the permissions to read and to write the resource", Reach: api.OfAny, Needs: api.AnyMember}, h.edit)
 }

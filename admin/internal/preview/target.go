@@ -13,9 +13,12 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 )
+
+type object = change.Object
 
 // The kinds of resources that code here names.
 const (
@@ -42,12 +45,12 @@ type target struct {
 	account string
 	id      string // the last id in the path
 	kind    string
-	read    string       // the path whose GET has the resources
-	paged   bool         // that GET takes a limit
-	bulk    string       // the field of the body that lists resources; empty: the body is one
-	schema  *huma.Schema // of one resource, as it is written; may be nil
-	part    bool         // the write is of some fields of what read returns, such as a member's roles
-	schemas huma.Registry
+	read    string          // the path whose GET has the resources
+	paged   bool            // that GET takes a limit
+	bulk    string          // the field of the body that lists resources; empty: the body is one
+	setting *change.Setting // of one resource
+	acts    bool            // the write is an action, such as a move, so setting need not be of its body
+	part    bool            // the write is of some fields of what read returns, such as a member's roles
 }
 
 // targetOf finds what a write is about. field names the write in errors.
@@ -56,15 +59,21 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	if op == nil {
 		return nil, api.InvalidField(api.JoinPath(field, "path"), "is %q, which has no %s; give a path such as /v1/accounts/acme/policies/careful", w.Path, w.Method)
 	}
-	t := &target{Write: w, schemas: a.OpenAPI().Components.Schemas}
+	if string(w.From) == "null" {
+		w.From = nil
+	}
+	t := &target{Write: w, setting: change.Of[struct{}]()}
 	t.read, _, _ = strings.Cut(w.Path, "?")
 	given, declared := strings.Split(t.read, "/"), strings.Split(op.Path, "/")
 	isAction := slices.Contains(actions, path.Base(op.Path))
 	if len(declared) < 3 || !slices.Contains(roots, declared[2]) || w.Method == http.MethodPost && !isAction || op.OperationID == "delete-account" {
 		return nil, api.InvalidField(api.JoinPath(field, "path"), "is %q, which is not a write of a setting; use the PUT or DELETE of a resource", w.Path)
 	}
-	if len(w.Only) > 0 && (w.Method != http.MethodPut || declared[2] == "prices") {
-		return nil, api.InvalidField(api.JoinPath(field, "only"), "goes with the PUT of a resource other than prices; leave it out")
+	if t.isEdit() && (w.Method != http.MethodPut || declared[2] == "prices") {
+		return nil, api.InvalidField(api.JoinPath(field, "only"), "and from go with the PUT of a resource other than prices; leave them out")
+	}
+	if len(w.Only) > 0 && len(w.From) > 0 {
+		return nil, api.InvalidField(api.JoinPath(field, "from"), "cannot be combined with only; give one of them")
 	}
 	if err := checkFieldNames(w.Only, api.JoinPath(field, "only")); err != nil {
 		return nil, err
@@ -96,35 +105,20 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	return t, nil
 }
 
-// describe finds the schema of the target's resources.
+// describe finds the declaration of the target's resources.
 func (t *target) describe(op, get *huma.Operation, a *api.API) {
-	if t.Method == http.MethodDelete {
+	if t.acts = t.Method == http.MethodPost && op.Path != get.Path; t.acts || t.Method == http.MethodDelete {
 		op = a.OperationAt(http.MethodPut, t.read)
 	}
-	if op == nil || op.RequestBody == nil || t.Method == http.MethodPost && op.Path != get.Path {
+	if op == nil || op.RequestBody == nil {
 		return
 	}
-	t.schema = t.resolve(op.RequestBody.Content[api.TypeJSON].Schema)
-	if op.Path != get.Path || !strings.HasPrefix(get.OperationID, "list-") || len(t.schema.Properties) != 1 {
-		return
+	body := a.OpenAPI().Components.Schemas.TypeFromRef(op.RequestBody.Content[api.TypeJSON].Schema.Ref)
+	t.setting = change.OfType(body)
+	isList := op.Path == get.Path && strings.HasPrefix(get.OperationID, "list-")
+	if isList && len(t.setting.Fields) == 1 {
+		t.bulk, t.setting = t.setting.Fields[0].Name, t.setting.Fields[0]
 	}
-	for name, list := range t.schema.Properties {
-		if list.Items != nil {
-			t.bulk, t.schema = name, t.resolve(list.Items)
-		}
-	}
-}
-
-// resolve follows references, and chooses the object among alternatives.
-func (t *target) resolve(s *huma.Schema) *huma.Schema {
-	for s != nil && (s.Ref != "" || len(s.OneOf) > 0) {
-		if s.Ref != "" {
-			s = t.schemas.SchemaFromRef(s.Ref)
-		} else {
-			s = s.OneOf[max(0, slices.IndexFunc(s.OneOf, func(o *huma.Schema) bool { return o.Type == huma.TypeObject }))]
-		}
-	}
-	return s
 }
 
 // kindOf returns the kind of the resources that an operation reads: list-entity-types has entity_type.
@@ -156,34 +150,31 @@ func (t *target) resources(ctx context.Context, a *api.API, query url.Values) (m
 		} else if err != nil {
 			return nil, err
 		}
-		page := decodeObject(body)
+		page := change.Decode(body)
 		if _, isList := page["items"]; !isList {
 			return map[string]object{t.id: t.writable(page)}, nil
 		}
-		for _, item := range objects(page["items"]) {
+		for _, item := range change.Objects(page["items"]) {
 			if t.kind == kindBudget && item["policy"] != nil {
 				continue // it is written as a part of its policy
 			}
-			id := cmp.Or(text(item["id"]), text(item["value"]))
+			id := cmp.Or(change.Text(item["id"]), change.Text(item["value"]))
 			all[id] = t.writable(item)
 		}
-		if text(page["next"]) == "" {
+		if change.Text(page["next"]) == "" {
 			return all, nil
 		}
-		query.Set("after", text(page["next"]))
+		query.Set("after", change.Text(page["next"]))
 	}
 }
 
-// given returns the resources of the write's body.
-func (t *target) given() []object {
+// resourcesIn returns the resources in the write's body, or in its earlier form.
+func (t *target) resourcesIn(body []byte) []object {
 	if t.bulk != "" {
-		return objects(decodeObject(t.Body)[t.bulk])
+		return change.Objects(change.Decode(body)[t.bulk])
 	}
-	return []object{decodeObject(t.Body)}
+	return []object{change.Decode(body)}
 }
-
-// signsOfSecrets are read-only, but they are all that shows that a write has dropped a secret.
-var signsOfSecrets = []string{"credential_set", "header_names"}
 
 // signsOfEnds are the fields of a credit grant that show its end or its void.
 var signsOfEnds = []string{"status", "ends_at", "renews_at", "voided"}
@@ -191,7 +182,7 @@ var signsOfEnds = []string{"status", "ends_at", "renews_at", "voided"}
 // writable removes from a resource what no write can set.
 func (t *target) writable(resource object) object {
 	for name := range resource {
-		if name == "id" || name == "created_at" || name == "updated_at" || t.part && t.schema.Properties[name] == nil {
+		if name == "id" || name == "created_at" || name == "updated_at" || t.part && t.setting.Field(name) == nil {
 			delete(resource, name)
 		}
 	}
@@ -199,28 +190,10 @@ func (t *target) writable(resource object) object {
 		maps.DeleteFunc(resource, func(name string, _ any) bool { return !slices.Contains(signsOfEnds, name) })
 		return resource
 	}
-	t.dropReadOnly(resource, t.schema)
-	return resource
-}
-
-func (t *target) dropReadOnly(value any, s *huma.Schema) {
-	if s = t.resolve(s); s == nil {
-		return
+	if t.acts { // it changes what no PUT can, such as a key's status
+		return resource
 	}
-	switch value := value.(type) {
-	case []any:
-		for _, item := range value {
-			t.dropReadOnly(item, s.Items)
-		}
-	case object:
-		for name, field := range value {
-			if p := s.Properties[name]; p != nil && p.ReadOnly && !slices.Contains(signsOfSecrets, name) {
-				delete(value, name)
-			} else {
-				t.dropReadOnly(field, p)
-			}
-		}
-	}
+	return t.setting.Writable(resource)
 }
 
 func hasStatus(err error, status int) bool {

@@ -1,14 +1,15 @@
 package preview
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -44,11 +45,15 @@ func (all budgets) same(b *fsm.BudgetState) *fsm.BudgetState {
 // find returns a budget of b's spender that counts the same calls for periods of the same length, and matches; or nil.
 func (all budgets) find(b *fsm.BudgetState, matches func(*fsm.BudgetState) bool) *fsm.BudgetState {
 	for _, o := range all[b.Spender()] {
-		if measureName(&o.Assignment) == measureName(&b.Assignment) && slices.Equal(o.Scope, b.Scope) && matches(o) {
+		if identityOf(o).Kind() == identityOf(b).Kind() && matches(o) {
 			return o
 		}
 	}
 	return nil
+}
+
+func identityOf(b *fsm.BudgetState) change.Budget {
+	return change.Budget{Entity: b.Entity, Subject: b.Subject, Capability: b.Capability, Cadence: wire.Cadence(b.Cadence), Models: b.Models, Scope: b.Scope}
 }
 
 func exhausted(b *fsm.BudgetState) bool { return b != nil && b.Leased() && b.Current.Left() <= 0 }
@@ -70,13 +75,13 @@ func (p *run) warnOfBudgets(ctx context.Context, was, is []fsm.BudgetState) {
 				if groups[w.Detail] == nil {
 					groups[w.Detail] = &group{WriteWarning: w}
 				}
-				groups[w.Detail].who = append(groups[w.Detail].who, cmp.Or(spender.Subject, spender.Entity))
+				groups[w.Detail].who = append(groups[w.Detail].who, p.scope.Spender(spender.Entity, spender.Subject))
 			}
 		}
 	}
 	for _, detail := range sortedKeys(groups) {
 		g := groups[detail]
-		p.warn(g.WriteWarning, "%s", strings.ReplaceAll(detail, whoMark, some(slices.Compact(slices.Sorted(slices.Values(g.who))))))
+		p.warn(g.WriteWarning, "%s", strings.ReplaceAll(detail, whoMark, change.Some(slices.Compact(slices.Sorted(slices.Values(g.who))))))
 	}
 }
 
@@ -88,20 +93,23 @@ func (p *run) effects(b *fsm.BudgetState, before, after budgets) (all []client.W
 	}
 	if old != nil && old.Limit == b.Limit && old.Unlimited == b.Unlimited && old.Enforcement == b.Enforcement {
 		if tookCredits := p.kind == kindDebit || p.kind == kindGrant; tookCredits && exhausted(b) && !exhausted(old) {
-			add("stops_callers", false, "Calls of "+whoMark+" are refused at once: no credits remain of "+shortName(b)+".")
+			add("stops_callers", false, "Calls of "+whoMark+" are refused at once: no credits remain of the "+p.shortName(b)+".")
 		}
 		return all
 	}
-	name := shortName(b)
+	name := p.shortName(b)
 	inOtherPeriods := func(o *fsm.BudgetState) bool { return o.Cadence != b.Cadence }
 	twin, replaced := after.find(b, inOtherPeriods), before.find(b, inOtherPeriods)
 	switch {
-	case twin != nil && before.same(twin) == nil && shortName(twin) < name: // both are new, and the twin says it
+	case twin != nil && before.same(twin) == nil && p.shortName(twin) < name: // both are new, and the twin says it
 	case twin != nil && old == nil:
-		add("second_budget", false, name+" is a second budget for "+whoMark+": "+shortName(twin)+", with a limit of "+p.limit(twin)+
+		add("second_budget", false, "The "+name+" is a second budget for "+whoMark+": the "+p.shortName(twin)+", with a limit of "+p.limit(twin)+
 			", differs only in its time zone or anchor, and both apply. Give them the same zone and anchor, or delete one.")
 	case replaced != nil && old == nil:
-		add("second_budget", false, name+" is a new budget in place of "+shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep it, give the same time zone and anchor.")
+		add("second_budget", false, "The "+name+" is a new budget in place of the "+p.shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep it, give the same time zone and anchor.")
+	}
+	if old == nil && twin == nil && replaced == nil && b.Default == "" && p.startsAtZero(b) {
+		add("starts_at_zero", false, "The new "+name+" of "+whoMark+" starts at zero, so earlier calls of this period do not count."+p.backfillAdvice(b))
 	}
 	prepaid := b.Cadence.Every == fsm.EveryNever && b.Limit == 0 && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
@@ -111,13 +119,13 @@ func (p *run) effects(b *fsm.BudgetState, before, after budgets) (all []client.W
 	}
 	switch {
 	case exhausted(b) && !exhausted(old):
-		add("stops_callers", prepaid, "Calls of "+whoMark+" are refused at once: nothing remains of "+name+", whose limit is "+p.limit(b)+".")
+		add("stops_callers", prepaid, "Calls of "+whoMark+" are refused at once: nothing remains of the "+name+", whose limit is "+p.limit(b)+".")
 	case lower != nil && exhausted(lower):
-		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: nothing remains of "+fullName(lower)+", whose limit is "+p.limit(lower)+".")
+		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: nothing remains of the "+p.fullName(lower)+", whose limit is "+p.limit(lower)+".")
 	case lower != nil:
-		add("other_limit_applies", b.Unlimited || !b.Leased(), "The lower limit of "+fullName(lower)+", "+p.limit(lower)+", still applies to "+whoMark+".")
+		add("other_limit_applies", b.Unlimited || !b.Leased(), "The lower limit of the "+p.fullName(lower)+", "+p.limit(lower)+", still applies to "+whoMark+".")
 	case exhausted(old) && !exhausted(b) && twin == nil:
-		add("frees_callers", true, name+" no longer refuses the calls of "+whoMark+".")
+		add("frees_callers", true, "The "+name+" no longer refuses the calls of "+whoMark+".")
 	}
 	return all
 }
@@ -149,14 +157,52 @@ func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.Budg
 	return lower
 }
 
-// shortName names a budget without its spender.
-func shortName(b *fsm.BudgetState) string {
-	a := b.Assignment
-	a.Entity, a.Subject = "", ""
-	return budgetName(&a) + origin(b)
+// startsAtZero reports whether a new budget leaves out calls of its period.
+func (p *run) startsAtZero(b *fsm.BudgetState) bool {
+	if b.Backfill || b.Current.Used > 0 || b.Cadence.Every == fsm.EveryNever {
+		return false
+	}
+	return p.hasCallsSince(b.Current.Key.Start, b.Spender(), b.Capability)
 }
 
-func fullName(b *fsm.BudgetState) string { return budgetName(&b.Assignment) + origin(b) }
+// hasCallsSince looks into the ledger, which the sandbox lacks.
+func (p *run) hasCallsSince(start int64, of fsm.Spender, capability string) bool {
+	if p.ledgerReads++; p.ledgerReads > maxLedgerReads {
+		p.out.Sample = true
+		return false
+	}
+	filter := fsm.LedgerFilter{Entity: of.Entity, Subject: of.Subject, Capability: capability, From: start, SkipWrittenOff: true}
+	if member, ok := strings.CutPrefix(of.Subject, fsm.SubjectMember+":"); ok {
+		filter.Subject, filter.Member = "", member
+	}
+	lines, _, err := p.real.Machine().ListLedger(p.account, filter, 0, 1)
+	return err == nil && len(lines) > 0
+}
+
+// backfillAdvice says how a budget can count its period so far, if it can.
+func (p *run) backfillAdvice(b *fsm.BudgetState) (advice string) {
+	p.real.Machine().View(func(v *fsm.View) {
+		if p.kind != kindBudget || !v.CanBackfill(&b.Assignment, api.Now()) {
+			return
+		}
+		advice = " To count them, create it with backfill."
+		if !v.Account(p.account).AlignBudgets {
+			advice += " To do so for every new budget, run: bursar account set " + p.account + " --align-budgets"
+		}
+	})
+	return advice
+}
+
+// shortName names a budget without its spender.
+func (p *run) shortName(b *fsm.BudgetState) string {
+	identity := identityOf(b)
+	identity.Entity = ""
+	return p.scope.BudgetWords(identity) + origin(b)
+}
+
+func (p *run) fullName(b *fsm.BudgetState) string {
+	return p.scope.BudgetWords(identityOf(b)) + origin(b)
+}
 
 func origin(b *fsm.BudgetState) string {
 	switch {
@@ -170,31 +216,49 @@ func origin(b *fsm.BudgetState) string {
 
 func (p *run) limit(b *fsm.BudgetState) string {
 	if b.Unlimited {
-		return "unlimited"
+		return change.Unlimited
 	}
-	return decimal(strconv.FormatInt(max(0, b.Current.Limit), 10), p.decimals(b.Capability))
+	return p.scope.Amount(b.Capability, max(0, b.Current.Limit))
 }
 
-// warnOfTerms warns of a new budget whose day is not the account's although nobody chose that, and of a tiny limit.
+// warnOfTerms warns of a tiny limit, and of a new budget whose day is not the account's although nobody chose that.
 func (p *run) warnOfTerms(before, after, given object) {
 	all := func(resource object) []object {
 		if p.kind == kindBudget && resource != nil && !p.part {
 			return []object{resource}
 		}
-		return objects(resource["budgets"])
+		return change.Objects(resource["budgets"])
 	}
-	for _, budget := range all(given) {
-		a := measureOf(budget)
-		named := func(o object) bool { return budgetName(measureOf(o)) == budgetName(a) }
-		if !slices.ContainsFunc(all(after), named) {
+	declared := change.Of[client.Budget]()
+	for _, sent := range all(given) {
+		i := declared.Meant(all(after), sent)
+		if i < 0 {
 			continue
 		}
-		byCalendar := !slices.Contains([]fsm.Every{fsm.EveryMinute, fsm.EveryHour, fsm.EveryNever}, a.Cadence.Every)
-		if zone := p.zone.String(); zone != "UTC" && byCalendar && at(budget, "cadence.timezone") == nil && !slices.ContainsFunc(all(before), named) {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new budget %s resets in UTC, but the account's reports are in %s. To align them, create it with that time zone.", measureName(a), zone)
+		stored := all(after)[i]
+		b, isNew := change.BudgetOf(stored), declared.Meant(all(before), stored) < 0
+		periods := client.Cadence{Every: b.Cadence.Every, Count: b.Cadence.Count, Timezone: p.scope.Zone.String()}
+		name := p.scope.BudgetWords(change.Budget{Capability: b.Capability, Cadence: periods, Models: b.Models})
+		byCalendar := !slices.Contains([]fsm.Every{fsm.EveryMinute, fsm.EveryHour, fsm.EveryNever}, fsm.Every(b.Cadence.Every))
+		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
+		if isNew && inOtherZone && change.At(sent, "cadence.timezone") == nil {
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. Create it with that time zone, or have all new budgets take it: bursar account set %s --align-budgets",
+				name, b.Cadence.Timezone, p.scope.Zone, p.account)
 		}
-		if n, err := strconv.Atoi(string(encode(budget["limit"]))); err == nil && a.Capability == fsm.CapUSD && n > 0 && n < smallestLikelyUSD {
-			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of %s is $%s. The API takes nano-dollars: $%d is %d000000000.", measureName(a), decimal(strconv.Itoa(n), p.decimals(fsm.CapUSD)), n, n)
+		if isNew && p.kind == kindDefault && b.Cadence.Every != string(fsm.EveryNever) {
+			p.warnOfDefaultsStart(name, b, after)
 		}
+		if n, err := strconv.ParseInt(string(change.Encode(sent["limit"])), 10, 64); err == nil && b.Capability == fsm.CapUSD && n > 0 && n < smallestLikelyUSD {
+			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is %s. The API takes nano-dollars: $%d is %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
+		}
+	}
+}
+
+// warnOfDefaultsStart is the warning starts_at_zero for a new budget of a default, whose spenders may not be known yet.
+func (p *run) warnOfDefaultsStart(name string, b change.Budget, resource object) {
+	start, _ := api.DomainCadence(b.Cadence).Period(api.Now())
+	if p.hasCallsSince(start, fsm.Spender{Entity: change.Text(resource["under"])}, b.Capability) {
+		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
+		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, so earlier calls of this period do not count.", name, each)
 	}
 }

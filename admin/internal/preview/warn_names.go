@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -23,29 +25,29 @@ var matchesNothing = client.WriteWarning{Code: "matches_nothing"}
 
 // warnOfNames warns of the names in a resource that match nothing known.
 func (p *run) warnOfNames(ctx context.Context, resource object) {
-	for _, budget := range objects(resource["budgets"]) {
-		p.checkModels(ctx, "models", texts(budget["models"]), true)
+	for _, budget := range change.Objects(resource["budgets"]) {
+		p.checkModels(ctx, "models", change.Texts(budget["models"]), true)
 	}
 	switch p.kind {
 	case kindBudget:
-		p.checkModels(ctx, "models", texts(resource["models"]), true)
-		p.checkScope(ctx, texts(resource["scope"]))
-		if name, value, ok := strings.Cut(text(resource["subject"]), ":"); name == fsm.SubjectMember {
+		p.checkModels(ctx, "models", change.Texts(resource["models"]), true)
+		p.checkScope(ctx, change.Texts(resource["scope"]))
+		if name, value, ok := strings.Cut(change.Text(resource["subject"]), ":"); name == fsm.SubjectMember {
 			p.checkMembers(ctx, "subject", []string{value})
 		} else if ok {
 			p.checkSubject(name)
 		}
 	case kindDefault:
-		p.checkSubject(text(resource["subject"]))
+		p.checkSubject(change.Text(resource["subject"]))
 	case kindPolicy:
 		for _, rule := range []string{"allow", "block", "deny"} {
-			p.checkModels(ctx, "models."+rule, texts(at(resource, "models."+rule)), false)
-			p.checkTools(ctx, "tools."+rule, texts(at(resource, "tools."+rule)))
-			p.checkMembers(ctx, "members."+rule, texts(at(resource, "members."+rule)))
-			p.checkProviders(ctx, "providers."+rule, texts(at(resource, "providers."+rule)))
+			p.checkModels(ctx, "models."+rule, change.Texts(change.At(resource, "models."+rule)), false)
+			p.checkTools(ctx, "tools."+rule, change.Texts(change.At(resource, "tools."+rule)))
+			p.checkMembers(ctx, "members."+rule, change.Texts(change.At(resource, "members."+rule)))
+			p.checkProviders(ctx, "providers."+rule, change.Texts(change.At(resource, "providers."+rule)))
 		}
-		for _, f := range objects(resource["fallbacks"]) {
-			p.checkModels(ctx, "fallbacks", []string{text(f["from"]), text(f["to"])}, true)
+		for _, f := range change.Objects(resource["fallbacks"]) {
+			p.checkModels(ctx, "fallbacks", []string{change.Text(f["from"]), change.Text(f["to"])}, true)
 		}
 	}
 }
@@ -202,6 +204,7 @@ func (p *run) passOnAdvice(warnings []string) {
 	for _, detail := range warnings {
 		switch {
 		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // compareDisplaced has said it
+		case strings.HasSuffix(detail, api.MayNotKnow): // warnOfLosses has said it
 		case strings.Contains(detail, "the price book has no model"):
 			p.warn(matchesNothing, "%s", detail)
 		default:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -69,11 +70,11 @@ func (p *run) tryPrices(ctx context.Context) error {
 		}
 		if losing = append(losing, model); len(losing) <= maxLostPrices {
 			p.warn(client.WriteWarning{Code: "price_lost", Keepable: model == p.id && to != nil},
-				"%s loses the prices %s. Such usage is charged at another of its prices, or is unpriced.", model, some(lost))
+				"%s loses the prices %s. Such usage is charged at another of its prices, or is unpriced.", model, change.Some(lost))
 		}
 	}
 	if len(losing) > maxLostPrices {
-		p.warn(client.WriteWarning{Code: "price_lost"}, "%d more models lose prices: %s.", len(losing)-maxLostPrices, some(losing[maxLostPrices:]))
+		p.warn(client.WriteWarning{Code: "price_lost"}, "%d more models lose prices: %s.", len(losing)-maxLostPrices, change.Some(losing[maxLostPrices:]))
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func (p *run) priceSettings() object {
 // warnOfSelfHosted asks for the price of a server that the operator runs. Without one, a model is refused, or has the
 // price of whoever else sells it under that name.
 func (p *run) warnOfSelfHosted(provider object) {
-	prefix := cmp.Or(text(provider["price_prefix"]), text(provider["id"]))
+	prefix := cmp.Or(change.Text(provider["price_prefix"]), change.Text(provider["id"]))
 	if provider["on_hangup"] == nil || !preset.Find(prefix).SelfHosted {
 		return
 	}
@@ -127,5 +128,5 @@ func pricesOf(e *price.Entry) object {
 	if e == nil {
 		return nil
 	}
-	return decodeObject(e.AppendJSON(nil))
+	return change.Decode(e.AppendJSON(nil))
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
@@ -65,7 +66,7 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	warning := client.WriteWarning{Code: "takes_models", Expected: len(before) == len(after)}
 	for _, loser := range sortedKeys(taken) {
 		p.warn(warning, "%s takes the calls of %s from %s. To prevent that, give %s a higher priority number or a list of models.",
-			p.id, some(taken[loser]), loser, p.id)
+			p.id, change.Some(taken[loser]), loser, p.id)
 	}
 }
 

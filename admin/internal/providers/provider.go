@@ -118,7 +118,17 @@ func gatewayProvider(id string, x *client.Provider) gateway.Provider {
 }
 
 func (h *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {
+	var old *stored.Provider
+	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Provider(account, id) })
+	if old != nil && old.Kind == x.Kind { // a preset is of one kind
+		if err := api.KeepUnknown(ctx, x, wireProvider(old)); err != nil {
+			return nil, err
+		}
+	}
 	fillFromPreset(x)
+	if err := secretsOfProvider(old, x.Kind, strings.TrimRight(x.BaseURL, "/"), x.Project).fillHeaders(h.Vault(), x.Headers); err != nil {
+		return nil, err
+	}
 	check := gatewayProvider(id, x)
 	check.Own = account != ""
 	if err := check.Validate(); err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
@@ -68,7 +67,7 @@ func (h *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 	fillFromPreset(unsaved)
 	p := gatewayProvider(id, unsaved)
 	p.Own = account != ""
-	if err := h.addStoredSecrets(&p, old); err != nil {
+	if err := secretsOfProvider(old, p.Kind, p.BaseURL, p.Project).addTo(h.Vault(), &p.Credential, &p.Headers); err != nil {
 		return nil, err
 	}
 	if err := p.Validate(); err != nil {
@@ -80,15 +79,4 @@ func (h *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 	}
 	defer end()
 	return &api.Response[client.ProviderTest]{Index: index, Body: probe.Test(ctx, &p)}, nil
-}
-
-// addStoredSecrets gives p the secrets that it leaves out.
-func (h *Handlers) addStoredSecrets(p *gateway.Provider, old *stored.Provider) error {
-	if old == nil {
-		return nil
-	}
-	return keptSecrets{
-		of:    &stored.Service{Account: old.Account, Sealed: old.Sealed, SealedHeaders: old.SealedHeaders, Headers: old.Headers},
-		moved: old.Moved(p.Kind, p.BaseURL, p.Project), credentialField: stored.CredentialField(old.ID), headersField: stored.ProviderHeadersField(old.ID),
-	}.addTo(h.Vault(), &p.Credential, &p.Headers)
 }

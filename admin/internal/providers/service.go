@@ -148,6 +148,11 @@ func (k *serviceKind[S, W]) remove(ctx context.Context, h *Handlers, account, id
 }
 
 func (h *Handlers) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
+	var old *stored.MCPServer
+	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).MCPServer(account, id) })
+	if err := secretsOfMCPServer(old, x).fillHeaders(h.Vault(), x.Headers); err != nil {
+		return stored.Command{}, err
+	}
 	m, err := checkMCPServer(account, id, x)
 	if err != nil {
 		return stored.Command{}, err
@@ -173,6 +178,11 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 }
 
 func (h *Handlers) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
+	var old *stored.Guardrail
+	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Guardrail(account, id) })
+	if err := secretsOfGuardrail(old, x).fillHeaders(h.Vault(), x.Headers); err != nil {
+		return stored.Command{}, err
+	}
 	g, err := checkGuardrail(account, id, x)
 	if err != nil {
 		return stored.Command{}, err

@@ -2,7 +2,6 @@ package providers
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -73,11 +72,8 @@ func (h *Handlers) testMCPServer(ctx context.Context, account, id string, x *cli
 	if _, err := checkMCPServer(account, id, x); err != nil {
 		return nil, err
 	}
-	if old != nil {
-		kept := keptSecrets{of: &old.Service, moved: x.URL != old.URL, credentialField: stored.MCPCredentialField(id), headersField: stored.MCPHeadersField(id)}
-		if err := kept.addTo(h.Vault(), &x.Credential, &x.Headers); err != nil {
-			return nil, err
-		}
+	if err := secretsOfMCPServer(old, x).addTo(h.Vault(), &x.Credential, &x.Headers); err != nil {
+		return nil, err
 	}
 	return h.runServiceTest(account, index, func() client.ServiceTest {
 		return probe.TestMCPServer(ctx, &gateway.MCPServer{MCPServer: *x, Own: account != ""})
@@ -98,12 +94,8 @@ func (h *Handlers) testGuardrail(ctx context.Context, account, id string, x *cli
 	if _, err := checkGuardrail(account, id, x); err != nil {
 		return nil, err
 	}
-	if old != nil {
-		moved := x.URL != old.URL || x.Type != old.Type || x.Region != old.Region
-		kept := keptSecrets{of: &old.Service, moved: moved, credentialField: stored.GuardrailCredentialField(id), headersField: stored.GuardrailHeadersField(id)}
-		if err := kept.addTo(h.Vault(), &x.Credential, &x.Headers); err != nil {
-			return nil, err
-		}
+	if err := secretsOfGuardrail(old, x).addTo(h.Vault(), &x.Credential, &x.Headers); err != nil {
+		return nil, err
 	}
 	return h.runServiceTest(account, index, func() client.ServiceTest { return probe.TestGuardrail(ctx, account, *x) })
 }
@@ -127,36 +119,4 @@ func (h *Handlers) runServiceTest(account string, index uint64, test func() clie
 	}
 	defer end()
 	return &api.Response[client.ServiceTest]{Index: index, Body: test()}, nil
-}
-
-// keptSecrets are the stored secrets of a provider or a service that is tested.
-type keptSecrets struct {
-	of                            *stored.Service
-	moved                         bool // the test has another address than the stored one
-	credentialField, headersField string
-}
-
-// addTo fills in the secrets that a test leaves out. As in a PUT, they never go to another server: a test would hand
-// them to whoever chooses it.
-func (k keptSecrets) addTo(vault *api.Vault, credential *string, headers *map[string]string) (err error) {
-	keepsCredential, keepsHeaders := *credential == "" && len(k.of.Sealed) > 0, *headers == nil && len(k.of.Headers) > 0
-	switch {
-	case keepsCredential && k.moved:
-		return api.InvalidField("credential", "is required: the stored one is not sent to another server or kind")
-	case keepsHeaders && k.moved:
-		return api.InvalidField("headers", "are required: the stored ones are not sent to another server or kind; give them again, or {} for none")
-	}
-	if keepsCredential {
-		if *credential, err = vault.Open(k.of.Sealed, k.of.Account, k.credentialField); err != nil {
-			return err
-		}
-	}
-	if !keepsHeaders {
-		return nil
-	}
-	text, err := vault.Open(k.of.SealedHeaders, k.of.Account, k.headersField)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal([]byte(text), headers)
 }

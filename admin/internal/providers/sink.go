@@ -81,7 +81,12 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 		return nil, fieldsOf(err)
 	}
 	if x.Headers != nil {
-		var err error
+		var old *stored.Sink
+		h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Sink(in.Account, in.ID) })
+		err := secretsOfSink(old, x).fillHeaders(h.Vault(), x.Headers)
+		if err != nil {
+			return nil, err
+		}
 		if s.Sealed, s.Headers, err = h.sealHeaders(ctx, x.Headers, in.Account, stored.HeadersField(in.ID)); err != nil {
 			return nil, err
 		}

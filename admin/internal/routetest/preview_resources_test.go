@@ -61,12 +61,12 @@ var samples = map[string]sample{
 	"put-account-cost-report": {path: "accounts/acme/cost-reports/x", full: costReport, only: "models", one: `{"kind":"openai","admin_key":"k","models":["o*"]}`},
 	"put-default": {path: "accounts/acme/defaults/x", only: "max", except: "type", one: `{"subject":"member","max":8,"budgets":[{"capability":"usd","limit":5000000000,"cadence":"day"}]}`,
 		full: `{"subject":"member","under":"team-a","max":7,"idle_days":9,"approval_limits":{"usd":1000000000},"budgets":` + budgets + `}`},
-	"put-entities": {path: "accounts/acme/entities", bulk: "entities", only: "name", one: `{"id":"dora","type":"user","name":"Other"}`,
+	"put-entities": {path: "accounts/acme/entities", bulk: "entities", only: "name", one: `{"id":"dora","type":"user","parent":"team-a","name":"Other"}`,
 		full: `{"id":"dora","type":"user","parent":"team-a","name":"Dora","metadata":{"cost_center":"7"}}`},
 	"put-entity-policies": {path: "accounts/acme/entities/bob/policies", full: `{"policies":["careful"]}`, only: "policies", one: `{"policies":["other"]}`},
 	"put-guardrail": {path: "accounts/acme/guardrails/x", only: "timeout_ms", one: `{"type":"http","url":"https://scan.example/","timeout_ms":800}`, except: "region guardrail_id guardrail_version",
 		full: `{"type":"http","url":"https://scan.example/","credential":"k","headers":{"X-Org":"7"},"params":{"language":"en"},"providers":["x"],"timeout_ms":900}`},
-	"put-identity-provider": {path: "accounts/acme/identity-providers/x", only: "domains", one: `{"issuer":"$issuer","client_id":"c","domains":["other.test"]}`,
+	"put-identity-provider": {path: "accounts/acme/identity-providers/x", only: "domains", one: `{"issuer":"$issuer","client_id":"c","client_secret":"s","domains":["other.test"]}`,
 		full: `{"issuer":"$issuer","client_id":"c","client_secret":"s","domains":["acme.test"],"groups_claim":"teams","roles":[{"group":"g","role":"auditor","entity":"acme"}]}`},
 	"put-invoice-settings": {path: "accounts/acme/invoice", only: "due_days", one: `{"due_days":7}`,
 		full: `{"buyer":` + party + `,"seller":` + party + `,"capability":"usd","close_lag_hours":5,"currency":"EUR","due_days":30,"layout":{"depth":2,"merge_models":true},
@@ -110,10 +110,12 @@ var withoutSample = map[string]string{
 // plane is a control plane that can store secrets, with things that the samples refer to.
 type plane struct {
 	*admintest.Plane
-	ids *strings.Replacer
+	second *admintest.Plane // another node of the same cluster
+	vault  *api.Vault
+	ids    *strings.Replacer
 }
 
-func newPlane(t *testing.T) plane {
+func newPlane(t testing.TB) plane {
 	p := admintest.NewPlane(t)
 	file := filepath.Join(t.TempDir(), "master.key")
 	if err := os.WriteFile(file, vault.NewMasterKey(), 0o600); err != nil {
@@ -133,14 +135,19 @@ func newPlane(t *testing.T) plane {
 	t.Cleanup(issuer.Close)
 	p.Server = httptest.NewServer(admintest.NewHandler(c))
 	t.Cleanup(p.Server.Close)
+	second := *p
+	second.Server = httptest.NewServer(admintest.NewHandler(c))
+	t.Cleanup(second.Server.Close)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/policies/careful", `{}`)
 	p.Must("PUT", "/v1/accounts/acme/policies/other", `{}`)
 	p.Must("PUT", "/v1/accounts/acme/guardrails/pii", `{"type":"http","url":"https://scan.example/"}`)
+	p.Must("PUT", "/v1/accounts/acme/guardrails/toxicity", `{"type":"http","url":"https://scan.example/"}`)
+	other := admintest.Decoded[client.Key](t, p.Must("POST", "/v1/accounts/acme/keys", `{"name":"second","entity":"team-a"}`).Body)
 	key := admintest.Decoded[client.Key](t, p.Must("POST", "/v1/accounts/acme/keys", `{"name":"first","entity":"team-a"}`).Body)
 	p.NewMember("acme", people.Grant{Role: "owner", Entity: "acme"})
 	member := p.NewMember("acme", people.Grant{Role: "owner", Entity: "acme"})
-	return plane{p, strings.NewReplacer("$issuer", issuer.URL, "$key", key.ID, "$member", member, "$budget", p.Assignment("team-a", "tokens").ID)}
+	return plane{p, &second, c.Vault, strings.NewReplacer("$issuer", issuer.URL, "$second", other.ID, "$key", key.ID, "$member", member, "$budget", p.Assignment("team-a", "tokens").ID)}
 }
 
 func writeRequest(t *testing.T, method, path, body string, only ...string) string {
@@ -160,18 +167,28 @@ func (p plane) preview(t *testing.T, method, path, body string, only ...string) 
 type document object
 
 func (d document) resolve(s object) object {
+	for _, choice := range []string{"oneOf", "anyOf"} { // an object or null
+		if all, _ := s[choice].([]any); len(all) > 0 && all[0].(object)["$ref"] != nil {
+			return d.resolve(all[0].(object))
+		}
+	}
 	if ref, ok := s["$ref"].(string); ok {
 		return d.resolve(d["components"].(object)["schemas"].(object)[filepath.Base(ref)].(object))
 	}
 	return s
 }
 
-// fill completes a sample's resource, and returns it with the names of its writable fields.
-func (d document) fill(t *testing.T, op object, s sample) (string, []string) {
+// schemaOf returns the schema of a sample's resource.
+func (d document) schemaOf(op object, s sample) object {
 	schema := d.resolve(op["requestBody"].(object)["content"].(object)["application/json"].(object)["schema"].(object))
 	if s.bulk != "" {
 		schema = d.resolve(schema["properties"].(object)[s.bulk].(object)["items"].(object))
 	}
+	return schema
+}
+
+// fill completes a sample's resource, and returns it with the names of its writable fields.
+func fill(t *testing.T, schema object, s sample) (string, []string) {
 	full := admintest.Decoded[object](t, []byte(s.full))
 	var writable []string
 	for name, p := range schema["properties"].(object) {
@@ -252,8 +269,26 @@ func compare(t *testing.T, preview client.Preview, before, after map[string]stri
 	return slices.Sorted(maps.Keys(want))
 }
 
-func TestEveryResourcesPreviewIsItsRealDifferenceAndAnEditChangesOneField(t *testing.T) {
-	t.Parallel()
+// body returns the body of a write of a resource.
+func (s sample) body(p plane, resource string) string {
+	if s.bulk != "" {
+		resource = `{"` + s.bulk + `":[` + resource + `]}`
+	}
+	return p.ids.Replace(resource)
+}
+
+// sampleCase is a sample on a plane of its own. Its path, full and one are ready to be sent.
+type sampleCase struct {
+	plane
+	sample
+	id       string
+	doc      document
+	schema   object
+	writable []string
+}
+
+// eachSample runs a test for every PUT of the OpenAPI document.
+func eachSample(t *testing.T, test func(t *testing.T, c sampleCase)) {
 	doc := document(admintest.FetchDocument(t))
 	for _, item := range doc["paths"].(object) {
 		op, _ := item.(object)["put"].(object)
@@ -267,36 +302,41 @@ func TestEveryResourcesPreviewIsItsRealDifferenceAndAnEditChangesOneField(t *tes
 			if !ok {
 				t.Fatal("add a sample of this resource")
 			}
-			p := newPlane(t)
-			full, writable := doc.fill(t, op, s)
-			path, one := p.ids.Replace(s.path), p.ids.Replace(s.one)
-			if full = p.ids.Replace(full); s.bulk != "" {
-				full, one = `{"`+s.bulk+`":[`+full+`]}`, `{"`+s.bulk+`":[`+one+`]}`
-			}
-			if first := p.preview(t, "PUT", path, full); len(first.Changes) == 0 {
-				t.Error("the first write has no changes")
-			}
-			before := values(t, p.Must("PUT", "/v1/"+path, full), s, writable)
-			compare(t, p.preview(t, "PUT", path, full), before, before)
-
-			index := p.Cluster.Index
-			kept := p.preview(t, "PUT", path, one, s.only)
-			if p.Cluster.Index != index {
-				t.Error("a preview has written to the log")
-			}
-			edited := values(t, p.Must("POST", "/v1/edit", writeRequest(t, "PUT", path, one, s.only)), s, writable)
-			// A secret is never sent to another address.
-			changed := slices.DeleteFunc(compare(t, kept, before, edited), func(name string) bool { return s.only == "url" && name == "header_names" })
-			if !slices.Equal(changed, []string{s.only}) {
-				t.Errorf("an edit of %s has changed %v", s.only, changed)
-			}
-
-			before = values(t, p.Must("PUT", "/v1/"+path, full), s, writable)
-			replaced := p.preview(t, "PUT", path, one)
-			changed = compare(t, replaced, before, values(t, p.Must("PUT", "/v1/"+path, one), s, writable))
-			if len(changed) > 1 && !slices.ContainsFunc(replaced.Warnings, func(w client.WriteWarning) bool { return w.Keepable }) {
-				t.Errorf("%v change, and nothing is said to be cleared: %v", changed, replaced.Warnings)
-			}
+			c := sampleCase{plane: newPlane(t), sample: s, id: id, doc: doc, schema: doc.schemaOf(op, s)}
+			c.full, c.writable = fill(t, c.schema, s)
+			c.path, c.full, c.one = c.ids.Replace(s.path), s.body(c.plane, c.full), s.body(c.plane, s.one)
+			test(t, c)
 		})
 	}
+}
+
+func TestEveryResourcesPreviewIsItsRealDifferenceAndAnEditChangesOneField(t *testing.T) {
+	t.Parallel()
+	eachSample(t, func(t *testing.T, c sampleCase) {
+		p, s, path, full, one, writable := c.plane, c.sample, c.path, c.full, c.one, c.writable
+		if first := p.preview(t, "PUT", path, full); len(first.Changes) == 0 {
+			t.Error("the first write has no changes")
+		}
+		before := values(t, p.Must("PUT", "/v1/"+path, full), s, writable)
+		compare(t, p.preview(t, "PUT", path, full), before, before)
+
+		index := p.Cluster.Index
+		kept := p.preview(t, "PUT", path, one, s.only)
+		if p.Cluster.Index != index {
+			t.Error("a preview has written to the log")
+		}
+		edited := values(t, p.Must("POST", "/v1/edit", writeRequest(t, "PUT", path, one, s.only)), s, writable)
+		// A secret is never sent to another address.
+		changed := slices.DeleteFunc(compare(t, kept, before, edited), func(name string) bool { return s.only == "url" && name == "header_names" })
+		if !slices.Equal(changed, []string{s.only}) {
+			t.Errorf("an edit of %s has changed %v", s.only, changed)
+		}
+
+		before = values(t, p.Must("PUT", "/v1/"+path, full), s, writable)
+		replaced := p.preview(t, "PUT", path, one)
+		changed = compare(t, replaced, before, values(t, p.Must("PUT", "/v1/"+path, one), s, writable))
+		if len(changed) > 1 && !slices.ContainsFunc(replaced.Warnings, func(w client.WriteWarning) bool { return w.Keepable }) {
+			t.Errorf("%v change, and nothing is said to be cleared: %v", changed, replaced.Warnings)
+		}
+	})
 }

@@ -44,15 +44,15 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 		{"policies/new", `{"default":true}`, "unbound: Policy new replaces other as the account's only default policy, so other now governs only what it is bound to."},
 		{"policies/new", `{"models":{"block":["opus*"]}}`, `matches_nothing: models.block: "opus*" matches no model that the price book or a provider names. To match it anywhere in a name, write *opus*.`},
 		{"policies/new", `{"tools":{"block":["gihub/delete"]}}`, `matches_nothing: tools.block: "gihub/delete" matches no MCP server. Write it as SERVER/TOOL, such as github/delete_repo.`},
-		{"assignments", budget("team-a", 400, month), "stops_callers: Calls of team-a are refused at once: nothing remains of tokens/month, whose limit is 400."},
+		{"assignments", budget("team-a", 400, month), "stops_callers: Calls of team-a are refused at once: nothing remains of the monthly tokens budget (UTC), whose limit is 400 tokens."},
 		{"assignments", budget("team-a", 401, month), ""},
-		{"assignments", budget("carol", 9, month), "frees_callers: tokens/month no longer refuses the calls of carol."},
-		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The lower limit of tokens/month of team-a, 10000, still applies to bob."},
+		{"assignments", budget("carol", 9, month), "frees_callers: The monthly tokens budget (UTC) no longer refuses the calls of carol."},
+		{"assignments", budget("bob", 20000, `"cadence":{"every":"month","timezone":"UTC"}`), "other_limit_applies: The lower limit of the monthly tokens budget (UTC) of team-a, 10,000 tokens, still applies to bob."},
 		{"assignments", budget("team-b", 5, `"cadence":"hour","scope":["serch"]`), `matches_nothing: scope: "serch" is not an entity of the account, so the budget counts only calls that name it.`},
-		{"assignments", budget("team-b", 5, month), "other_zone: The new budget tokens/month resets in UTC, but the account's reports are in Europe/Berlin. To align them, create it with that time zone."},
-		{"assignments", budget("alice", 2000, `"cadence":"day"`), "cleared: enforcement of budget tokens/day of alice was soft, and is now hard because it was left out. Calls are now refused at the limit."},
-		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: tokens/day is a second budget for member:ada*: tokens/day (Europe/Berlin) from default all, "},
-		{"assignments", `{"assignments":[{"entity":"team-b","capability":"usd","limit":20,"cadence":"hour"}]}`, "small_amount: The limit of usd/hour is $0.00000002. The API takes nano-dollars: $20 is 20000000000."},
+		{"assignments", budget("team-b", 5, month), "other_zone: The new monthly tokens budget resets in UTC, but the account's reports are in Europe/Berlin. Create it with that time zone, or have all new budgets take it: bursar account set acme --align-budgets"},
+		{"assignments", budget("alice", 2000, `"cadence":"day"`), "cleared: The daily tokens budget (UTC) of alice changes its enforcement from soft to hard because it was left out. Calls are now refused at the limit."},
+		{"assignments", budget("acme", 9, `"cadence":{"every":"day","timezone":"UTC"},"subject":"member:ada*"`), "second_budget: The daily tokens budget (UTC) is a second budget for ada*: the daily tokens budget from default all, "},
+		{"assignments", `{"assignments":[{"entity":"team-b","capability":"usd","limit":20,"cadence":"hour"}]}`, "small_amount: The limit of the hourly budget is $0.00000002. The API takes nano-dollars: $20 is 20000000000."},
 	} {
 		got := warnings(p.preview(t, "PUT", acme+c.path, c.body))
 		if got != c.want && (!strings.HasSuffix(c.want, " ") || !strings.HasPrefix(got, c.want)) {
@@ -104,7 +104,7 @@ func TestAPreviewAssumesEarlierWrites(t *testing.T) {
 		{"method":"PUT","path":"/v1/accounts/new","body":{"name":"New"}},
 		{"method":"PUT","path":"/v1/accounts/new/entities","body":{"entities":[{"id":"web","type":"team"}]}}]}`)
 	got := admintest.Decoded[client.Preview](t, r.Body).Resources
-	if want := (client.WriteResult{Resource: "key", Name: "ci of web", Action: "create"}); len(got) != 1 || got[0] != want || strings.Contains(string(r.Body), "bk_") {
+	if want := (client.WriteResult{Resource: "key", Name: "ci of web", Action: "create", Title: "key ci of web"}); len(got) != 1 || got[0] != want || strings.Contains(string(r.Body), "bk_") {
 		t.Errorf("got %s", r.Body)
 	}
 	p.Fails(http.StatusNotFound, "GET", "/v1/accounts/new")

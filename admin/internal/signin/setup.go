@@ -159,6 +159,9 @@ func (h *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (
 		if err != nil {
 			return err
 		}
+		if v.Account(x.Account) == nil && v.Version() >= fsm.Version8 {
+			put.AlignBudgets = new(true)
+		}
 		steps = append(steps, put)
 		if v.Account(x.Account) == nil {
 			if v.Version() >= fsm.Version5 {

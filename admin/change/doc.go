@@ -1,0 +1,31 @@
+// Package change compares, merges and words settings. It is pure: documents go in, and documents or text come out.
+// Previews, edits, the audit trail, `bursar apply`, its dry run and exports all use it, and know no field themselves.
+//
+// A setting is declared once, as a field of a wire type in package client. Its Go type gives its Shape, and its tags
+// say the rest:
+//
+//	identity:" per |key"   it tells an item from the others of its list. In the item's name it follows the text
+//	                       before the bar; the value after the bar is left out of the name
+//	unit:"capability"      an amount of the capability beside it or around it. Others: usd; key, where a map's keys are
+//	                       capabilities; ms; percent
+//	unset:"hard"           what the server gives it if a write leaves it out. "=limit" is the field beside it, "=account"
+//	                       the account's id, and "kind: bedrock=drain cancel" goes by the field kind
+//	omitted:"stays"        a PUT that leaves it out keeps it
+//	merge:"add"            an edit adds to the list, and does not replace it. "whole": an edit replaces the object
+//	since:"8"              programs for an earlier cluster version do not know it; see KeepUnknown
+//	shownBy:"header_names" it is a secret, of which responses have only that other field
+//	label:"alerts"         what people call it, if not its name. %s stands for the label of the object that has it
+//	rule:"block"           the list blocks or allows what it names; matches:"ranges" on its object says that they are addresses
+//	cleared:"…"            a sentence that says what follows if a write clears it
+//	alias:"rates"          another key for it in a file; file:"-": a file cannot have it
+//
+// By its Shape alone, an edit replaces a value and a plain list, adds to a map, and changes the items of a list by
+// their identity. The routes' generated test holds each declared default to what the server does.
+//
+//	setting.go    reading the declarations
+//	object.go     documents
+//	identity.go   the names of budgets and other items, and which stored one a write means
+//	diff.go       the differences of two documents, and the losses among them
+//	merge.go      edits: by the names of fields, from an earlier form, and by an older program
+//	words.go      values for commands, and for people
+package change

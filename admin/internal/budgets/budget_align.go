@@ -1,0 +1,57 @@
+package budgets
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// In an account that aligns its budgets, a budget means the same by console, command, file and API: what a write leaves
+// out is filled in here, before it is proposed. In any other account a missing zone is UTC, and a missing backfill false.
+
+// Align gives each of a key's, a policy's or a default's budgets the time zone that its write leaves out. given are the
+// budgets as they were sent. stored are those that they may replace, in groups: the first group that has a budget's kind
+// decides, so that a repeated write makes no second budget.
+func Align(v *fsm.View, account string, budgets []fsm.Assignment, given []client.Budget, stored ...[]*fsm.Assignment) {
+	for i := range budgets {
+		alignCadence(v.Account(account), &budgets[i], given[i].Cadence, stored)
+	}
+}
+
+func alignCadence(account *fsm.Account, a *fsm.Assignment, given client.Cadence, stored [][]*fsm.Assignment) {
+	if account == nil || !account.AlignBudgets || given.Timezone != "" || a.Cadence.Every == fsm.EveryNever {
+		return
+	}
+	for _, group := range stored {
+		var cadences []client.Cadence
+		for _, o := range group {
+			samePeriods := o.Cadence.Every == a.Cadence.Every && o.Cadence.Count == a.Cadence.Count
+			if samePeriods && o.Capability == a.Capability && slices.Equal(o.Scope, a.Scope) && slices.Equal(o.Models, a.Models) {
+				cadences = append(cadences, wire.Cadence(o.Cadence))
+			}
+		}
+		if i := slices.IndexFunc(cadences, func(c client.Cadence) bool { return c.Timezone == account.Zone() }); i > 0 {
+			cadences[0], cadences[i] = cadences[i], cadences[0] // of twins, this one was made without a zone
+		}
+		if i := change.MeantCadence(given, cadences, nil); i >= 0 {
+			a.Cadence = api.DomainCadence(cadences[i])
+			return
+		}
+	}
+	a.Cadence.Timezone = account.Zone()
+}
+
+// backfillsByDefault reports whether a budget counts its period so far, if its write does not say.
+func backfillsByDefault(v *fsm.View, a *fsm.Assignment) bool {
+	account := v.Account(a.Account)
+	if account == nil || !account.AlignBudgets || a.Cadence.Every == fsm.EveryNever {
+		return false
+	}
+	stored := findAssignment(v, a)
+	isNew := stored == nil || stored.ID == "" // a default's budget may be still to be made
+	return isNew && v.CanBackfill(a, api.Now())
+}
