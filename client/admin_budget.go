@@ -37,7 +37,7 @@ type Capabilities struct {
 
 // Assignment gives an entity a budget. A nil Limit is unlimited, and still metered.
 type Assignment struct {
-	ID              string     `json:"id,omitempty" readOnly:"true"`
+	ID              string     `json:"id,omitempty" file:"-" readOnly:"true"`
 	Entity          string     `json:"entity" identity:""`
 	Capability      string     `json:"capability" identity:"" alias:"metric"`
 	Limit           *int64     `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
@@ -54,7 +54,7 @@ type Assignment struct {
 
 	Models  []string `json:"models,omitempty" identity:"" doc:"names and patterns such as claude-opus-*; only these models count against it"`
 	Subject string   `json:"subject,omitempty" identity:"" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
-	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
+	Default string   `json:"default,omitempty" file:"-" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 
 	GuaranteeAllocations bool `json:"guarantee_allocations,omitempty" label:"guarantee of allocations" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit"`
 
@@ -215,7 +215,7 @@ type Budget struct {
 	AlertThresholds []int   `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
 
 	Models  []string `json:"models,omitempty" identity:"" doc:"names and patterns such as claude-opus-*; only these models count against it"`
-	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
+	Default string   `json:"default,omitempty" file:"-" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 
 	LowBalance int64 `json:"low_balance,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
 

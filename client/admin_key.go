@@ -12,7 +12,7 @@ import (
 // Key.Secret is present once, in the answer that made it or gave it another. A key is an entity of
 // type "key" below Entity: its id may be named wherever an entity may.
 type Key struct {
-	ID         string     `json:"id,omitempty" readOnly:"true"`
+	ID         string     `json:"id,omitempty" file:"-" readOnly:"true"`
 	Name       string     `json:"name" omitted:"stays" required:"false"`
 	Entity     string     `json:"entity" omitted:"stays" required:"false" doc:"the entity that the key is charged to; it changes only when its member is moved"`
 	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`

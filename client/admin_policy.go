@@ -18,7 +18,7 @@ type Policy struct {
 	Models     ModelLists  `json:"models" required:"false" doc:"names and patterns (openai/*); a model is compared by all names that the price book has for it, without regard to case"`
 	IPs        IPLists     `json:"ips" label:"IP addresses" matches:"ranges" required:"false" doc:"addresses and CIDR ranges"`
 	Members    MemberLists `json:"members" required:"false" doc:"names and patterns (*@acme.test)"`
-	RateLimits []RateLimit `json:"rate_limits" alias:"rates" required:"false" nullable:"false"`
+	RateLimits []RateLimit `json:"rate_limits" file:"rates" required:"false" nullable:"false"`
 	Concurrent *int64      `json:"concurrent" label:"concurrency limit" required:"false" minimum:"1" doc:"concurrency limit: the most open reservations; null: no limit"`
 	Budgets    []Budget    `json:"budgets" required:"false" nullable:"false" doc:"given to each key or entity that the policy is bound to, and deleted with the binding"`
 	Fallbacks  []Fallback  `json:"fallbacks,omitempty" doc:"models that gateways try when a budget for some models refuses a call; the first match decides"`

@@ -142,7 +142,7 @@ type InvoiceSettings struct {
 	Numbers       *InvoiceNumbers  `json:"numbers" required:"false" doc:"null: invoices are not numbered automatically"`
 	CloseLagHours *int             `json:"close_lag_hours,omitempty" unset:"24" minimum:"0" maximum:"744" doc:"how long after its end a month can be finalized; default: 24"`
 	Layout        *StatementLayout `json:"layout,omitempty"`
-	UpdatedAt     *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
+	UpdatedAt     *time.Time       `json:"updated_at,omitempty" file:"updated_at" readOnly:"true"`
 	Markups       []Markup         `json:"markups,omitempty" maxItems:"1000"`
 	Tax           *Tax             `json:"tax,omitempty"`
 	ShowCost      bool             `json:"show_cost,omitempty" doc:"the HTML and the PDF show the cost and the markup; otherwise only what is charged"`

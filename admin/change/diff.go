@@ -114,7 +114,7 @@ func (w walker) object(path string, s *Setting, o Object, around Field) {
 		}
 		f := around
 		f.Setting, f.Of, f.Label = declared, s, declared.label(around.Label)
-		f.Value, f.Unlimited, f.unset = o[name], declared.isUnlimited(o), declared.unset(o, w.Account)
+		f.Value, f.Unlimited, f.unset = o[name], declared.IsUnlimited(o), declared.unset(o, w.Account)
 		w.value(strings.TrimPrefix(path+"."+name, "."), f)
 	}
 }

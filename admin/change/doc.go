@@ -17,7 +17,7 @@
 //	label:"alerts"         what people call it, if not its name. %s stands for the label of the object that has it
 //	rule:"block"           the list blocks or allows what it names; matches:"ranges" on its object says that they are addresses
 //	cleared:"…"            a sentence that says what follows if a write clears it
-//	alias:"rates"          another key for it in a file; file:"-": a file cannot have it
+//	file:"rates"           its key in a file of apply, which also takes its name and an alias:"metric". "-": none
 //
 // By its Shape alone, an edit replaces a value and a plain list, adds to a map, and changes the items of a list by
 // their identity. The routes' generated test holds each declared default to what the server does.

@@ -65,7 +65,7 @@ func (s *Setting) mergeValue(stored, given any, named bool, inner []string) any 
 	if o == nil && givenObject == nil {
 		return stored
 	} else if o == nil {
-		o = Object{}
+		o = s.required(givenObject)
 	}
 	if named {
 		inner = slices.AppendSeq(inner, maps.Keys(givenObject))
@@ -77,6 +77,18 @@ func (s *Setting) mergeValue(stored, given any, named bool, inner []string) any 
 	for _, key := range inner {
 		if o[key] = givenObject[key]; o[key] == nil {
 			delete(o, key)
+		}
+	}
+	return o
+}
+
+// required returns the fields of a new object without which the API refuses it.
+func (s *Setting) required(given Object) Object {
+	o := Object{}
+	for _, f := range s.Fields {
+		isOptional := f.Tag("required") == "false" || strings.Contains(f.Tag("json"), ",omit")
+		if value, ok := given[f.Name]; ok && !isOptional {
+			o[f.Name] = value
 		}
 	}
 	return o
@@ -131,7 +143,7 @@ func (s *Setting) mergeItems(stored, given []Object, whole bool, options []strin
 		}
 		only := s.withoutIdentity(options)
 		for _, f := range s.Fields {
-			hasValue := item[f.Name] != nil || f.isUnlimited(item)
+			hasValue := item[f.Name] != nil || f.IsUnlimited(item)
 			if whole && hasValue && !f.isInName() && !slices.ContainsFunc(options, f.contains) {
 				only = append(only, f.Name)
 			}
@@ -301,9 +313,10 @@ func (s *Setting) KeepUnknown(body, stored Object, known int) (kept bool) {
 func (s *Setting) Replace(stored, body Object) Object {
 	after := maps.Clone(body)
 	for _, f := range s.Fields {
-		_, given := body[f.Name]
+		value, given := body[f.Name]
+		isLeftOut := !given || value == false && !f.Says(value)
 		switch {
-		case s.shows(f.Name), f.Stays && !given:
+		case s.shows(f.Name), f.Stays && isLeftOut:
 			after[f.Name] = stored[f.Name]
 		case f.Stays && f.Shape == Items:
 			items := Objects(body[f.Name])

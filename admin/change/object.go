@@ -94,8 +94,8 @@ func (s *Setting) Says(value any) bool {
 	return s.CapabilityOf("any", "any") != ""
 }
 
-// isUnlimited reports whether an object has null for an amount that may be null.
-func (s *Setting) isUnlimited(o Object) bool {
+// IsUnlimited reports whether an object has null for an amount that may be null.
+func (s *Setting) IsUnlimited(o Object) bool {
 	value, given := o[s.Name]
 	return given && value == nil && s.Tag("unit") == "capability" && s.Type.Kind() == reflect.Pointer
 }

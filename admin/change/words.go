@@ -42,6 +42,14 @@ func Noun(name string) string {
 	return strings.Join(words, " ")
 }
 
+// Singular returns the noun for one item of a list: policy, for policies.
+func Singular(plural string) string {
+	if stem, ok := strings.CutSuffix(plural, "ies"); ok {
+		return stem + "y"
+	}
+	return strings.TrimSuffix(plural, "s")
+}
+
 // label returns what people call the setting, in an object with a label.
 func (s *Setting) label(around string) string {
 	own := cmp.Or(s.Tag("label"), Noun(s.Name))
@@ -258,5 +266,5 @@ func (c Scope) itemWords(s *Setting, item Object) string {
 	if s.IsBudget() {
 		return c.BudgetWords(BudgetOf(item))
 	}
-	return strings.TrimSuffix(s.Label(), "s") + " on " + s.NameOf(item)
+	return Singular(s.Label()) + " on " + s.NameOf(item)
 }

@@ -63,7 +63,7 @@ func TestReferenceNamesEveryVariable(t *testing.T) {
 	pages := reference.CLI(parser.Model) + reference.Settings(parser.Model)
 	top, _ := filepath.Glob("*.go")
 	below, _ := filepath.Glob("*/*.go")
-	variable := regexp.MustCompile(`"BURSAR_([A-Z_]+)"`)
+	variable := regexp.MustCompile(`"BURSAR_([A-Z_]*[A-Z])"`) // a prefix ends with an underscore
 	for _, name := range append(top, below...) {
 		if strings.HasSuffix(name, "_test.go") || filepath.Dir(name) == "e2e" {
 			continue

@@ -1,4 +1,3 @@
-// Package amount writes an amount of a capability exactly. An amount is an integer of the capability's smallest unit.
 package amount
 
 import (
@@ -6,8 +5,8 @@ import (
 	"strings"
 )
 
-// moneyDecimals are shown even if they are zero, so $250 is 250.00.
-const moneyDecimals = 2
+// MoneyDecimals are shown even if they are zero, so $250 is 250.00.
+const MoneyDecimals = 2
 
 // Decimal writes an amount as commands and files take it, without trailing zeros past the second decimal.
 func Decimal(n int64, decimals int) string {
@@ -23,7 +22,7 @@ func Decimal(n int64, decimals int) string {
 		s = strings.Repeat("0", decimals+1-len(s)) + s
 	}
 	whole, fraction := s[:len(s)-decimals], s[len(s)-decimals:]
-	keep := max(len(strings.TrimRight(fraction, "0")), min(moneyDecimals, decimals))
+	keep := max(len(strings.TrimRight(fraction, "0")), min(MoneyDecimals, decimals))
 	return sign + whole + "." + fraction[:keep]
 }
 

@@ -48,13 +48,16 @@ func YAMLAsJSON(text []byte, v any) error {
 
 // document returns the only document that is not empty, with its scalars tagged for v.
 func document(text []byte, v any, tag string) (*yaml.Node, error) {
-	t := typer{tag: tag, fields: map[reflect.Type]map[string]reflect.Type{}, aliased: map[typed]*yaml.Node{}}
+	doc, err := onlyDocument(text)
+	if err != nil {
+		return nil, err
+	}
+	return newTyper(tag).node(doc, reflect.TypeOf(v))
+}
+
+func onlyDocument(text []byte) (*yaml.Node, error) {
 	if start := bytes.TrimSpace(text); len(start) > 0 && (start[0] == '{' || start[0] == '[') && json.Valid(text) {
-		n, err := jsonNode(text)
-		if err != nil {
-			return nil, err
-		}
-		return t.node(n, reflect.TypeOf(v))
+		return jsonNode(text)
 	}
 	var only *yaml.Node
 	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
@@ -63,7 +66,7 @@ func document(text []byte, v any, tag string) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF) && only == nil:
 			return nil, ErrEmpty
 		case errors.Is(err, io.EOF):
-			return t.node(only, reflect.TypeOf(v))
+			return only, nil
 		case err != nil:
 			return nil, Explain(err)
 		case len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null":
@@ -81,6 +84,10 @@ type typer struct {
 	fields  map[reflect.Type]map[string]reflect.Type
 	aliased map[typed]*yaml.Node // each is typed once, however often it is named; nil while it is
 	shared  int                  // anchors around the present node
+}
+
+func newTyper(tag string) *typer {
+	return &typer{tag: tag, fields: map[reflect.Type]map[string]reflect.Type{}, aliased: map[typed]*yaml.Node{}}
 }
 
 type typed struct {

@@ -125,10 +125,7 @@ func (t *target) describe(op, get *huma.Operation, a *api.API) {
 func kindOf(operation string) string {
 	verb, noun, _ := strings.Cut(operation, "-")
 	if noun = strings.TrimPrefix(noun, "account-"); verb == "list" {
-		if stem, ok := strings.CutSuffix(noun, "ies"); ok {
-			noun = stem + "y"
-		}
-		noun = strings.TrimSuffix(noun, "s")
+		noun = change.Singular(noun)
 	}
 	if noun == "assignment" {
 		return kindBudget

@@ -11,6 +11,7 @@ export type Acceptance = {
 };
 
 export type Account = {
+  "align_budgets"?: boolean;
   "created_at"?: string;
   "detect_subjects"?: boolean;
   "embed_origins"?: Array<string>;
@@ -152,6 +153,7 @@ export type AuditEntry = {
   "actor": Actor;
   "agent": string;
   "at": string;
+  "changes"?: Array<ChangeWords> | null;
   "count": Integer;
   "from": unknown;
   "hash": string;
@@ -162,6 +164,7 @@ export type AuditEntry = {
   "reason": string;
   "seq": Integer;
   "target": string;
+  "title"?: string;
   "to": unknown;
 };
 
@@ -262,6 +265,7 @@ export type Budget = {
   "assignment"?: string;
   "cadence": Cadence;
   "capability": string;
+  "carry_over"?: CarryOver;
   "default"?: string;
   "enforcement"?: "hard" | "soft";
   "limit": Integer | null;
@@ -313,6 +317,12 @@ export type ChainRow = {
   "type": string;
   "unallocated"?: boolean;
   "used": Integer;
+};
+
+export type ChangeWords = {
+  "from": string;
+  "setting": string;
+  "to": string;
 };
 
 export type Channel = {
@@ -675,6 +685,7 @@ export type FieldChange = {
   "resource": string;
   "to": unknown;
   "to_text": string;
+  "words"?: ChangeWords;
 };
 
 export type FieldError = {
@@ -1667,6 +1678,7 @@ export type Preview = {
 export type PreviewRequest = {
   "after"?: Array<Write> | null;
   "body"?: unknown;
+  "from"?: unknown;
   "method": "PUT" | "PATCH" | "POST" | "DELETE";
   "only"?: Array<string> | null;
   "path": string;
@@ -2523,6 +2535,7 @@ export type WarningCode = "cost_unknown" | "model_unpriced" | "soft_limit_exceed
 
 export type Write = {
   "body"?: unknown;
+  "from"?: unknown;
   "method": "PUT" | "PATCH" | "POST" | "DELETE";
   "only"?: Array<string> | null;
   "path": string;
@@ -2545,6 +2558,7 @@ export type WriteResult = {
   "id": string;
   "name": string;
   "resource": string;
+  "title"?: string;
 };
 
 export type WriteWarning = {

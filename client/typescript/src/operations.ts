@@ -265,7 +265,7 @@ export class Operations extends ControlPlane {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/ledger/verify", ids: { "account": account }, query, accept });
   }
 
-  /** Make a PUT that changes only some fields; it needs the permissions to read and to write the resource. */
+  /** Make a PUT that changes only some fields, and undoes no other write; it needs the permissions to read and to write the resource. */
   editResource(body: c.Write): Promise<unknown> {
     return this._json({ method: "POST", path: "/v1/edit", body, once: true });
   }

@@ -121,14 +121,16 @@ type accountSetCmd struct {
 	EndUserHeader *string `env:"-" help:"Take end_user from this request header, such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Read this request header like Bursar-Member; '' for none." placeholder:"HEADER"`
 
+	AlignBudgets *bool `negatable:"" env:"-" help:"Have a new budget take the account's time zone, and count its period so far. On for an account that the setup has created."`
+
 	Pseudonymize []string `env:"-" help:"Subjects that get pseudonyms in new ledger lines and audit entries, so that people can be erased, such as member,end_user; or none." placeholder:"SUBJECT"`
 	AdminFlags
 	keepFlag
 }
 
 func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if c.DetectSubjects == nil && c.EndUserHeader == nil && c.MemberHeader == nil && len(c.Pseudonymize) == 0 {
-		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, or --pseudonymize")}
+	if len(namedFields(k)) == 0 {
+		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --align-budgets, or --pseudonymize")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.Account(ctx, c.Account)
@@ -143,8 +145,12 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				column[client.Account]{title: "END USER HEADER", cell: func(a client.Account) string { return orDash(a.EndUserHeader) }},
 				column[client.Account]{title: "MEMBER HEADER", cell: func(a client.Account) string { return orDash(a.MemberHeader) }})
 		}
+		if c.AlignBudgets != nil {
+			columns = append(columns, column[client.Account]{title: "ALIGN BUDGETS", cell: func(a client.Account) string { return yes(a.AlignBudgets != nil) }})
+		}
 		return table(s, columns).one(s.PutAccount(ctx, client.Account{
 			ID: c.Account, Name: stored.Name, DetectSubjects: c.DetectSubjects, Pseudonymize: pseudonymized(c.Pseudonymize), EndUserHeader: c.EndUserHeader, MemberHeader: c.MemberHeader,
+			AlignBudgets: c.AlignBudgets,
 		}))
 	})
 }

@@ -15,69 +15,21 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
-// An export's configuration is written in the form that apply reads. A field that has the same name in the API and in
-// apply's file is carried over by that name, so a new one needs no code here. Only what the file spells differently is
-// converted. The result is then compared with the account, as by apply --dry-run, and each difference is reported.
+// An export's configuration is written in the form that apply reads; see fileForm. The result is then compared with the
+// account, as by apply --dry-run, and each difference is reported.
 
 // maxTreeInYAML is how many entities and budgets go into account.yaml, which apply reads whole. More go into tree.ndjson.
 const maxTreeInYAML = 50_000
 
 // fileObject is an object of apply's file.
 type fileObject map[string]any
-
-// wireFields returns the fields of an API object.
-func wireFields(wire any) (all map[string]any) {
-	text, _ := json.Marshal(wire) // it was read from JSON
-	in := json.NewDecoder(bytes.NewReader(text))
-	in.UseNumber()
-	_ = in.Decode(&all)
-	plainNumbers(all)
-	return all
-}
-
-// plainNumbers replaces the numbers in a JSON value, which YAML would write as strings.
-func plainNumbers(value any) any {
-	switch v := value.(type) {
-	case map[string]any:
-		for name := range v {
-			v[name] = plainNumbers(v[name])
-		}
-	case []any:
-		for i := range v {
-			v[i] = plainNumbers(v[i])
-		}
-	case json.Number:
-		if n, err := v.Int64(); err == nil {
-			return n
-		}
-		if x, err := v.Float64(); err == nil { // no amount: those are integers
-			return x
-		}
-	}
-	return value
-}
-
-// objectFor returns those fields of an API object that a Spec has too, and that are not empty. A switch that the
-// Spec can leave out is not empty when it is off.
-func objectFor[Spec any](wire any) fileObject {
-	all := wireFields(wire)
-	out := fileObject{}
-	for field := range reflect.TypeFor[Spec]().Fields() {
-		switch name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); {
-		case name == "":
-		case field.Type == reflect.TypeFor[*bool]() && all[name] != nil:
-			out[name] = all[name]
-		default:
-			out.set(name, all[name])
-		}
-	}
-	return out
-}
 
 // set sets a field, or removes it if the value is empty.
 func (o fileObject) set(name string, value any) {
@@ -106,7 +58,8 @@ func (o fileObject) MarshalYAML() (any, error) {
 // specBuilder turns an account into apply's file. After an error its methods do nothing of use, and err has the first.
 type specBuilder struct {
 	*accountExport
-	err error
+	form fileForm
+	err  error
 
 	allCapabilities map[string]client.Capability
 	capabilities    map[string]bool     // that the file refers to
@@ -137,9 +90,12 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		b.fail(err)
 		b.allCapabilities[c.ID] = c
 	}
-	own := objectFor[accountSpec](account)
-	b.otherSettings(ctx, account, own)
-	entities, budgets := b.entities(ctx), b.budgets(ctx)
+	e.s.noteAlignment(account)
+	aligned := e.s.alignedZone(ctx, account.ID)
+	b.form = fileForm{decimals: b.decimals, omittedZone: cmp.Or(aligned, "UTC")}
+	own := objectIn(b.form, account)
+	b.otherSettings(ctx, account)
+	entities, budgets := b.entities(ctx), b.budgets(ctx, aligned != "")
 	own.set("defaults", b.defaults(ctx))
 	own.set("policies", b.policies(ctx))
 	own.set("keys", b.keys(ctx))
@@ -176,7 +132,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	var text bytes.Buffer
 	b.fail(writeYAML(&text, file))
 	b.fail(e.write(exportConfiguration, func(w io.Writer) error { _, err := w.Write(text.Bytes()); return err }))
-	return cmp.Or(b.err, e.noteDifferences(ctx, &text))
+	return cmp.Or(b.err, e.noteDifferences(ctx, text.Bytes()))
 }
 
 func writeYAML(w io.Writer, file fileObject) error {
@@ -186,15 +142,19 @@ func writeYAML(w io.Writer, file fileObject) error {
 }
 
 // noteDifferences reports each setting that the file would not give an empty cluster as the account has it.
-func (e *accountExport) noteDifferences(ctx context.Context, text io.Reader) error {
-	file, err := decodeConfiguration(text)
-	if err != nil {
-		return fmt.Errorf("%s cannot be read back: %w", exportConfiguration, err)
-	}
+func (e *accountExport) noteDifferences(ctx context.Context, text []byte) error {
 	var report bytes.Buffer
 	quiet := *e.s
 	quiet.Out, quiet.Format, quiet.warnings = &report, OutputJSON, io.Discard
-	var result struct{ Changes []change }
+	var file *configuration
+	doc, err := input.Tree(text)
+	if err == nil {
+		file, err = decodeConfiguration(ctx, &quiet, doc)
+	}
+	if err != nil {
+		return fmt.Errorf("%s cannot be read back: %w", exportConfiguration, err)
+	}
+	var result struct{ Changes []plannedChange }
 	err = (&applyCmd{DryRun: true}).applyOrCompare(ctx, &quiet, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
 	if err = cmp.Or(err, json.Unmarshal(report.Bytes(), &result)); err != nil {
 		return fmt.Errorf("comparing %s with the account: %w", exportConfiguration, err)
@@ -209,16 +169,11 @@ func (e *accountExport) noteDifferences(ctx context.Context, text io.Reader) err
 
 // otherSettings names the account's own settings that the file lacks. A comparison cannot find them, because a setting that
 // a file leaves out stays as it is.
-func (b *specBuilder) otherSettings(ctx context.Context, account client.Account, own fileObject) {
-	values := fileObject{}
-	for name, value := range wireFields(account) {
-		values.set(name, value)
-	}
-	for field := range reflect.TypeFor[client.Account]().Fields() {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if isSet := values[name] != nil && field.Tag.Get("readOnly") == ""; isSet && own[name] == nil {
-			text, _ := json.Marshal(values[name]) // it was read from JSON
-			b.notApplied("the account's %s, which is %s", name, text)
+func (b *specBuilder) otherSettings(ctx context.Context, account client.Account) {
+	values := change.ObjectOf(account)
+	for _, f := range change.Of[client.Account]().Fields {
+		if !f.ReadOnly && fileKey(f) == "" && values[f.Name] != nil {
+			b.notApplied("the account's %s, which is %s", f.Name, change.Encode(values[f.Name]))
 		}
 	}
 	kept, err := b.s.Retention(ctx, b.Account)
@@ -263,7 +218,7 @@ func (b *specBuilder) entities(ctx context.Context) (out []fileObject) {
 			if !slices.Contains(b.parentTypes[x.Type], parent.Type) {
 				b.parentTypes[x.Type] = append(b.parentTypes[x.Type], parent.Type)
 			}
-			out, queue = append(out, objectFor[entitySpec](x)), append(queue, x)
+			out, queue = append(out, objectIn(b.form, x)), append(queue, x)
 		}
 	}
 	return out
@@ -275,33 +230,17 @@ func (b *specBuilder) has(entity string) bool {
 }
 
 // budgets returns those that no policy, default or key brings along. A pool comes before its allocations.
-func (b *specBuilder) budgets(ctx context.Context) (out []fileObject) {
+func (b *specBuilder) budgets(ctx context.Context, aligned bool) (out []fileObject) {
 	all := slices.DeleteFunc(recorded(b, "budgets", b.s.Assignments(ctx, b.Account, client.AssignmentFilter{})), func(a client.Assignment) bool {
 		return a.Policy != "" || a.Default != "" || !b.has(a.Entity)
 	})
 	slices.SortStableFunc(all, func(x, y client.Assignment) int { return cmp.Compare(b.depth[x.Entity], b.depth[y.Entity]) })
 	for _, a := range all {
-		o, decimals := objectFor[assignmentSpec](a), b.decimals(a.Capability)
-		o["limit"] = formatLimit(a.Limit, decimals)
-		if a.LowBalance != 0 {
-			o["low_balance"] = formatAmount(a.LowBalance, decimals)
-		}
-		if a.CarryOver != nil {
-			o["carry_over"] = fileObject{"max": formatAmount(a.CarryOver.Max, decimals), "debt": a.CarryOver.Debt}
+		o := objectIn(b.form, a)
+		if aligned {
+			o["backfill"] = a.Backfill // left out, it would be on
 		}
 		out = append(out, o)
-	}
-	return out
-}
-
-// budgetTexts returns budgets as parseBudgets reads them.
-func (b *specBuilder) budgetTexts(all []client.Budget) (out []string) {
-	for _, x := range all {
-		text := x.Capability + "=" + formatLimit(x.Limit, b.decimals(x.Capability)) + "/" + x.Cadence.Period()
-		if len(x.Models) > 0 {
-			text += "@" + strings.Join(x.Models, ",")
-		}
-		out = append(out, text)
 	}
 	return out
 }
@@ -311,48 +250,42 @@ func (b *specBuilder) defaults(ctx context.Context) (out []fileObject) {
 		if d.Under != "" && !b.has(d.Under) || len(d.Budgets) == 0 {
 			continue
 		}
-		o, limits := objectFor[defaultSpec](d), map[string]string{}
 		b.types[d.Type] = true
-		o.set("budgets", b.budgetTexts(d.Budgets))
-		o.set("soft", d.Budgets[0].Enforcement == string(fsm.Soft)) // the file has these once for all budgets
-		o.set("alert_thresholds", d.Budgets[0].AlertThresholds)
-		for _, x := range d.Budgets {
-			if x.Cadence.Timezone != "" {
-				o["timezone"] = x.Cadence.Timezone
-			}
-			if x.LowBalance != 0 {
-				o["low_balance"] = formatAmount(x.LowBalance, b.decimals(x.Capability))
-			}
-		}
-		for capability, limit := range d.ApprovalLimits {
-			limits[capability] = formatAmount(limit, b.decimals(capability))
-		}
-		o.set("approval_limits", limits)
-		out = append(out, o)
+		out = append(out, objectIn(b.form, b.withSharedOptions(d)))
 	}
 	return out
 }
 
+// withSharedOptions states the options of a default's budgets once, if all have the same.
+func (b *specBuilder) withSharedOptions(d client.Default) defaultEntry {
+	first := d.Budgets[0]
+	differs := func(x client.Budget) bool {
+		sameAlerts := slices.Equal(x.AlertThresholds, first.AlertThresholds)
+		return x.Cadence.Timezone != first.Cadence.Timezone || x.Enforcement != first.Enforcement || !sameAlerts
+	}
+	entry := defaultEntry{Default: d}
+	if slices.ContainsFunc(d.Budgets, differs) {
+		return entry
+	}
+	entry.Timezone, entry.Soft, entry.AlertThresholds = first.Cadence.Timezone, first.Enforcement == string(fsm.Soft), first.AlertThresholds
+	for i := range d.Budgets {
+		x := &d.Budgets[i]
+		x.Cadence.Timezone, x.Enforcement, x.AlertThresholds = "", "", nil
+	}
+	if len(d.Budgets) == 1 && first.LowBalance != 0 {
+		entry.LowBalance, d.Budgets[0].LowBalance = formatAmount(first.LowBalance, b.decimals(first.Capability)), 0
+	}
+	return entry
+}
+
 func (b *specBuilder) policies(ctx context.Context) (out []fileObject) {
 	for _, p := range recorded(b, "policies", b.s.Policies(ctx, b.Account)) {
-		o := objectFor[policySpec](p)
-		var rates []string
-		for _, r := range p.RateLimits {
-			decimals := b.decimals(r.Capability)
-			text := r.Capability + "=" + formatAmount(r.Limit, decimals) + "/" + r.Every
-			if r.Burst != 0 {
-				text += "," + formatAmount(r.Burst, decimals)
-			}
-			rates = append(rates, text)
-		}
 		bound, err := b.s.Bindings(ctx, b.Account, p.ID)
 		b.fail(err)
-		o.set("bind", slices.DeleteFunc(bound.Entities, func(id string) bool { return !b.has(id) }))
-		o.set("rates", rates)
-		o.set("budgets", b.budgetTexts(p.Budgets))
-		o.set("observe", p.Mode == "observe")
-		o.set("full_holds", p.Holds == client.HoldsFull)
-		out = append(out, o)
+		entry := policyEntry{Policy: p, Observe: p.Mode == "observe", FullHolds: p.Holds == client.HoldsFull}
+		entry.Mode, entry.Holds = "", ""
+		entry.Bind = slices.DeleteFunc(bound.Entities, func(id string) bool { return !b.has(id) })
+		out = append(out, objectIn(b.form, entry))
 	}
 	return out
 }
@@ -371,8 +304,8 @@ func (b *specBuilder) keys(ctx context.Context) (out []fileObject) {
 			b.notApplied("key %s, because another has its name %s", k.ID, name)
 		default:
 			taken[name], b.keyNames[k.ID] = true, name
-			o := objectFor[keySpec](k)
-			o.set("budgets", b.budgetTexts(slices.DeleteFunc(k.Budgets, func(x client.Budget) bool { return x.Default != "" })))
+			k.Budgets = slices.DeleteFunc(k.Budgets, func(x client.Budget) bool { return x.Default != "" })
+			o := objectIn(b.form, k)
 			o["policies"] = append([]string{}, k.Policies...)
 			out = append(out, o)
 		}
@@ -390,24 +323,20 @@ func (b *specBuilder) trusts(ctx context.Context) (out []fileObject) {
 			b.notApplied("trust %s, which is unsafe or refers to what is left out", t.ID)
 			continue
 		}
-		o := objectFor[trustSpec](t)
+		o := objectIn(b.form, t)
 		o.set("key", b.keyNames[t.Key])
 		out = append(out, o)
 	}
 	return out
 }
 
-// invoice returns nil if the account has the default settings. A zero is a setting here, so it stays.
+// invoice returns nil if the account has the default settings.
 func (b *specBuilder) invoice(ctx context.Context) fileObject {
 	settings, err := b.s.InvoiceSettings(ctx, b.Account)
-	b.fail(err)
-	out := wireFields(settings)
-	if out["updated_at"] == nil {
+	if b.fail(err); settings.UpdatedAt == nil {
 		return nil
 	}
-	delete(out, "updated_at")
-	maps.DeleteFunc(out, func(_ string, value any) bool { return value == nil })
-	return out
+	return objectIn(b.form, settings)
 }
 
 // buyers returns those of the entities that the file has. The API has no list of them, so the audit trail says where to ask.
@@ -420,11 +349,7 @@ func (b *specBuilder) buyers(ctx context.Context) map[string]fileObject {
 		asked[entry.Target] = true
 		party, err := b.s.Buyer(ctx, b.Account, entry.Target)
 		b.fail(err)
-		o := fileObject{}
-		for name, value := range wireFields(party) {
-			o.set(name, value)
-		}
-		if len(o) > 0 { // or it was cleared
+		if o := objectIn(b.form, party); len(o) > 0 { // or it was cleared
 			out[entry.Target] = o
 		}
 	}
@@ -487,25 +412,20 @@ func (b *specBuilder) creditGrants(ctx context.Context) {
 func (b *specBuilder) services(ctx context.Context, own fileObject) fileObject {
 	var providers, servers, guardrails, secretGuardrails, reports []fileObject
 	for _, p := range recorded(b, "providers", b.s.Providers(ctx, b.Account)) {
-		providers = append(providers, withVariables(objectFor[providerSpec](p), "provider", p.CredentialSet, p.HeaderNames))
+		providers = append(providers, withVariables(objectIn(b.form, p), "provider", p.CredentialSet, p.HeaderNames))
 	}
 	for _, m := range recorded(b, "mcp-servers", b.s.MCPServers(ctx, b.Account)) {
-		o, prices := objectFor[mcpServerSpec](m), map[string]string{}
-		for tool, price := range m.Prices {
-			prices[tool] = formatAmount(price, usdDecimals)
-		}
-		o.set("prices", prices)
-		servers = append(servers, withVariables(o, "mcp", m.CredentialSet, m.HeaderNames))
+		servers = append(servers, withVariables(objectIn(b.form, m), "mcp", m.CredentialSet, m.HeaderNames))
 	}
 	for _, g := range recorded(b, "guardrails", b.s.Guardrails(ctx, b.Account)) {
-		if o := withVariables(objectFor[guardrailSpec](g), "guardrail", g.CredentialSet, g.HeaderNames); g.CredentialSet || len(g.HeaderNames) > 0 {
+		if o := withVariables(objectIn(b.form, g), "guardrail", g.CredentialSet, g.HeaderNames); g.CredentialSet || len(g.HeaderNames) > 0 {
 			secretGuardrails = append(secretGuardrails, o)
 		} else {
 			guardrails = append(guardrails, o)
 		}
 	}
 	for _, r := range recorded(b, "cost-reports", b.s.CostReports(ctx, b.Account)) {
-		o := objectFor[costReportSpec](r)
+		o := objectIn(b.form, r)
 		o["admin_key"] = variable("cost_report", r.ID, "admin_key")
 		reports = append(reports, o)
 	}
@@ -597,7 +517,7 @@ func (b *specBuilder) usedTypes(ctx context.Context) (out []fileObject) {
 			}
 		}
 		if b.types[t.ID] && t.ID != fsm.TypeAccount && t.ID != fsm.TypeKey {
-			out = append(out, objectFor[entityTypeSpec](t))
+			out = append(out, objectIn(b.form, t))
 		}
 	}
 	return out
@@ -606,7 +526,7 @@ func (b *specBuilder) usedTypes(ctx context.Context) (out []fileObject) {
 func (b *specBuilder) usedCapabilities() (out []fileObject) {
 	for _, id := range slices.Sorted(maps.Keys(b.capabilities)) {
 		if c := b.allCapabilities[id]; !c.Builtin {
-			out = append(out, objectFor[capabilitySpec](c))
+			out = append(out, objectIn(b.form, c))
 		}
 	}
 	return out

@@ -62,14 +62,14 @@ type channelRef struct {
 
 type channelSetCmd struct {
 	channelRef
-	Webhook string   `xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
-	Slack   string   `xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
-	Email   []string `xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
+	Webhook string   `names:"type url to" xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
+	Slack   string   `names:"type url to" xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
+	Email   []string `names:"type url to" xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
 	Events  []string `help:"Only these events, or groups such as budget.*. Default: all." placeholder:"EVENT"`
 	Entity  string   `help:"Only alerts for this entity and its descendants."`
-	Disable bool     `help:"Disable the channel until it is set again."`
+	Disable bool     `names:"status" help:"Disable the channel until it is set again."`
 
-	EmailConcerned bool `help:"Email the member whose budget an alert is about, those who may decide a request, and its requester when it is decided."`
+	EmailConcerned bool `names:"to_concerned" help:"Email the member whose budget an alert is about, those who may decide a request, and its requester when it is decided."`
 
 	AdminFlags
 	keepFlag

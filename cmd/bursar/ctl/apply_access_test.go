@@ -55,11 +55,11 @@ func TestPoliciesAndKeysAreAppliedAgainWithoutAChange(t *testing.T) {
 		{[]string{"PUT policies/careful", "PUT policies/careful/bindings[key_9] [team-a]", "POST keys"}, "policies 1, keys 1.\nNew key ci of alice in acme: bk_secret"},
 		{[]string{"PUT policies/careful", "PUT policies/careful/bindings[key_9] [team-a]", "PUT keys/key_1"}, "policies 1, keys 1."},
 	} {
-		file, err := decodeConfiguration(strings.NewReader(`accounts:
+		file, err := decodeText(t, offline(), `accounts:
   - id: acme
     policies: [{id: careful, models: {allow: [gpt-*]}, rates: [requests=60/minute], budgets: [usd=5.00/month], bind: [team-a]}]
     keys: [{name: ci, entity: alice, policies: [careful]}]
-`))
+`)
 		if err != nil {
 			t.Fatal(err)
 		}

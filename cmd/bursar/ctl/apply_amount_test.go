@@ -31,7 +31,7 @@ func TestALimitThatMayBeInThousandsIsADecimalWithAWarning(t *testing.T) {
 	s := &Conn{Admin: a, warnings: &warned}
 	s.known()["audio"] = client.Capability{ID: "audio", Decimals: 3}
 
-	file, err := decodeConfiguration(strings.NewReader(`accounts:
+	file, err := decodeText(t, s, `accounts:
 - id: acme
   assignments:
   - {capability: usd, limit: 12.000}
@@ -41,7 +41,7 @@ func TestALimitThatMayBeInThousandsIsADecimalWithAWarning(t *testing.T) {
   defaults: [{id: d, budgets: [usd=1.250/day]}]
   policies: [{id: p, budgets: [usd=2.500/day, audio=2.500/day]}]
   keys: [{name: k, entity: acme, budgets: [usd=3.000/day]}]
-`))
+`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestALimitThatMayBeInThousandsIsADecimalWithAWarning(t *testing.T) {
 	if err := applyLines(t.Context(), s, strings.NewReader(lines), 1, NewProgress(io.Discard), &applied{}); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := (&budgetFlags{Budget: []string{"usd=5.000/day"}}).budgets(t.Context(), s); err != nil || *got[0].Limit != 5e9 {
+	if got, err := s.parseBudgets(t.Context(), []string{"usd=5.000/day"}); err != nil || *got[0].Limit != 5e9 {
 		t.Errorf("--budget usd=5.000/day: %+v, %v", got, err)
 	}
 

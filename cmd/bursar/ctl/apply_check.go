@@ -13,12 +13,10 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/period"
-	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // fileCheck finds the errors of a configuration before any of it is written: amounts, periods, ids, variables, and
@@ -36,9 +34,6 @@ func (f *configuration) check(ctx context.Context, s *Conn) error {
 			faults.ID("id", x.ID)
 		}
 	})
-	for _, x := range f.Capabilities {
-		c.known()[x.ID] = x.wire()
-	}
 	types := newReferences(c.EntityTypes(ctx), func(t client.EntityType) string { return t.ID })
 	for _, t := range f.EntityTypes {
 		c.fields("entity type "+t.ID, func(faults *fsm.Faults) { faults.ID("id", t.ID); faults.Name("name", t.Name) })
@@ -56,14 +51,16 @@ func (f *configuration) check(ctx context.Context, s *Conn) error {
 		}
 		c.account(ctx, a, accounts[a.ID])
 	}
-	c.providers("", f.Providers)
-	c.mcpServers("", f.MCPServers)
-	c.costReports("", f.CostReports)
+	c.services("", &f.serviceEntries)
 	if len(c.problems) == 0 {
 		return nil
 	}
-	text := strings.Join(c.problems[:min(len(c.problems), maxProblemsShown)], "\n  ")
-	if more := len(c.problems) - maxProblemsShown; more > 0 {
+	return nothingApplied(c.problems)
+}
+
+func nothingApplied(problems []string) error {
+	text := strings.Join(problems[:min(len(problems), maxProblemsShown)], "\n  ")
+	if more := len(problems) - maxProblemsShown; more > 0 {
 		text += fmt.Sprintf("\n  and %d more", more)
 	}
 	return UsageError{errors.New("nothing was applied; fix this first:\n  " + text)}
@@ -134,7 +131,7 @@ func (r *references) lacks(id string) bool {
 
 type accountReferences struct{ types, entities, policies, guardrails *references }
 
-func (c *fileCheck) referencesOf(ctx context.Context, a *accountSpec, types *references) *accountReferences {
+func (c *fileCheck) referencesOf(ctx context.Context, a *accountEntry, types *references) *accountReferences {
 	if a.Name == "" {
 		if _, err := c.Account(ctx, a.ID); errors.Is(err, client.ErrNotFound) {
 			c.add("account "+a.ID, errors.New("does not exist; give it a name to create it"))
@@ -158,7 +155,7 @@ func (c *fileCheck) refers(where, what, id string, known *references) {
 	}
 }
 
-func (c *fileCheck) account(ctx context.Context, a *accountSpec, known *accountReferences) {
+func (c *fileCheck) account(ctx context.Context, a *accountEntry, known *accountReferences) {
 	in := "account " + a.ID
 	c.fields(in, func(f *fsm.Faults) {
 		f.ID("id", a.ID)
@@ -172,29 +169,31 @@ func (c *fileCheck) account(ctx context.Context, a *accountSpec, known *accountR
 		where := in + ": entity " + e.ID
 		c.fields(where, func(f *fsm.Faults) { f.ID("id", e.ID); f.Name("name", e.Name) })
 		c.refers(where, "the type", e.Type, known.types)
-		c.refers(where, "the parent", cmp.Or(e.Parent, a.ID), known.entities)
+		c.refers(where, "the parent", cmp.Or(text(e.Parent), a.ID), known.entities)
 	}
 	for i := range a.Assignments {
-		c.assignment(ctx, in, &a.Assignments[i], known)
+		c.assignment(in, &a.Assignments[i], known)
 	}
 	for _, d := range a.Defaults {
 		where := in + ": default " + d.ID
 		c.fields(where, func(f *fsm.Faults) { f.ID("id", d.ID); f.Thresholds("alert_thresholds", d.AlertThresholds) })
-		c.budgets(ctx, where, d.Listed, d.Timezone)
+		_, err := d.budgets(ctx, c.Conn)
+		c.addUsage(where, err)
+		c.budgets(where, d.Budgets, d.Timezone)
 		c.refers(where, "the entity", cmp.Or(d.Under, a.ID), known.entities)
 	}
 	c.guardrails(in+": ", a.Guardrails, known.guardrails)
 	for i := range a.Policies {
-		c.policy(ctx, in+": policy "+a.Policies[i].ID, &a.Policies[i], known)
+		c.policy(in+": policy "+a.Policies[i].ID, &a.Policies[i], known)
 	}
 	for _, k := range a.Keys {
 		where := fmt.Sprintf("%s: key %s of %s", in, k.Name, k.Entity)
 		if k.Name == "" || k.Entity == "" {
 			c.add(where, errors.New("a key needs a name and an entity, which identify it"))
 		}
-		c.budgets(ctx, where, k.Budgets, "")
+		c.budgets(where, k.Budgets, "")
 		c.refers(where, "the entity", cmp.Or(k.Entity, a.ID), known.entities)
-		for _, id := range *cmp.Or(k.Policies, new([]string)) {
+		for _, id := range k.Policies {
 			c.refers(where, "the policy", id, known.policies)
 		}
 	}
@@ -202,59 +201,55 @@ func (c *fileCheck) account(ctx context.Context, a *accountSpec, known *accountR
 		c.trust(ctx, in+": trust "+a.Trusts[i].ID, a, &a.Trusts[i])
 		c.refers(in+": trust "+a.Trusts[i].ID, "the entity", cmp.Or(a.Trusts[i].Entity, a.ID), known.entities)
 	}
-	c.providers(in+": ", a.Providers)
-	c.mcpServers(in+": ", a.MCPServers)
-	c.costReports(in+": ", a.CostReports)
+	c.services(in+": ", &a.serviceEntries)
 }
 
-func (c *fileCheck) assignment(ctx context.Context, in string, spec *assignmentSpec, known *accountReferences) {
-	_, err := spec.wire(ctx, c.Conn, 0)
-	c.addUsage(in, err)
-	where := fmt.Sprintf("%s: %s budget of %s", in, spec.Capability, spec.Entity)
-	c.fields(where, spec.checkTerms)
-	if spec.Subject == "" || spec.Entity != "" {
-		c.refers(where, "the entity", spec.Entity, known.entities)
-	}
-}
-
-func (spec *assignmentSpec) checkTerms(f *fsm.Faults) {
-	f.Cadence("cadence", storedCadence(client.Cadence(spec.Cadence)))
-	f.Thresholds("alert_thresholds", spec.AlertThresholds)
-	f.Models("models", fsm.NewModels(spec.Models))
-	if e := fsm.Enforcement(spec.Enforcement); e != "" && e != fsm.Hard && e != fsm.Soft {
-		f.Add("enforcement", "is %q; use hard or soft", e)
-	}
-	if m := fsm.Mode(spec.Mode); m != "" && m != fsm.Cap && m != fsm.Allocated {
-		f.Add("mode", "is %q; use cap or allocated", m)
-	}
-}
-
-func (c *fileCheck) budgets(ctx context.Context, where string, specs []budgetSpec, timezone string) {
-	budgets, err := parseBudgets(ctx, c.Conn, specs)
-	c.addUsage(where, err)
+func (c *fileCheck) assignment(in string, a *client.Assignment, known *accountReferences) {
+	where := fmt.Sprintf("%s: %s budget of %s", in, a.Capability, a.Entity)
 	c.fields(where, func(f *fsm.Faults) {
-		for _, b := range budgets {
-			b.Cadence.Timezone = timezone
-			f.Cadence("budget", storedCadence(b.Cadence))
+		checkTerms(f, client.Budget{Cadence: a.Cadence, AlertThresholds: a.AlertThresholds, Models: a.Models, Enforcement: a.Enforcement})
+		if m := fsm.Mode(a.Mode); m != "" && m != fsm.Cap && m != fsm.Allocated {
+			f.Add("mode", "is %q; use cap or allocated", m)
 		}
 	})
+	if a.Subject == "" || a.Entity != "" {
+		c.refers(where, "the entity", a.Entity, known.entities)
+	}
 }
 
-func (c *fileCheck) policy(ctx context.Context, where string, p *policySpec, known *accountReferences) {
+func checkTerms(f *fsm.Faults, b client.Budget) {
+	f.Cadence("cadence", storedCadence(b.Cadence))
+	f.Thresholds("alert_thresholds", b.AlertThresholds)
+	f.Models("models", fsm.NewModels(b.Models))
+	if e := fsm.Enforcement(b.Enforcement); e != "" && e != fsm.Hard && e != fsm.Soft {
+		f.Add("enforcement", "is %q; use hard or soft", e)
+	}
+}
+
+// budgets checks those of a default, a policy or a key. timezone is for those that have none.
+func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone string) {
+	for _, b := range budgets {
+		b.Cadence.Timezone = cmp.Or(b.Cadence.Timezone, timezone)
+		c.fields(where+": "+b.Capability+" budget", func(f *fsm.Faults) { checkTerms(f, b) })
+	}
+}
+
+func (c *fileCheck) policy(where string, p *policyEntry, known *accountReferences) {
+	tools := cmp.Or(p.Tools, new(client.ToolLists))
 	known.policies.declared[p.ID] = true
 	c.fields(where, func(f *fsm.Faults) { f.ID("id", p.ID); f.Name("name", p.Name) })
-	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(p.Tools)) })
+	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(*tools)) })
 	for _, id := range p.Guardrails {
 		c.refers(where, "the guardrail", id, known.guardrails)
 	}
-	c.budgets(ctx, where, p.Budgets, "")
-	for _, text := range p.Rates {
-		limit, err := parseRate(ctx, c.Conn, text)
-		if c.addUsage(where, err); err == nil && access.Periods[access.Every(limit.Every)] == 0 {
-			c.add(where, fmt.Errorf("rate %s: the period is second, minute, hour or day", text))
+	c.budgets(where, p.Budgets, "")
+	for _, limit := range p.RateLimits {
+		if access.Periods[access.Every(limit.Every)] == 0 {
+			c.add(where, fmt.Errorf("rate of %s per %s: the period is second, minute, hour or day", limit.Capability, limit.Every))
 		}
 	}
-	for _, names := range [][]string{p.Models.Allow, p.Models.Block, p.Members.Allow, p.Members.Deny, p.Tools.Allow, p.Tools.Block, p.Providers.Allow, p.Providers.Block} {
+	providers := cmp.Or(p.Providers, new(client.ProviderLists))
+	for _, names := range [][]string{p.Models.Allow, p.Models.Block, p.Members.Allow, p.Members.Deny, tools.Allow, tools.Block, providers.Allow, providers.Block} {
 		if _, wrong := policy.CheckNames(names); wrong != "" {
 			c.add(where, errors.New("a list of models, tools or members: an item "+wrong))
 		}
@@ -263,32 +258,8 @@ func (c *fileCheck) policy(ctx context.Context, where string, p *policySpec, kno
 		_, err := policy.ParseRange(text)
 		c.add(where, err)
 	}
-	for _, id := range *cmp.Or(p.Bind, new([]string)) {
+	for _, id := range p.Bind {
 		c.refers(where, "the entity", id, known.entities)
-	}
-}
-
-func (c *fileCheck) providers(in string, all []providerSpec) {
-	for _, spec := range all {
-		x, err := spec.wire()
-		if err == nil {
-			err = (&gateway.Provider{
-				ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases, AliasesOnly: x.AliasesOnly,
-				OnHangup: x.OnHangup, Headers: x.Headers, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
-				Weight: x.Weight, Region: x.Region, Project: x.Project, FirstByteTimeoutMS: x.FirstByteTimeoutMS, Translate: x.Translate, APIs: x.APIs, Quirks: x.Quirks, WebSockets: x.WebSockets, Own: in != "",
-				Preset: x.Preset, StandInPrices: x.StandInPrices,
-			}).Validate()
-		}
-		c.add(in+"providers", err)
-	}
-}
-
-func (c *fileCheck) costReports(in string, all []costReportSpec) {
-	for _, r := range all {
-		where := in + "cost report " + r.ID
-		c.fields(where, func(f *fsm.Faults) { f.ID("id", r.ID) })
-		_, err := input.FromEnvironment(r.AdminKey)
-		c.add(where+": admin_key", err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // readOnlyCluster has the account old with the entity there and the policy kept. It fails the test on a write.
@@ -39,6 +40,14 @@ func readOnlyCluster(t *testing.T) *Conn {
 	return &Conn{Admin: a, warnings: io.Discard}
 }
 
+func decodeText(t testing.TB, s *Conn, text string) (*configuration, error) {
+	doc, err := input.Tree([]byte(text))
+	if err != nil {
+		return nil, err
+	}
+	return decodeConfiguration(t.Context(), s, doc)
+}
+
 func TestTheWholeFileIsCheckedFirst(t *testing.T) {
 	const good = `entity_types: [{id: team}]
 capabilities: [{id: audio, unit: second, decimals: 3}]
@@ -61,7 +70,7 @@ providers: [{id: x, kind: openai, base_url: "https://example.com/v1"}]
 		{"p, kept", "p, lost", `the policy "lost"`}, {"5/week", "5/fortnight", "fortnight"}, {"name: New, ", "", "account new: does not exist"},
 		{"https://", "", "base_url"}, {"kind: openai", "kind: openai, credential: $BURSAR_TEST_UNSET", "is not set"},
 	} {
-		file, err := decodeConfiguration(strings.NewReader(strings.Replace(good, c[0], c[1], 1)))
+		file, err := decodeText(t, s, strings.Replace(good, c[0], c[1], 1))
 		if err == nil {
 			err = file.check(t.Context(), s)
 		}

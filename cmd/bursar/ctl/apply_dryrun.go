@@ -7,36 +7,43 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
+// Bounds of the earlier writes that a dry run's preview assumes.
+const (
+	maxAssumed      = 100 // by the API
+	maxAssumedBytes = 256 << 10
+)
+
 // dryRun is the transport of apply --dry-run. The same code runs as without the flag, and each of its writes
-// is previewed instead of being sent.
+// is compared with what is stored instead of being sent.
 //
 // Invariant: only GET requests and previews reach the cluster.
 type dryRun struct {
 	over     http.RoundTripper
-	amounts  func(capability string, n int64) string
-	previews *changeTransport
+	decimals func(capability string) int
+	declared func(client.Capability) // that the file would write
+	previews *changeTransport        // nil: the command only reads, as an export does
 
 	mu      sync.Mutex
-	stored  map[string]map[string]any // the items of a list by name, by the list's path
-	planned []client.Capability       // that the file would write
+	stored  map[string]map[string]change.Object // the items of a list by name, by the list's path
 	assumed []assumedWrite
-	changes []change
+	changes []plannedChange
 	same    int
 	secrets int // objects with a secret, which cannot be compared
 }
 
-// change is an object that a file would create or change.
-type change struct {
+// plannedChange is an object that a file would create or change.
+type plannedChange struct {
 	Action  string        `json:"action"` // create or change
 	Kind    string        `json:"kind"`
 	Account string        `json:"account,omitempty"`
@@ -44,32 +51,44 @@ type change struct {
 	Fields  []fieldChange `json:"fields"`
 }
 
-// resource says how the objects at a path are compared.
-type resource struct {
-	kind  string
-	of    reflect.Type
-	bulk  string   // the field of the body that lists them; empty: the body is one
-	stays []string // fields that a write leaves as they are if it omits them; "*": all
+// fieldChange is a field that a file would change. An empty value is the field's default.
+type fieldChange struct {
+	Field string `json:"field"`
+	From  string `json:"from,omitempty"`
+	To    string `json:"to,omitempty"`
 }
 
-// resources are by the last segment of their path that is no id. Objects at any other are compared as plain JSON.
+// assumedWrite is a write of the file that would create something, which later ones may need.
+type assumedWrite struct {
+	client.Write
+	account string
+}
+
+// resource is what apply writes at a path.
+type resource struct {
+	kind    string
+	declare func() *change.Setting
+	bulk    string // the field of the body that lists them; empty: the body is one
+}
+
+// resources are by the last segment of their path that is no id.
 var resources = map[string]resource{
-	"entity-types": {kind: "entity type", of: reflect.TypeFor[client.EntityType](), bulk: "entity_types"},
-	"capabilities": {kind: "capability", of: reflect.TypeFor[client.Capability](), bulk: "capabilities", stays: []string{"from_cost"}},
-	"accounts":     {kind: "account", of: reflect.TypeFor[client.Account](), stays: []string{"*"}},
-	"entities":     {kind: "entity", of: reflect.TypeFor[client.Entity](), bulk: "entities"},
-	"assignments":  {kind: "budget", of: reflect.TypeFor[client.Assignment](), bulk: "assignments", stays: []string{"backfill"}},
-	"defaults":     {kind: "default", of: reflect.TypeFor[client.Default](), stays: []string{"max", "idle_days"}},
-	"policies":     {kind: "policy", of: reflect.TypeFor[client.Policy]()},
-	"bindings":     {kind: "bindings of policy", of: reflect.TypeFor[client.Bindings]()},
-	"keys":         {kind: "key", of: reflect.TypeFor[client.Key](), stays: []string{"budgets"}},
-	"trusts":       {kind: "trust", of: reflect.TypeFor[client.Trust]()},
-	"providers":    {kind: "provider", of: reflect.TypeFor[client.Provider]()},
-	"mcp-servers":  {kind: "MCP server", of: reflect.TypeFor[client.MCPServer]()},
-	"guardrails":   {kind: "guardrail", of: reflect.TypeFor[client.Guardrail]()},
-	"cost-reports": {kind: "cost report", of: reflect.TypeFor[client.CostReport]()},
-	"buyers":       {kind: "buyer of", of: reflect.TypeFor[client.Party]()},
-	"invoice":      {kind: "invoice settings of", of: reflect.TypeFor[client.InvoiceSettings]()},
+	"entity-types": {"entity type", change.Of[client.EntityType], "entity_types"},
+	"capabilities": {"capability", change.Of[client.Capability], "capabilities"},
+	"accounts":     {"account", change.Of[client.Account], ""},
+	"entities":     {"entity", change.Of[client.Entity], "entities"},
+	"assignments":  {"budget", change.Of[client.Assignment], "assignments"},
+	"defaults":     {"default", change.Of[client.Default], ""},
+	"policies":     {"policy", change.Of[client.Policy], ""},
+	"bindings":     {"bindings of policy", change.Of[client.Bindings], ""},
+	"keys":         {"key", change.Of[client.Key], ""},
+	"trusts":       {"trust", change.Of[client.Trust], ""},
+	"providers":    {"provider", change.Of[client.Provider], ""},
+	"mcp-servers":  {"MCP server", change.Of[client.MCPServer], ""},
+	"guardrails":   {"guardrail", change.Of[client.Guardrail], ""},
+	"cost-reports": {"cost report", change.Of[client.CostReport], ""},
+	"buyers":       {"buyer of", change.Of[client.Party], ""},
+	"invoice":      {"invoice settings of", change.Of[client.InvoiceSettings], ""},
 }
 
 // resourceAt returns the resource at a path, in which collections and ids alternate, with its account and last id.
@@ -81,24 +100,17 @@ func resourceAt(path string) (r resource, account, id string) {
 			account = id
 		}
 	}
-	collection := segments[(len(segments)-1)/2*2]
-	r, known := resources[collection]
-	if !known {
-		r = resource{kind: collection, of: reflect.TypeFor[map[string]any](), stays: []string{"*"}}
-	}
-	return r, account, id
+	return resources[segments[(len(segments)-1)/2*2]], account, id
 }
 
 // RoundTrip implements http.RoundTripper.
 func (d *dryRun) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method == http.MethodGet {
 		resp, err := d.over.RoundTrip(r)
-		if err == nil && resp.StatusCode == http.StatusNotFound && d.isBelowNew(r.URL.EscapedPath()) {
+		isMissing := err == nil && (resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusForbidden) // as it is for a member
+		if isMissing && d.isBelowNew(r.URL.EscapedPath()) {
 			resp.Body.Close()
 			return respond(r, []byte("{}")), nil
-		}
-		if err == nil && resp.StatusCode == http.StatusOK && strings.HasSuffix(r.URL.Path, "/v1/capabilities") {
-			return d.withPlanned(resp)
 		}
 		return resp, err
 	}
@@ -113,20 +125,6 @@ func (d *dryRun) RoundTrip(r *http.Request) (*http.Response, error) {
 	return respond(r, body), err
 }
 
-// withPlanned adds the file's capabilities to a list of the cluster's, because the file's amounts need their decimals.
-func (d *dryRun) withPlanned(resp *http.Response) (*http.Response, error) {
-	defer resp.Body.Close()
-	var list client.List[client.Capability]
-	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil {
-		return nil, err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	list.Items = append(list.Items, d.planned...)
-	body, err := json.Marshal(list)
-	return respond(resp.Request, body), err
-}
-
 func respond(r *http.Request, body []byte) *http.Response {
 	return &http.Response{Request: r, StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body))}
 }
@@ -136,8 +134,9 @@ func (d *dryRun) isBelowNew(path string) bool {
 	r, account, id := resourceAt(path)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.ContainsFunc(d.changes, func(c change) bool {
-		return c.Action == "create" && c.Account == account && (c.Kind == "account" || c.Kind == "policy" && c.Name == id && r.of == reflect.TypeFor[client.Bindings]())
+	return slices.ContainsFunc(d.changes, func(c plannedChange) bool {
+		isItsPolicy := c.Kind == "policy" && c.Name == id && r.kind == resources["bindings"].kind
+		return c.Action == "create" && c.Account == account && (c.Kind == "account" || isItsPolicy)
 	})
 }
 
@@ -146,65 +145,70 @@ type readRefused struct{ *http.Response }
 
 func (e readRefused) Error() string { return e.Status }
 
-// read gets the path of a write. found is false after a 404.
-func (d *dryRun) read(write *http.Request, query url.Values, into any) (found bool, err error) {
+// read gets the path of a write. It returns nil after a 404.
+func (d *dryRun) read(write *http.Request, query url.Values) (change.Object, error) {
 	r := write.Clone(write.Context())
 	r.Method, r.Body, r.GetBody, r.ContentLength, r.URL.RawQuery = http.MethodGet, nil, nil, 0, query.Encode()
 	resp, err := d.over.RoundTrip(r)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusNotFound {
-		return false, readRefused{resp}
+		return nil, readRefused{resp}
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
-		return false, nil
+		return nil, nil
 	}
-	return true, json.NewDecoder(resp.Body).Decode(into)
+	var body json.RawMessage
+	err = json.NewDecoder(resp.Body).Decode(&body)
+	return change.Decode(body), err
 }
 
-// compare notes what a write would change. The cluster's preview says that. Without one, the objects are read and compared.
+// compare notes what a write would change. The comparison needs only the right to read. Where there is a preview, that
+// rules out what differs only in spelling, and spares reading what is new or unchanged.
 func (d *dryRun) compare(write *http.Request, body []byte) error {
 	r, account, id := resourceAt(write.URL.EscapedPath())
-	items := []json.RawMessage{body}
+	setting, items := r.declare(), []change.Object{change.Decode(body)}
 	if r.bulk != "" {
-		var lists map[string][]json.RawMessage
-		if err := json.Unmarshal(body, &lists); err != nil {
-			return err
-		}
-		items = lists[r.bulk]
+		items = change.Objects(items[0][r.bulk])
 	}
 	preview := d.preview(write, body, account)
 	isWhole := !preview.Sample && len(preview.Resources) >= len(items)
-	stored := sync.OnceValues(func() (map[string]any, error) { return d.storedAt(write, r, id) })
+	isAssumed := d.isBelowNew(write.URL.EscapedPath()) // there, the preview compares with what is only assumed
+	scope := change.Scope{Account: account, Decimals: d.decimals, Numbered: true}
 	creates := false
 	for i, item := range items {
-		next := reflect.New(r.of).Interface()
-		if err := json.Unmarshal(item, next); err != nil {
-			return err
+		c := plannedChange{Action: "change", Kind: r.kind, Account: account, Name: cmp.Or(setting.NameOf(item), id)}
+		switch r.kind {
+		case "key":
+			c.Name = fmt.Sprint(item["name"], " of ", item["entity"])
+		case "capability":
+			var x client.Capability
+			_ = json.Unmarshal(change.Encode(item), &x) // it was written from one
+			d.declared(x)
 		}
-		fillDefaults(next)
-		f := flattener{account: account, amounts: d.amounts}
-		c, after, previewed := change{Action: "change", Kind: r.kind, Account: account, Name: cmp.Or(nameOf(next), id)}, f.flatten(next), false
-		if isWhole && preview.Resources[i].Action == "create" {
-			c.Action, c.Fields, previewed = "create", differences(nil, after, nil), true
-		} else if isWhole && !d.isBelowNew(write.URL.EscapedPath()) { // there, the preview compares with what is only assumed
-			c.Fields, previewed = previewedChanges(&preview, preview.Resources[i], account)
+		previewed := ""
+		if isWhole && (!isAssumed || preview.Resources[i].Action == "create") {
+			previewed = preview.Resources[i].Action
 		}
-		if !previewed {
-			all, err := stored()
-			if err != nil {
+		var stored change.Object
+		if previewed != "create" && previewed != "none" && !isAssumed {
+			var err error
+			if stored, err = d.storedAt(write, r, setting, c.Name); err != nil {
 				return err
 			}
-			var before map[string]string
-			if c.Action = "create"; all[c.Name] != nil {
-				c.Action, before = "change", (&flattener{account: account, amounts: d.amounts}).flatten(all[c.Name])
-			}
-			c.Fields = differences(before, after, r.stays)
 		}
-		d.note(c, next, f.hasSecret)
-		creates = creates || c.Action == "create"
+		if previewed != "none" {
+			c.Fields = fieldChanges(scope, setting, stored, item)
+		}
+		if previewed == "change" {
+			c.Fields = slices.DeleteFunc(c.Fields, func(f fieldChange) bool { return !hasChange(&preview, preview.Resources[i], f.Field) })
+		}
+		if stored == nil && previewed != "none" {
+			c.Action, creates = "create", true
+		}
+		d.note(c, slices.ContainsFunc(setting.Fields, func(f *change.Setting) bool { return f.Secret && f.Says(item[f.Name]) }))
 	}
 	if creates {
 		d.assume(writeOf(write, body), account)
@@ -212,56 +216,108 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	return nil
 }
 
-// storedAt returns the objects that a write may replace, by name.
-func (d *dryRun) storedAt(write *http.Request, r resource, id string) (map[string]any, error) {
-	if r.bulk != "" {
-		return d.list(write, r)
+// hasChange reports whether a preview has a change of a resource in the field with which a path begins.
+func hasChange(p *client.Preview, of client.WriteResult, path string) bool {
+	top := func(path string) string { return path[:strings.IndexAny(path+".", ".[")] }
+	return slices.ContainsFunc(p.Changes, func(c client.FieldChange) bool { return c.ID == of.ID && top(c.Field) == top(path) })
+}
+
+// fieldChanges returns what a body changes of a stored object, which may be nil, as a file spells it.
+func fieldChanges(scope change.Scope, setting *change.Setting, stored, body change.Object) []fieldChange {
+	after := setting.Writable(maps.Clone(body))
+	if stored != nil {
+		stored = setting.Writable(stored)
+		after = setting.Replace(stored, after)
 	}
+	text := func(f change.Field) string {
+		list, isList := f.Value.([]any)
+		switch {
+		case f.IsDefault:
+			return ""
+		case isList: // whole, and in any order
+			return "[" + strings.Join(slices.Compact(slices.Sorted(slices.Values(mapped(list, func(x any) string { return fmt.Sprint(x) })))), ", ") + "]"
+		case f.Setting.Tag("unit") == "usd":
+			return "$" + scope.Text(f)
+		case f.Setting.Name == "base_url":
+			return strings.TrimRight(scope.Text(f), "/")
+		}
+		return scope.Text(f)
+	}
+	changes := []fieldChange{}
+	for _, d := range scope.Diff(setting, stored, after) {
+		if from, to := text(d.From), text(d.To); from != to {
+			changes = append(changes, fieldChange{d.Path, from, to})
+		}
+	}
+	return changes
+}
+
+// storedAt returns the object that a write would replace, or nil.
+func (d *dryRun) storedAt(write *http.Request, r resource, setting *change.Setting, name string) (change.Object, error) {
 	if write.Method != http.MethodPut {
 		return nil, nil
 	}
-	old := reflect.New(r.of).Interface()
-	if found, err := d.read(write, nil, old); !found || err != nil {
-		return nil, err
+	if r.bulk == "" {
+		return d.read(write, nil)
 	}
-	return map[string]any{cmp.Or(nameOf(old), id): old}, nil
-}
-
-// list returns the stored objects at the path of a bulk write, by name. It reads them once.
-func (d *dryRun) list(write *http.Request, r resource) (map[string]any, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if all, ok := d.stored[write.URL.Path]; ok {
-		return all, nil
+		return all[name], nil
 	}
-	all, query := map[string]any{}, url.Values{"limit": {"1000"}}
-	for more := true; more; {
-		var page client.List[json.RawMessage]
-		if _, err := d.read(write, query, &page); err != nil {
+	all, query := map[string]change.Object{}, url.Values{"limit": {"1000"}}
+	for more := true; more; more = query.Get("after") != "" {
+		page, err := d.read(write, query)
+		if err != nil {
 			return nil, err
 		}
-		for _, item := range page.Items {
-			x := reflect.New(r.of).Interface()
-			if err := json.Unmarshal(item, x); err != nil {
-				return nil, err
-			}
-			if a, ok := x.(*client.Assignment); !ok || a.Policy == "" { // a file cannot name a policy's
-				all[nameOf(x)] = x
+		for _, item := range change.Objects(page["items"]) {
+			if item["policy"] == nil { // a file cannot name a policy's budget
+				all[setting.NameOf(item)] = item
 			}
 		}
-		query.Set("after", text(page.Next))
-		more = text(page.Next) != ""
+		query.Set("after", change.Text(page["next"]))
 	}
 	d.stored[write.URL.Path] = all
-	return all, nil
+	return all[name], nil
 }
 
-func (d *dryRun) note(c change, next any, hasSecret bool) {
+// assume notes a write that creates something. Those that need one beyond the bounds have no preview.
+func (d *dryRun) assume(w client.Write, account string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if capability, ok := next.(*client.Capability); ok {
-		d.planned = append(d.planned, *capability)
+	d.assumed = slices.DeleteFunc(d.assumed, func(a assumedWrite) bool { return account != "" && a.account != "" && a.account != account })
+	size := len(w.Body)
+	for _, a := range d.assumed {
+		size += len(a.Body)
 	}
+	if len(d.assumed) < maxAssumed && size <= maxAssumedBytes {
+		d.assumed = append(d.assumed, assumedWrite{w, account})
+	}
+}
+
+// preview asks the cluster what a write would do after the earlier ones, and prints its warnings. The preview is empty
+// if the caller may only read, or if the node is of an older release.
+func (d *dryRun) preview(write *http.Request, body []byte, account string) client.Preview {
+	if d.previews == nil {
+		return client.Preview{}
+	}
+	ask := client.PreviewRequest{Write: writeOf(write, body)}
+	d.mu.Lock()
+	for _, a := range d.assumed {
+		if a.account == "" || a.account == account {
+			ask.After = append(ask.After, a.Write)
+		}
+	}
+	d.mu.Unlock()
+	p := d.previews.preview(write, ask)
+	d.previews.print(p.Warnings)
+	return p
+}
+
+func (d *dryRun) note(c plannedChange, hasSecret bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if hasSecret && c.Action == "change" {
 		d.secrets++
 	}
@@ -275,7 +331,7 @@ func (d *dryRun) note(c change, next any, hasSecret bool) {
 // report prints the changes, as a diff or as JSON.
 func (d *dryRun) report(s *Conn) error {
 	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, map[string]any{"changes": append([]change{}, d.changes...), "unchanged": d.same, "secrets_not_compared": d.secrets})
+		return WriteJSON(s.Out, map[string]any{"changes": append([]plannedChange{}, d.changes...), "unchanged": d.same, "secrets_not_compared": d.secrets})
 	}
 	created := 0
 	for _, c := range d.changes {
@@ -308,7 +364,7 @@ func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, write func(s *Co
 	if !c.DryRun {
 		return done.report(s, write(s, done))
 	}
-	d := &dryRun{over: http.DefaultTransport, previews: s.changes, stored: map[string]map[string]any{}}
+	d := &dryRun{over: http.DefaultTransport, previews: s.changes, stored: map[string]map[string]change.Object{}}
 	a, err := s.reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
 	if err != nil {
 		return err
@@ -316,13 +372,9 @@ func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, write func(s *Co
 	defer a.Close()
 	dry := *s
 	dry.Admin, dry.dryRun = a, true
-	var mu sync.Mutex
-	units := dry.quiet()
-	d.amounts = func(capability string, n int64) string {
-		mu.Lock()
-		defer mu.Unlock()
-		return formatAmount(n, units.decimals(ctx, capability).Decimals)
-	}
+	units := s.quiet() // a file of lines is read while its writes are compared
+	d.decimals = func(capability string) int { return units.decimals(ctx, capability).Decimals }
+	d.declared = func(c client.Capability) { units.known()[c.ID] = c }
 	if err := write(&dry, done); err != nil {
 		return err
 	}

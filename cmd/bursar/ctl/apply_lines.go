@@ -3,6 +3,7 @@ package ctl
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/input"
 )
@@ -41,11 +43,11 @@ func isLines(name string) bool {
 
 // configurationLine is a line.
 type configurationLine struct {
-	EntityType *entityTypeSpec `json:"entity_type"`
-	Capability *capabilitySpec `json:"capability"`
-	Account    *accountLine    `json:"account"`
-	Entity     *entitySpec     `json:"entity"`
-	Assignment *assignmentSpec `json:"assignment"`
+	EntityType *client.EntityType `json:"entity_type"`
+	Capability *client.Capability `json:"capability" alias:"metric"`
+	Account    *accountLine       `json:"account"`
+	Entity     *client.Entity     `json:"entity"`
+	Assignment *client.Assignment `json:"assignment" alias:"budget"`
 }
 
 // accountLine names the account of the lines that follow. If it has a name, the account is created,
@@ -54,40 +56,6 @@ type accountLine struct {
 	ID       string `json:"id"`
 	Name     string `json:"name"`
 	Timezone string `json:"timezone"`
-}
-
-// UnmarshalJSON keeps the text of a number, or of a string.
-func (a *amountSpec) UnmarshalJSON(b []byte) error {
-	if len(b) > 0 && b[0] == '"' {
-		return json.Unmarshal(b, &a.text)
-	}
-	var n json.Number
-	if err := json.Unmarshal(b, &n); err != nil || n == "" {
-		return fmt.Errorf("a limit is an amount or %q", unlimited)
-	}
-	a.text = n.String()
-	return nil
-}
-
-// UnmarshalJSON accepts an object, or a bare word.
-func (c *cadenceSpec) UnmarshalJSON(b []byte) error {
-	if len(b) > 0 && b[0] == '"' {
-		var text string
-		err := json.Unmarshal(b, &text)
-		*c = cadenceSpec(client.ParseCadence(text))
-		return err
-	}
-	var object struct {
-		Every    string  `json:"every"`
-		Count    int     `json:"count"`
-		Timezone string  `json:"timezone"`
-		Anchor   *moment `json:"anchor"`
-	}
-	err := input.JSON(b, &object)
-	if *c = (cadenceSpec{Every: object.Every, Count: object.Count, Timezone: object.Timezone}); object.Anchor != nil {
-		c.Anchor = &object.Anchor.Time
-	}
-	return err
 }
 
 // lineWrite is one write: items of one kind from several lines.
@@ -120,16 +88,16 @@ type lineReader struct {
 func (r *lineReader) read(ctx context.Context, in io.Reader) error {
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 64<<10), maxConfigurationLine)
+	declared := change.Of[configurationLine]()
 	for scanner.Scan() {
 		r.line++
 		text := bytes.TrimSpace(scanner.Bytes())
 		if len(text) == 0 {
 			continue
 		}
-		var l configurationLine
-		err := input.JSON(text, &l)
+		l, err := r.decode(ctx, text, declared)
 		if err == nil {
-			err = r.take(ctx, &l)
+			err = r.take(l)
 		}
 		if err != nil {
 			return r.at(err)
@@ -143,6 +111,18 @@ func (r *lineReader) read(ctx context.Context, in io.Reader) error {
 		return UsageError{errors.New("it is empty")}
 	}
 	return r.flush(&r.assignments)
+}
+
+func (r *lineReader) decode(ctx context.Context, text []byte, declared *change.Setting) (*configurationLine, error) {
+	if text[0] != '{' || !json.Valid(text) { // Tree would take YAML
+		return nil, cmp.Or(input.JSON(text, new(struct{})), errors.New("it must be a JSON object"))
+	}
+	doc, err := input.Tree(text)
+	if err != nil {
+		return nil, err
+	}
+	l := new(configurationLine)
+	return l, (&fileReader{Conn: r.s, line: r.line}).readFile(ctx, doc, declared, l)
 }
 
 // at adds the present line to an error, unless the error comes from a write, which names its lines
@@ -160,7 +140,7 @@ func (r *lineReader) at(err error) error {
 // errWriting ends the reading after a write has failed.
 var errWriting = errors.New("a write failed")
 
-func (r *lineReader) take(ctx context.Context, l *configurationLine) error {
+func (r *lineReader) take(l *configurationLine) error {
 	given := 0
 	for _, is := range []bool{l.EntityType != nil, l.Capability != nil, l.Account != nil, l.Entity != nil, l.Assignment != nil} {
 		if is {
@@ -174,24 +154,18 @@ func (r *lineReader) take(ctx context.Context, l *configurationLine) error {
 	case l.Account != nil:
 		return r.takeAccount(l.Account)
 	case l.EntityType != nil:
-		r.types.types = append(r.types.types, l.EntityType.wire())
+		r.types.types = append(r.types.types, *l.EntityType)
 		return r.added(&r.types, len(r.types.types))
 	case l.Capability != nil:
-		c := l.Capability.wire()
-		r.s.known()[c.ID] = c // the amounts that follow are written so, if the cluster takes it
-		r.caps.caps = append(r.caps.caps, c)
+		r.caps.caps = append(r.caps.caps, *l.Capability)
 		return r.added(&r.caps, len(r.caps.caps))
 	case r.account == "":
 		return errors.New(`it comes before the account that it belongs to; begin with {"account": {"id": …}}`)
 	case l.Entity != nil:
-		r.entities.entities = append(r.entities.entities, l.Entity.wire())
+		r.entities.entities = append(r.entities.entities, *l.Entity)
 		return r.added(&r.entities, len(r.entities.entities))
 	}
-	a, err := l.Assignment.wire(ctx, r.s, r.line)
-	if err != nil {
-		return err
-	}
-	r.assignments.assignments = append(r.assignments.assignments, a)
+	r.assignments.assignments = append(r.assignments.assignments, *l.Assignment)
 	return r.added(&r.assignments, len(r.assignments.assignments))
 }
 

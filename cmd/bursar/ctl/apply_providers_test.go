@@ -27,7 +27,7 @@ func TestProvidersAreAppliedWithSecretsFromTheEnvironment(t *testing.T) {
 	}
 	defer a.Close()
 	apply := func(text string) (*applied, error) {
-		file, err := decodeConfiguration(strings.NewReader(text))
+		file, err := decodeText(t, offline(), text)
 		if err != nil {
 			t.Fatal(err)
 		}

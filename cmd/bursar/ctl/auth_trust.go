@@ -55,18 +55,18 @@ type trustSetCmd struct {
 	trustRef
 	Issuer      string            `required:"" env:"-" help:"The claim iss, exactly." placeholder:"URL"`
 	Audience    string            `required:"" env:"-" help:"A value of the claim aud." placeholder:"TEXT"`
-	Claim       map[string]string `env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
-	Key         string            `env:"-" xor:"target" required:"" help:"ID of the key that a token acts as." placeholder:"key_…"`
-	MemberClaim string            `env:"-" xor:"target" required:"" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
+	Claim       map[string]string `sets:"claims" env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
+	Key         string            `names:"key member_claim" env:"-" xor:"target" required:"" help:"ID of the key that a token acts as." placeholder:"key_…"`
+	MemberClaim string            `names:"key member_claim" env:"-" xor:"target" required:"" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
 	Entity      string            `env:"-" help:"With --member-claim: where all members spend. Default: where each holds their role." placeholder:"ID"`
-	Subject     map[string]string `env:"-" mapsep:"none" help:"A subject that a claim sets, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
-	JWKSFile    string            `name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
+	Subject     map[string]string `sets:"subjects" env:"-" mapsep:"none" help:"A subject that a claim sets, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
+	JWKSFile    string            `names:"jwks" name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
 	AdminFlags
 	keepFlag
 }
 
 func (c *trustSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
-	t := client.Trust{ID: c.ID, Issuer: c.Issuer, Audience: c.Audience, Claims: c.Claim, Key: c.Key, MemberClaim: c.MemberClaim, Entity: c.Entity, Subjects: c.Subject}
+	t := copyFlags(k, client.Trust{ID: c.ID, Key: c.Key, MemberClaim: c.MemberClaim})
 	if c.JWKSFile != "" {
 		if t.JWKS, err = readKeySet(c.JWKSFile); err != nil {
 			return UsageError{fmt.Errorf("--jwks-file %s: %w", c.JWKSFile, err)}
@@ -153,21 +153,14 @@ func (c *trustDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error { return s.DeleteTrust(ctx, c.Account, c.ID) })
 }
 
-// trustSpec is a trust in a file. Its key is an id, or ENTITY/NAME, since a file cannot know the id of a new key.
-type trustSpec struct {
-	ID          string            `yaml:"id"`
-	Issuer      string            `yaml:"issuer"`
-	Audience    string            `yaml:"audience"`
-	Claims      map[string]string `yaml:"claims"`
-	Key         string            `yaml:"key"`
-	MemberClaim string            `yaml:"member_claim"`
-	Entity      string            `yaml:"entity"`
-	Subjects    map[string]string `yaml:"subjects"`
-	JWKS        map[string]any    `yaml:"jwks"`
+// trustEntry is a trust in a file. Its key is an id, or ENTITY/NAME, since a file cannot know the id of a new key.
+type trustEntry struct {
+	client.Trust
+	JWKS map[string]any `json:"jwks"` // as its issuer has written it
 }
 
-func (t *trustSpec) wire() (x client.Trust, err error) {
-	x = client.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: t.Claims, Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: t.Subjects}
+func (t *trustEntry) wire() (x client.Trust, err error) {
+	x = t.Trust
 	if t.JWKS != nil {
 		text, _ := json.Marshal(t.JWKS) // what it cannot write is no key set
 		if x.JWKS, err = parseKeySet(text); err != nil {
@@ -178,7 +171,7 @@ func (t *trustSpec) wire() (x client.Trust, err error) {
 }
 
 // trust checks a trust of an account in a file.
-func (c *fileCheck) trust(ctx context.Context, where string, a *accountSpec, t *trustSpec) {
+func (c *fileCheck) trust(ctx context.Context, where string, a *accountEntry, t *trustEntry) {
 	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
 	c.fields(where, func(f *fsm.Faults) { x.CheckForm(f) })
 	if x.Unsafe() != "" && !c.mayBeStored(ctx, a.ID, t) {
@@ -186,14 +179,14 @@ func (c *fileCheck) trust(ctx context.Context, where string, a *accountSpec, t *
 	}
 	_, err := t.wire()
 	c.add(where, err)
-	if !slices.ContainsFunc(a.Keys, func(k keySpec) bool { return k.Entity+"/"+k.Name == t.Key }) {
+	if !slices.ContainsFunc(a.Keys, func(k client.Key) bool { return k.Entity+"/"+k.Name == t.Key }) {
 		_, err = keyNamed(ctx, c.Conn, a.ID, t.Key)
 		c.addUsage(where, err)
 	}
 }
 
 // mayBeStored reports whether the cluster may have a trust as a file has it. The write compares its key and signing keys.
-func (c *fileCheck) mayBeStored(ctx context.Context, account string, t *trustSpec) bool {
+func (c *fileCheck) mayBeStored(ctx context.Context, account string, t *trustEntry) bool {
 	stored, err := c.Conn.Trust(ctx, account, t.ID)
 	if err != nil {
 		return !errors.Is(err, client.ErrNotFound)
@@ -218,7 +211,7 @@ func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error
 	return "", UsageError{errors.New("its key is neither in the file nor in the cluster; give ENTITY/NAME or an id (key_…)")}
 }
 
-func (t *trustSpec) apply(ctx context.Context, s *Conn, account string) error {
+func (t *trustEntry) apply(ctx context.Context, s *Conn, account string) error {
 	x, err := t.wire()
 	if err == nil {
 		x.Key, err = keyNamed(ctx, s, account, t.Key)

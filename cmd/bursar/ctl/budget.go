@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -58,7 +58,7 @@ func describeCadence(c client.Cadence) string {
 		s += " in " + c.Timezone
 	}
 	if c.Anchor != nil {
-		s += " from " + c.Anchor.In(location(c.Timezone)).Format(time.RFC3339)
+		s += " from " + c.Anchor.In(change.Location(c.Timezone)).Format(time.RFC3339)
 	}
 	return s
 }
@@ -101,25 +101,18 @@ type assignmentSetCmd struct {
 	Account    string `arg:"" help:"ID of the account."`
 	Entity     string `arg:"" help:"Entity that gets the budget."`
 	Capability string `arg:"" help:"Metric to limit: usd, tokens, requests, …"`
-	Limit      string `arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
+	Limit      string `names:"limit" arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
 
-	Every           periodFlag `required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or several as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
-	Timezone        string     `help:"IANA time zone that periods begin in. If omitted: that of the budget which it changes or replaces, or else UTC." placeholder:"ZONE"`
-	Anchor          moment     `help:"A time at which a period begins; a date is read in the budget's time zone. If omitted: that of the budget which it changes, or else calendar boundaries." placeholder:"TIME"`
-	Hard            bool       `xor:"enforcement" help:"Hard limit: refuse calls at the limit (the default)."`
-	Soft            bool       `xor:"enforcement" help:"Soft limit: allow calls past the limit, and mark the overage."`
-	Mode            string     `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: taken out of the nearest ancestor's budget."`
-	Scope           []string   `help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
-	Models          []string   `help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
-	Subject         subject    `help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
-	AlertThresholds []int      `help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
-	Backfill        bool       `help:"Count usage so far this period. Only for a new budget."`
-	CarryOver       string     `help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
-	Debt            bool       `help:"Deduct overage from the next period."`
+	Every    periodFlag `names:"-" required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}, or several as 15m, 5h, 3d, 2w or 6mo." placeholder:"PERIOD"`
+	Mode     string     `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: taken out of the nearest ancestor's budget."`
+	Scope    []string   `names:"-" help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
+	Models   []string   `names:"-" help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
+	Subject  subject    `names:"-" help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
+	Backfill bool       `negatable:"" help:"Count usage so far this period. Only for a new budget. Default: on if the account aligns its budgets."`
 
 	GuaranteeAllocations *bool `negatable:"" help:"Keep what is allocated from this budget for those allocations. Other calls share only the rest. If omitted, it stays as it is."`
 
-	LowBalance string `help:"With credit grants: alert when this much or less remains." placeholder:"AMOUNT"`
+	Options budgetOptions `embed:"" envprefix:"BURSAR_"`
 	AdminFlags
 	keepFlag
 }
@@ -138,44 +131,29 @@ func (c *assignmentSetCmd) Run(ctx context.Context, k *kong.Context) error {
 			return UsageError{fmt.Errorf("limit: %w", err)}
 		}
 		s.warnOfThousands("limit", c.Limit, capability.Decimals)
-		one := []client.Assignment{c.assignment(k, limit)}
+		terms := []client.Budget{{Capability: c.Capability, Limit: limit, Cadence: client.ParseCadence(string(c.Every))}}
+		if err := c.Options.applyTo(ctx, s, terms); err != nil {
+			return err
+		}
+		one := []client.Assignment{c.assignment(k, terms[0])}
 		if err := s.resolveBudgets(ctx, c.Account, one); err != nil {
 			return err
 		}
 		put := one[0]
-		if c.GuaranteeAllocations != nil {
-			put.GuaranteeAllocations = *c.GuaranteeAllocations
-		} else if put.GuaranteeAllocations, err = keepsGuarantee(ctx, s, c.Account, put); err != nil {
-			return err
-		}
-		if c.CarryOver != "" || c.Debt {
-			put.CarryOver = &client.CarryOver{Debt: c.Debt}
-		}
-		if c.CarryOver != "" {
-			if put.CarryOver.Max, err = parseAmount(c.CarryOver, capability.Decimals); err != nil {
-				return UsageError{fmt.Errorf("--carry-over: %w", err)}
+		if c.GuaranteeAllocations == nil {
+			if put.GuaranteeAllocations, err = keepsGuarantee(ctx, s, c.Account, put); err != nil {
+				return err
 			}
-		}
-		if put.LowBalance, err = parseLowBalance(c.LowBalance, capability); err != nil {
-			return UsageError{fmt.Errorf("--low-balance: %w", err)}
 		}
 		return assignmentTable(ctx, s).list(s.PutAssignments(ctx, c.Account, []client.Assignment{put}))
 	})
 }
 
-func (c *assignmentSetCmd) assignment(k *kong.Context, limit *int64) client.Assignment {
-	enforcement := ifGiven(k, "hard", "hard")
-	if c.Soft {
-		enforcement = "soft"
-	}
-	cadence := client.ParseCadence(string(c.Every))
-	cadence.Timezone, cadence.Anchor = c.Timezone, c.Anchor.orNil()
-	return client.Assignment{
-		Entity: c.Entity, Capability: c.Capability, Limit: limit,
-		Cadence:     cadence,
-		Enforcement: enforcement, Mode: ifGiven(k, "mode", c.Mode), Scope: c.Scope, AlertThresholds: c.AlertThresholds, Backfill: c.Backfill,
-		Models: c.Models, Subject: string(c.Subject),
-	}
+func (c *assignmentSetCmd) assignment(k *kong.Context, b client.Budget) client.Assignment {
+	return copyFlags(k, client.Assignment{
+		Entity: c.Entity, Subject: string(c.Subject), Scope: c.Scope, Models: c.Models, DefaultBackfill: !isGiven(k, "backfill"),
+		Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, CarryOver: b.CarryOver, LowBalance: b.LowBalance,
+	})
 }
 
 type assignmentListCmd struct {
@@ -186,7 +164,7 @@ type assignmentListCmd struct {
 
 type assignmentFilterFlags struct {
 	Entity     string  `help:"Only for this entity."`
-	Capability string  `help:"Only for this capability."`
+	Capability string  `aliases:"metric" help:"Only for this capability."`
 	Subject    subject `help:"Only for this member or value of a subject." placeholder:"NAME:VALUE"`
 }
 
@@ -238,13 +216,9 @@ func keepsGuarantee(ctx context.Context, s *Conn, account string, a client.Assig
 		} else if err != nil {
 			return false, fmt.Errorf("reading whether the budget guarantees its allocations: %w", err)
 		}
-		if old.GuaranteeAllocations && describeCadence(old.Cadence) == describeCadence(a.Cadence) && sameItems(old.Scope, a.Scope) && sameItems(old.Models, a.Models) {
+		if old.GuaranteeAllocations && identityOf(&old).Name() == identityOf(&a).Name() {
 			return true, nil
 		}
 	}
 	return false, nil
-}
-
-func sameItems(a, b []string) bool {
-	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }

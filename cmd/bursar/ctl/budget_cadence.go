@@ -8,46 +8,73 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// A budget in another time zone, or with another anchor, is another budget: it starts at zero, and the first still
-// applies. So what a command or a file omits is taken from the budget that it changes.
+// A command or a file takes what it leaves out of a cadence from the budget that it changes; see change.MeantCadence.
+// The cluster does that only in an account that aligns its budgets, and it cannot read a date.
 
 // resolveCadence completes a cadence from those of the budgets that differ in nothing else.
-func (s *Conn) resolveCadence(want client.Cadence, existing []client.Cadence) client.Cadence {
+func (s *Conn) resolveCadence(ctx context.Context, account string, want client.Cadence, existing []client.Cadence) client.Cadence {
 	anchorIn := func(zone string) *time.Time {
 		if want.Anchor == nil {
 			return nil
 		}
-		return new(inLocation(*want.Anchor, location(zone)))
+		return new(inLocation(*want.Anchor, change.Location(zone)))
 	}
-	sameZone := func(c client.Cadence) bool { return cmp.Or(c.Timezone, "UTC") == cmp.Or(want.Timezone, "UTC") }
-	// Release 0.5.0 wrote this budget for the same words: with nothing inherited, and a date read in UTC.
-	if i := slices.IndexFunc(existing, func(c client.Cadence) bool { return sameZone(c) && at(c.Anchor) == at(want.Anchor) }); i >= 0 {
-		if local := anchorIn(want.Timezone); at(local) != at(want.Anchor) {
+	if i := change.MeantCadence(want, existing, anchorIn); i >= 0 {
+		if meant := existing[i]; want.Anchor != nil && at(anchorIn(meant.Timezone)) != at(meant.Anchor) { // release 0.5.0 read the date in UTC
 			fmt.Fprintf(s.warnings, "warning: the existing budget keeps its anchor %s, which is not midnight in %s. To correct it, delete the budget and set it again with backfill.\n",
-				at(want.Anchor), want.Timezone)
+				at(meant.Anchor), meant.Timezone)
 		}
-		want.Anchor = existing[i].Anchor
-		return want
+		return existing[i]
 	}
-	for _, c := range existing {
-		if (want.Timezone == "" || sameZone(c)) && (want.Anchor == nil || at(c.Anchor) == at(anchorIn(c.Timezone))) {
-			return c
-		}
-	}
-	if len(existing) > 0 && want.Timezone == "" && want.Anchor != nil {
+	switch {
+	case want.Timezone != "":
+	case want.Anchor != nil && len(existing) > 0:
 		want.Timezone = existing[0].Timezone
+	case want.Anchor != nil || s.dryRun: // which names the budget as the cluster would store it
+		want.Timezone = s.alignedZone(ctx, account)
 	}
 	want.Anchor = anchorIn(want.Timezone)
 	return want
 }
 
+// alignedZone returns the time zone that an account gives new budgets, or "" if it gives none or cannot be read.
+func (s *Conn) alignedZone(ctx context.Context, account string) string {
+	if _, known := s.aligned[account]; !known {
+		a, _ := s.Account(ctx, account) // the write says what is wrong, if anything is
+		a.ID = account
+		s.noteAlignment(a)
+	}
+	return s.aligned[account]
+}
+
+func (s *Conn) noteAlignment(a client.Account) {
+	s.aligned = map[string]string{a.ID: ""}
+	if a.AlignBudgets != nil && *a.AlignBudgets {
+		s.aligned[a.ID] = cmp.Or(a.Timezone, "UTC")
+	}
+}
+
+func identityOf(a *client.Assignment) change.Budget {
+	return change.Budget{
+		Entity: a.Entity, Subject: fsm.NormalSubject(a.Subject), Capability: a.Capability, Cadence: a.Cadence,
+		Models: fsm.NewModels(a.Models), Scope: slices.Sorted(slices.Values(a.Scope)),
+	}
+}
+
+func kindOfBudget(a *client.Assignment) string { return identityOf(a).Kind() }
+
+// cadencesLike returns the cadences of the stored budgets that differ from b in nothing else.
 func cadencesLike(b client.Budget, stored []client.Budget) (all []client.Cadence) {
+	kind := func(b client.Budget) string {
+		return kindOfBudget(&client.Assignment{Capability: b.Capability, Cadence: b.Cadence, Models: b.Models})
+	}
 	for _, other := range stored {
-		if sameKind(b, other) {
+		if kind(b) == kind(other) {
 			all = append(all, other.Cadence)
 		}
 	}
@@ -55,9 +82,9 @@ func cadencesLike(b client.Budget, stored []client.Budget) (all []client.Cadence
 }
 
 // inheritCadences completes the budgets of a key, a policy or a default from those that they replace.
-func (s *Conn) inheritCadences(budgets, stored []client.Budget) {
+func (s *Conn) inheritCadences(ctx context.Context, account string, budgets, stored []client.Budget) {
 	for i, b := range budgets {
-		budgets[i].Cadence = s.resolveCadence(b.Cadence, cadencesLike(b, stored))
+		budgets[i].Cadence = s.resolveCadence(ctx, account, b.Cadence, cadencesLike(b, stored))
 	}
 }
 
@@ -67,12 +94,14 @@ func (s *Conn) inheritFromKeyDefaults(ctx context.Context, account string, budge
 	if len(budgets) == 0 {
 		return
 	}
+	var stored []client.Budget
 	defaults, _ := client.Collect(s.Defaults(ctx, account))
 	for _, d := range defaults {
 		if d.Type == fsm.TypeKey && d.Under == account {
-			s.inheritCadences(budgets, d.Budgets)
+			stored = append(stored, d.Budgets...)
 		}
 	}
+	s.inheritCadences(ctx, account, budgets, stored)
 }
 
 // maxReadSingly is how many budgets are looked up one by one. For more, an account's are listed once.
@@ -82,10 +111,6 @@ const maxReadSingly = 20
 type existingCadences struct {
 	of       map[string][]client.Cadence
 	defaults []client.Default
-}
-
-func kindOfBudget(a *client.Assignment) string {
-	return fmt.Sprint(a.Entity, "\x00", fsm.NormalSubject(a.Subject), "\x00", a.Capability, "\x00", a.Cadence.Period(), fsm.NewModels(a.Models), slices.Sorted(slices.Values(a.Scope)))
 }
 
 // readCadences reads the budgets that a write may change.
@@ -145,7 +170,7 @@ func (s *Conn) resolveBudgets(ctx context.Context, account string, budgets []cli
 				return cmp.Or(c.Timezone, "UTC") != cmp.Or(a.Cadence.Timezone, "UTC") || (c.Anchor == nil) != (a.Cadence.Anchor == nil)
 			})
 		}
-		a.Cadence = s.resolveCadence(a.Cadence, cadences)
+		a.Cadence = s.resolveCadence(ctx, account, a.Cadence, cadences)
 	}
 	return nil
 }

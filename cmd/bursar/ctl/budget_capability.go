@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -66,9 +65,9 @@ func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // rateFlags derive a capability from cost.
 type rateFlags struct {
-	PerUSD     string   `name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost at this many units per dollar, rounded up."`
-	ModelRate  []string `sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
-	NotDerived bool     `xor:"derived" help:"Stop deriving it from cost."`
+	PerUSD     string   `names:"from_cost.rate" name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost at this many units per dollar, rounded up."`
+	ModelRate  []string `names:"from_cost.exceptions" sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
+	NotDerived bool     `names:"from_cost" xor:"derived" help:"Stop deriving it from cost."`
 }
 
 func (f *rateFlags) fromCost() (*client.FromCost, error) {
@@ -98,24 +97,4 @@ func ratesText(from *client.FromCost) string {
 		text += " " + strings.Join(x.Models, ",") + "=" + x.Rate
 	}
 	return text
-}
-
-// fromCostSpec is client.FromCost in a file, where a rate may be a bare number.
-type fromCostSpec struct {
-	Rate       json.Number `yaml:"rate" json:"rate"`
-	Exceptions []struct {
-		Models []string    `yaml:"models" json:"models"`
-		Rate   json.Number `yaml:"rate" json:"rate"`
-	} `yaml:"exceptions" json:"exceptions"`
-}
-
-func (s *fromCostSpec) wire() *client.FromCost {
-	if s == nil {
-		return nil
-	}
-	from := &client.FromCost{Rate: s.Rate.String()}
-	for _, x := range s.Exceptions {
-		from.Exceptions = append(from.Exceptions, client.RateException{Models: x.Models, Rate: x.Rate.String()})
-	}
-	return from
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -51,14 +52,8 @@ func creditTable(s *Conn, c client.Capability) printer[client.CreditGrant, credi
 	return tableOf(s, creditColumns, func(g client.CreditGrant) creditRow { return creditRow{g, c} })
 }
 
-// creditBudget names the budget of a credit command.
-type creditBudget struct {
-	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" help:"ID of the budget, from bursar budget list or bursar default admit."`
-}
-
 type creditGrantCmd struct {
-	creditBudget
+	budgetRef
 	Amount string `arg:"" help:"How much is granted, such as 1000 or 25.00."`
 
 	ID       string        `required:"" env:"-" help:"An ID of your choice, such as a payment's. The same grant again changes nothing." placeholder:"ID"`
@@ -84,12 +79,12 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Renews != "" {
 		g.Renews = new(client.ParseCadence(c.Renews))
 		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()
-		c.Anchor.Time = inLocation(c.Anchor.Time, location(c.Timezone))
+		c.Anchor.Time = inLocation(c.Anchor.Time, change.Location(c.Timezone))
 	} else if c.Timezone != "" || c.Anchor.orNil() != nil {
 		return UsageError{errors.New("--anchor and --timezone say when a grant renews; add --renews, or leave them out")}
 	}
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{credits: true, adds: true})
 		if err != nil {
 			return err
 		}
@@ -118,13 +113,13 @@ func lasts(g *client.CreditGrant, d time.Duration) bool {
 }
 
 type creditListCmd struct {
-	creditBudget
+	budgetRef
 	AdminFlags
 }
 
 func (c *creditListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
@@ -133,7 +128,7 @@ func (c *creditListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type creditVoidCmd struct {
-	creditBudget
+	budgetRef
 	Grant string `arg:"" help:"ID of the grant."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
@@ -144,7 +139,7 @@ func (c *creditVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
@@ -156,7 +151,7 @@ func (c *creditVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type creditEndCmd struct {
-	creditBudget
+	budgetRef
 	Grant string `arg:"" help:"ID of a grant that renews."`
 	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
@@ -167,7 +162,7 @@ func (c *creditEndCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
@@ -187,7 +182,7 @@ func debitTable(s *Conn, c client.Capability) printer[client.CreditDebit, client
 }
 
 type creditDebitCmd struct {
-	creditBudget
+	budgetRef
 	Amount string `arg:"" help:"How much is taken, such as 1000 or 25.00."`
 
 	ID     string `required:"" env:"-" help:"An ID of your choice, such as a dispute's. The same debit again changes nothing." placeholder:"ID"`
@@ -198,7 +193,7 @@ type creditDebitCmd struct {
 
 func (c *creditDebitCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
@@ -211,13 +206,13 @@ func (c *creditDebitCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type creditDebitsCmd struct {
-	creditBudget
+	budgetRef
 	AdminFlags
 }
 
 func (c *creditDebitsCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err
 		}
@@ -278,36 +273,6 @@ func (c *defaultAdmitCmd) Run(ctx context.Context, k *kong.Context) error {
 		row := func(b client.Balance) balanceRow { return balanceRow{b, s.decimals(ctx, b.Capability)} }
 		return tableOf(s, columns, row).list(value.Balances, err)
 	})
-}
-
-// parseLowBalance reads the amount of --low-balance, which may be empty.
-func parseLowBalance(text string, c client.Capability) (int64, error) {
-	if text == "" {
-		return 0, nil
-	}
-	return parseAmount(text, c.Decimals)
-}
-
-// setLowBalance gives a low balance to those of a default's budgets that can take credit grants.
-func setLowBalance(ctx context.Context, s *Conn, budgets []client.Budget, text string) error {
-	set := text == ""
-	for i := range budgets {
-		if text == "" || budgets[i].Cadence.Every != "never" {
-			continue
-		}
-		capability, err := s.capability(ctx, budgets[i].Capability)
-		if err != nil {
-			return err
-		}
-		if budgets[i].LowBalance, err = parseLowBalance(text, capability); err != nil {
-			return UsageError{fmt.Errorf("low balance: %w", err)}
-		}
-		set = true
-	}
-	if !set {
-		return UsageError{errors.New("a low balance is for credit grants, which need a budget that never resets, such as credits=0/never")}
-	}
-	return nil
 }
 
 // creditsChecked is what the summary of a verification says of credits.

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,89 +54,61 @@ func withModels(text string, models []string) string {
 // withSubject adds to an entity the value of a subject that a budget is for.
 func withSubject(entity, subject string) string { return strings.TrimSpace(entity + " " + subject) }
 
-// defaultSpec is a default, as flags and in a file for apply.
-type defaultSpec struct {
-	ID              string   `yaml:"id" arg:"" help:"ID of the default."`
-	Type            string   `yaml:"type" xor:"each" help:"For each entity of this type; key: for each API key."`
-	Subject         string   `yaml:"subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
-	Under           string   `yaml:"under" help:"Only below this entity." placeholder:"ENTITY"`
-	Budgets         []string `yaml:"-" name:"budget" sep:"none" required:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
-	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in. If omitted, the default keeps its zone; a new one has UTC." placeholder:"ZONE"`
-	Soft            bool     `yaml:"soft" help:"Soft limits: allow calls past the limits, and mark the overage."`
-	AlertThresholds []int    `yaml:"alert_thresholds" help:"Percentages of a limit at which to alert." placeholder:"PERCENT"`
-	LowBalance      string   `yaml:"low_balance" help:"For budgets that never reset and take credit grants: alert when this much or less remains." placeholder:"AMOUNT"`
-	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
-	IdleDays        int      `yaml:"idle_days" help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
-
-	ApprovalLimits map[string]string `yaml:"approval_limits" name:"approval-limit" help:"With --subject member: how much a member's leads may add to that member's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
-
-	Listed []budgetSpec `yaml:"budgets" kong:"-"` // a file's Budgets
+// defaultEntry is a default in a file. Its further keys are options for all of its budgets.
+type defaultEntry struct {
+	client.Default
+	Timezone        string `json:"timezone"`
+	Soft            bool   `json:"soft"`
+	AlertThresholds []int  `json:"alert_thresholds"`
+	LowBalance      string `json:"low_balance"`
 }
 
-func (d *defaultSpec) put(ctx context.Context, s *Conn, account string) (client.Default, error) {
-	if d.ID == "" {
-		return client.Default{}, UsageError{errors.New("a default needs an id")}
+// budgets returns the default's budgets with those options.
+func (d *defaultEntry) budgets(ctx context.Context, s *Conn) ([]client.Budget, error) {
+	budgets, options := slices.Clone(d.Budgets), budgetOptions{Timezone: d.Timezone, Soft: d.Soft, AlertThresholds: d.AlertThresholds, LowBalance: d.LowBalance}
+	return budgets, options.applyTo(ctx, s, budgets)
+}
+
+func (d *defaultEntry) apply(ctx context.Context, s *Conn, account string) (_ client.Default, err error) {
+	x := d.Default
+	if x.Budgets, err = d.budgets(ctx, s); err != nil {
+		return x, err
 	}
-	budgets, err := parseBudgets(ctx, s, append(flaggedBudgets(d.Budgets), d.Listed...))
-	if err != nil {
-		return client.Default{}, err
-	}
+	return s.putDefault(ctx, account, x)
+}
+
+// putDefault writes a default, whose budgets keep their time zones and anchors: in another, everybody would start at zero.
+func (s *Conn) putDefault(ctx context.Context, account string, d client.Default) (client.Default, error) {
 	var was client.Default
-	if d.Timezone == "" { // a budget in another zone is another budget: everybody would start at zero
+	if slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return b.Cadence.Timezone == "" }) {
+		var err error
 		if was, err = s.Default(ctx, account, d.ID); err != nil && !errors.Is(err, client.ErrNotFound) {
-			return client.Default{}, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
+			return was, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
 		}
 	}
-	if len(budgets) == 0 && s.changes.keeps() { // one without a capability carries the flags for all that are stored
-		budgets = []client.Budget{{}}
-	}
-	for i := range budgets {
-		budgets[i].Cadence.Timezone, budgets[i].AlertThresholds = cmp.Or(d.Timezone, zoneFor(budgets[i], was)), d.AlertThresholds
-		if d.Soft {
-			budgets[i].Enforcement = "soft"
+	for i, b := range d.Budgets {
+		isNew := len(cadencesLike(b, was.Budgets)) == 0
+		beside := slices.IndexFunc(was.Budgets, func(o client.Budget) bool { return o.Cadence.Every != "never" })
+		if isNew && beside >= 0 && b.Cadence.Timezone == "" && b.Cadence.Every != "never" && s.alignedZone(ctx, account) == "" {
+			d.Budgets[i].Cadence.Timezone = was.Budgets[beside].Cadence.Timezone
 		}
 	}
-	s.inheritCadences(budgets, was.Budgets)
-	if err := setLowBalance(ctx, s, budgets, d.LowBalance); err != nil {
-		return client.Default{}, err
-	}
-	limits := map[string]int64{}
-	for id, text := range d.ApprovalLimits {
-		capability, err := s.capability(ctx, id)
-		if err != nil {
-			return client.Default{}, err
-		}
-		if limits[id], err = parseAmount(text, capability.Decimals); err != nil {
-			return client.Default{}, UsageError{fmt.Errorf("the approval limit of %s: %w", id, err)}
-		}
-	}
-	return s.PutDefault(ctx, account, client.Default{
-		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Budgets: budgets, Max: d.Max, IdleDays: d.IdleDays, ApprovalLimits: limits,
-	})
-}
-
-// zoneFor returns the time zone of the budget in d that is most like b, or "" if d has none that resets.
-func zoneFor(b client.Budget, d client.Default) (zone string) {
-	for _, other := range d.Budgets {
-		if sameKind(b, other) {
-			return other.Cadence.Timezone
-		}
-		if b.Cadence.Every != "never" && other.Cadence.Every != "never" {
-			zone = cmp.Or(zone, other.Cadence.Timezone)
-		}
-	}
-	return zone
-}
-
-// sameKind reports whether two budgets have the same capability, period and models.
-func sameKind(a, b client.Budget) bool {
-	models := func(b client.Budget) []string { return slices.Sorted(slices.Values(mapped(b.Models, strings.ToLower))) }
-	return a.Capability == b.Capability && a.Cadence.Period() == b.Cadence.Period() && slices.Equal(models(a), models(b))
+	s.inheritCadences(ctx, account, d.Budgets, was.Budgets)
+	return s.PutDefault(ctx, account, d)
 }
 
 type defaultSetCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	defaultSpec
+	Account  string        `arg:"" help:"ID of the account."`
+	ID       string        `arg:"" help:"ID of the default."`
+	Type     string        `names:"type subject" xor:"each" help:"For each entity of this type; key: for each API key."`
+	Subject  string        `names:"type subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
+	Under    string        `help:"Only below this entity." placeholder:"ENTITY"`
+	Budget   []string      `names:"budgets" sep:"none" required:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Options  budgetOptions `embed:"" envprefix:"BURSAR_"`
+	Max      int           `help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
+	IdleDays int           `help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
+
+	ApprovalLimit map[string]string `names:"approval_limits" help:"With --subject member: how much a member's leads may add to that member's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
 	AdminFlags
 	keepFlag
 }
@@ -155,7 +126,18 @@ An exception is a budget of the same capability, period and models:
 }
 
 func (c *defaultSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, defaultColumns(ctx, s)).one(c.put(ctx, s, c.Account)) })
+	return c.With(k, func(s *Conn) (err error) {
+		d := copyFlags(k, client.Default{ID: c.ID, Type: c.Type, Subject: c.Subject, ApprovalLimits: map[string]int64{}})
+		if d.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
+			return err
+		}
+		for capability, text := range c.ApprovalLimit {
+			if d.ApprovalLimits[capability], err = s.flagAmount(ctx, capability, "--approval-limit", text); err != nil {
+				return err
+			}
+		}
+		return table(s, defaultColumns(ctx, s)).one(s.putDefault(ctx, c.Account, d))
+	})
 }
 
 type defaultListCmd struct {

@@ -56,12 +56,11 @@ func (f *endFlags) time() (*time.Time, error) {
 }
 
 type raiseCreateCmd struct {
-	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" help:"ID of the budget, from bursar budget list."`
-	Amount     string `arg:"" help:"How much is added to the limit, such as 250.00."`
-	Tighten    bool   `help:"Lower the limit by the amount instead."`
-	Reason     string `help:"Reason, shown with the budget." placeholder:"TEXT"`
-	ID         string `env:"-" help:"An ID of your choice, such as a ticket's. Repeating the command with it raises once." placeholder:"ID"`
+	budgetRef
+	Amount  string `arg:"" help:"How much is added to the limit, such as 250.00."`
+	Tighten bool   `help:"Lower the limit by the amount instead."`
+	Reason  string `help:"Reason, shown with the budget." placeholder:"TEXT"`
+	ID      string `env:"-" help:"An ID of your choice, such as a ticket's. Repeating the command with it raises once." placeholder:"ID"`
 	endFlags
 	AdminFlags
 }
@@ -75,7 +74,7 @@ func (c *raiseCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{adds: true})
 		if err != nil {
 			return err
 		}
@@ -110,14 +109,13 @@ func (s *Conn) capabilityOf(ctx context.Context, account, assignment string) (cl
 }
 
 type raiseListCmd struct {
-	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" help:"ID of the budget."`
+	budgetRef
 	AdminFlags
 }
 
 func (c *raiseListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.find(ctx, s, budgetUse{})
 		if err != nil {
 			return err
 		}
@@ -126,10 +124,9 @@ func (c *raiseListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type raiseEndCmd struct {
-	Account    string `arg:"" help:"ID of the account."`
-	Assignment string `arg:"" help:"ID of the budget."`
-	Raise      string `arg:"" help:"ID of the raise."`
-	Yes        bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
+	budgetRef
+	Raise string `arg:"" help:"ID of the raise."`
+	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
@@ -137,5 +134,12 @@ func (c *raiseEndCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := confirm(k, c.Yes, fmt.Sprintf("End raise %s now?", c.Raise)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return s.EndRaise(ctx, c.Account, c.Assignment, c.Raise) })
+	return c.With(k, func(s *Conn) error {
+		if !strings.HasPrefix(c.Assignment, "asg_") { // ending a raise needs no right to read its budget
+			if _, err := c.find(ctx, s, budgetUse{}); err != nil {
+				return err
+			}
+		}
+		return s.EndRaise(ctx, c.Account, c.Assignment, c.Raise)
+	})
 }

@@ -8,11 +8,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/amount"
 )
 
 // unlimited is how a person writes that there is no limit.
-const unlimited = "unlimited"
+const unlimited = change.Unlimited
 
 // parseAmount reads an amount as a person writes it, and returns it in the capability's smallest
 // unit: "250.00" with 9 decimals is 250000000000. Underscores may stand between digits. It never
@@ -95,27 +97,8 @@ func digits(s string) bool {
 	return afterDigit
 }
 
-// moneyDecimals are shown even if they are zero, so $250 is 250.00.
-const moneyDecimals = 2
-
-// formatAmount writes an amount as parseAmount reads it, without trailing zeros
-// past the second decimal.
-func formatAmount(n int64, decimals int) string {
-	sign, u := "", uint64(n)
-	if n < 0 {
-		sign, u = "-", -u
-	}
-	s := strconv.FormatUint(u, 10)
-	if decimals == 0 {
-		return sign + s
-	}
-	if len(s) <= decimals {
-		s = strings.Repeat("0", decimals+1-len(s)) + s
-	}
-	whole, fraction := s[:len(s)-decimals], s[len(s)-decimals:]
-	keep := max(len(strings.TrimRight(fraction, "0")), min(moneyDecimals, decimals))
-	return sign + whole + "." + fraction[:keep]
-}
+// formatAmount writes an amount as parseAmount reads it.
+func formatAmount(n int64, decimals int) string { return amount.Decimal(n, decimals) }
 
 // AmountArgument writes an amount for a command that is suggested to the user.
 func AmountArgument(n int64, decimals int) string { return formatAmount(n, decimals) }

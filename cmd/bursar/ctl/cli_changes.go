@@ -14,13 +14,14 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
 // keepFlag is the flag of each command that replaces a resource.
 type keepFlag struct {
-	Keep keep `env:"-" help:"Change only what the command names, and keep the rest. Bindings, budgets, rates and maps gain what is given."`
+	Keep keep `env:"-" help:"Change only what the command names, and keep the rest. Bindings, budgets, rates and maps gain what is given; any other list is replaced."`
 }
 
 type keep bool
@@ -33,14 +34,6 @@ func (keep) BeforeApply(k *kong.Context) error {
 		}
 	}
 	return nil
-}
-
-// isGiven reports whether a flag is on the command line or in the environment.
-func isGiven(k *kong.Context, name string) bool {
-	return slices.ContainsFunc(k.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == name }) ||
-		slices.ContainsFunc(k.Selected().Flags, func(f *kong.Flag) bool {
-			return f.Name == name && slices.ContainsFunc(f.Envs, func(variable string) bool { return os.Getenv(variable) != "" })
-		})
 }
 
 // ifGiven returns a flag's value, but not its default. The cluster has the same default, and warns if that replaces a value.
@@ -66,71 +59,13 @@ func warnOfZeros(k *kong.Context) {
 	}
 }
 
-// flagFields has the fields that a flag sets, where they are not its name. A key may begin with the command's first word.
-var flagFields = map[string]string{
-	"keep": "", "account": "", "help": "", "budget": "budgets", "hard": "enforcement", "soft": "enforcement",
-	"credential-file": "credential", "header": "headers", "no-headers": "headers", "admin-key-file": "admin_key", "secret-file": "client_secret",
-	"budget every": "", "budget timezone": "", "budget anchor": "", "budget scope": "", "budget models": "", "budget subject": "",
-	"budget carry-over": "carry_over.max", "budget debt": "carry_over.debt",
-	"default soft": "budgets.enforcement", "default timezone": "budgets.cadence.timezone", "default alert-thresholds": "budgets.alert_thresholds",
-	"default low-balance": "budgets", "approval-limit": "approval_limits", "default type": "type subject", "default subject": "type subject",
-	"allow-model": "models.allow", "block-model": "models.block", "allow-tool": "tools.allow", "block-tool": "tools.block",
-	"allow-ip": "ips.allow", "block-ip": "ips.block", "allow-member": "members.allow", "deny-member": "members.deny",
-	"preset": "preset kind base_url models apis on_hangup price_prefix stand_in_prices", "allow-provider": "providers.allow", "block-provider": "providers.block",
-	"guardrail": "guardrails", "rate": "rate_limits", "fallback": "fallbacks", "observe": "mode", "full-holds": "holds", "wait-for-approval": "wait_for_approval_ms",
-	"policy key": "keys", "none": "policies", "alias": "aliases", "quirk": "quirks", "price": "prices", "provider": "providers", "content": "privacy",
-	"webhook": "type url to", "slack": "type url to", "channel email": "type url to", "email-concerned": "to_concerned", "disable": "status",
-	"claim": "claims", "trust subject": "subjects", "jwks-file": "jwks", "trust key": "key member_claim", "member-claim": "key member_claim",
-	"domain": "domains", "group": "roles", "allow": "permissions", "for-ever": "days", "clear": "name address tax_id contact",
-	"per-usd": "from_cost.rate", "model-rate": "from_cost.exceptions", "not-derived": "from_cost",
-}
-
-// argumentFields has the fields that a command's arguments set.
-var argumentFields = map[string]string{"budget set": "limit", "entity set": "type", "policy bind": "entities", "entity policies": "policies"}
-
-// namedFields returns the fields that a command line names.
-func namedFields(k *kong.Context, command string) []string {
-	fields := strings.Fields(argumentFields[command])
-	noun, _, _ := strings.Cut(command, " ")
-	for _, f := range k.Selected().Flags {
-		mapped, known := flagFields[noun+" "+f.Name]
-		if !known && slices.Contains(connectionFlags, f.Name) {
-			continue
-		}
-		if !known {
-			mapped, known = flagFields[f.Name]
-		}
-		if !known {
-			mapped = strings.ReplaceAll(f.Name, "-", "_")
-		}
-		if isGiven(k, f.Name) {
-			fields = append(fields, strings.Fields(mapped)...)
-		}
-	}
-	return fields
-}
-
-// filledFields returns the fields of a JSON object that have a value. A file names those.
-func filledFields(prefix string, body []byte) (fields []string) {
-	var object map[string]json.RawMessage
-	_ = json.Unmarshal(body, &object) // anything else has no fields
-	for name, value := range object {
-		if value[0] == '{' {
-			fields = append(fields, filledFields(prefix+name+".", value)...)
-		} else if !slices.Contains([]string{"null", `""`, "[]", "0", "false"}, string(value)) {
-			fields = append(fields, prefix+name)
-		}
-	}
-	return fields
-}
-
 // changeTransport carries the writes of the commands that change settings, and of apply. It asks the cluster what each
 // write does, and prints that. A preview that fails, as on an older node, never keeps a write from being sent.
 // A nil one stands for a command that changes no setting.
 type changeTransport struct {
 	stderr   io.Writer
 	terminal bool
-	named    []string // the fields that the command names; nil: those that its file fills in
+	named    []string // the fields that the command names
 	keep     bool     // only those are written
 	mayAsk   bool     // before a write that clears something
 	asking   []client.WriteWarning
@@ -143,19 +78,34 @@ func newChangeTransport(k *kong.Context) *changeTransport {
 		command = parent.Name + " " + command
 	}
 	t := &changeTransport{stderr: k.Stderr, terminal: node.IsTerminal(os.Stdin) && node.IsTerminal(k.Stderr)}
-	if slices.Contains([]string{"apply", "key create", "key set", "account set", "prices set", "prices import", "prices discount"}, command) {
-		return t // these keep by themselves, or have nothing to keep
+	switch command {
+	case "apply", "key create", "prices set", "prices import", "prices discount": // these keep by themselves, or have nothing to keep
+		t.named = namedFields(k)
+		return t
+	case "key set", "account set": // these always keep the fields that they do not name
+		t.keep, t.named = true, namedFields(k)
+		if isGiven(k, "budget") && !isGiven(k, "keep") { // but not the options of the budgets that they list
+			for _, f := range k.Selected().Flags {
+				if f.Tag.Has("option") {
+					t.named = append(t.named, fieldsOf(k.Selected(), f)...)
+				}
+			}
+		}
+		return t
 	}
 	for _, f := range k.Selected().Flags {
 		if kept, ok := f.Target.Interface().(keep); ok {
-			if t.keep, t.mayAsk = bool(kept), t.terminal && !bool(kept); command != "statement settings" {
-				t.named = append([]string{}, namedFields(k, command)...)
-			}
-			t.mayAsk = t.mayAsk && len(t.named) > 0
+			t.keep, t.named = bool(kept), namedFields(k)
+			t.mayAsk = t.terminal && !t.keep && len(t.named) > 0
 			return t
 		}
 	}
 	return nil
+}
+
+// namesOptions reports whether the command names an option of its budgets.
+func (t *changeTransport) namesOptions() bool {
+	return t != nil && slices.ContainsFunc(t.named, func(path string) bool { return strings.HasPrefix(path, "budgets.") })
 }
 
 func (t *changeTransport) keeps() bool     { return t != nil && t.keep }
@@ -197,17 +147,14 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	w := writeOf(r, body)
 	if t.keep {
-		if w.Only = t.named; t.named == nil {
-			w.Only = filledFields("", body)
-		}
-		if len(w.Only) == 0 {
+		if w.Only = t.named; len(w.Only) == 0 {
 			return refuse(r, "--keep changes only what is named, and nothing is"), nil
 		}
 	}
 	preview := t.preview(r, client.PreviewRequest{Write: w})
 	for _, x := range preview.Resources {
 		if t.keep && x.Action == "create" { // its name may be mistyped
-			detail := fmt.Sprintf("There was no %s %s to keep anything of, so it is new.", strings.ReplaceAll(x.Resource, "_", " "), x.Name)
+			detail := fmt.Sprintf("There was no %s %s to keep anything of, so it is new.", change.Noun(x.Resource), x.Name)
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}

@@ -66,6 +66,7 @@ type Conn struct {
 	account string                       // that the command names; may be empty
 	zones   map[string]*time.Location    // by account; see zoneOf
 	budgets map[string]*existingCadences // by account; see putBudgets
+	aligned map[string]string            // by account; see alignedZone
 	changes *changeTransport             // nil: the command changes no setting
 }
 

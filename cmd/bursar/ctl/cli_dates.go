@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
-	"gopkg.in/yaml.v3"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/period"
 )
@@ -45,14 +45,6 @@ func inLocation(t time.Time, zone *time.Location) time.Time {
 	}
 	start, _ := period.Cadence{Every: period.EveryDay, Timezone: zone.String()}.Normal().Period(noon.UnixMilli())
 	return time.UnixMilli(start).UTC()
-}
-
-// location returns a zone by its name. For a wrong one it is UTC, and the write says what is wrong.
-func location(name string) *time.Location {
-	if zone, err := period.Location(cmp.Or(name, "UTC")); err == nil {
-		return zone
-	}
-	return time.UTC
 }
 
 // moment is a time flag. Conn.readDates gives a date its zone.
@@ -95,19 +87,6 @@ func (m *moment) readInUTC() {
 	}
 }
 
-// fileTime is a time or a date in a file.
-type fileTime struct {
-	at time.Time `scalar:""`
-}
-
-// UnmarshalYAML also takes YAML's other forms of a time.
-func (f *fileTime) UnmarshalYAML(n *yaml.Node) (err error) {
-	if f.at, err = parseTime(n.Value); err != nil && n.Decode(&f.at) != nil {
-		return fmt.Errorf("line %d: %q is neither a date nor a time; write it as YYYY-MM-DD, or as YYYY-MM-DDThh:mm:ssZ", n.Line, n.Value)
-	}
-	return nil
-}
-
 // accountOf returns the account that a command names, or "".
 func accountOf(k *kong.Context) string {
 	values := slices.Clone(k.Selected().Positional)
@@ -140,7 +119,7 @@ func (s *Conn) zoneOf(ctx context.Context, account string) (*time.Location, erro
 	if s.zones == nil {
 		s.zones = map[string]*time.Location{}
 	}
-	s.zones[account] = location(a.Timezone)
+	s.zones[account] = change.Location(a.Timezone)
 	return s.zones[account], nil
 }
 

@@ -3,6 +3,8 @@ package ctl
 import (
 	"testing"
 	"time"
+
+	"github.com/bursar-dev/bursar/admin/change"
 )
 
 func FuzzADateIsTheStartOfItsDay(f *testing.F) {
@@ -17,7 +19,7 @@ func FuzzADateIsTheStartOfItsDay(f *testing.F) {
 		if err != nil {
 			return
 		}
-		zone := location(zones[int(choice)%len(zones)])
+		zone := change.Location(zones[int(choice)%len(zones)])
 		got := inLocation(parsed, zone)
 		if written, err := time.Parse(time.RFC3339, text); err == nil {
 			if !got.Equal(written) {

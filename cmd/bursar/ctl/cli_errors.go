@@ -104,6 +104,9 @@ func problemText(p *client.Problem) string {
 			fmt.Fprintf(&b, "\n  %s: %s", f.Field, f.Message)
 		}
 	}
+	if strings.Contains(p.Detail, "$") { // it has the amounts in dollars, and the numbers are nano-dollars
+		return b.String()
+	}
 	for _, name := range slices.Sorted(maps.Keys(p.Numbers)) {
 		fmt.Fprintf(&b, "\n  %s = %d", name, p.Numbers[name])
 	}

@@ -17,12 +17,16 @@ func saved(t *testing.T, content string) string {
 }
 
 func TestCommandsReadFilesAsWindowsSavesThem(t *testing.T) {
-	s, err := readInvoiceSettings(saved(t, "buyer: {name: Jos\xe9, address: [10115]}\r\nnumbers: {prefix: 2026-01-01, next: 0100}\r\n"))
+	s, _, err := readInvoiceSettings(saved(t, "buyer: {name: Jos\xe9, address: [10115]}\r\nnumbers: {prefix: 2026-01-01, next: 0100}\r\n"))
 	if err != nil || s.Buyer.Name != "José" || s.Buyer.Address[0] != "10115" || s.Numbers.Prefix != "2026-01-01" || s.Numbers.Next != 100 {
 		t.Errorf("settings: %+v, %v", s, err)
 	}
-	c, err := readConfiguration(saved(t, "\ufeffaccounts: [{id: 007, assignments: [{limit: 0.10, alert_thresholds: [050]}]}]\r\n---\r\n"))
-	if err != nil || c.Accounts[0].ID != "007" || c.Accounts[0].Assignments[0].AlertThresholds[0] != 50 || c.Accounts[0].Assignments[0].Limit.text != "0.10" {
+	doc, err := readConfiguration(saved(t, "\ufeffaccounts: [{id: 007, assignments: [{capability: usd, limit: 0.10, alert_thresholds: [050]}]}]\r\n---\r\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := decodeConfiguration(t.Context(), offline(), doc)
+	if err != nil || c.Accounts[0].ID != "007" || c.Accounts[0].Assignments[0].AlertThresholds[0] != 50 || *c.Accounts[0].Assignments[0].Limit != 1e8 {
 		t.Errorf("apply: %+v, %v", c, err)
 	}
 	if token, err := (&TokenFlags{TokenFile: saved(t, "\xff\xfeb\x00t\x00\r\x00\n\x00")}).Secret(); err != nil || token != "bt" {
@@ -35,10 +39,10 @@ func TestCommandsReadFilesAsWindowsSavesThem(t *testing.T) {
 
 func TestFilesOverTheirLimitAreRefused(t *testing.T) {
 	padding := strings.Repeat("#\n", maxSettings/2)
-	if _, err := readInvoiceSettings(saved(t, "due_days: 3\n"+padding)); err == nil || !strings.Contains(err.Error(), "1 MiB") {
+	if _, _, err := readInvoiceSettings(saved(t, "due_days: 3\n"+padding)); err == nil || !strings.Contains(err.Error(), "1 MiB") {
 		t.Errorf("settings: %v", err)
 	}
-	if _, err := decodeConfiguration(strings.NewReader("accounts: []\n" + strings.Repeat(padding, maxConfiguration/maxSettings))); err == nil || !strings.Contains(err.Error(), "64 MiB") {
+	if _, err := readConfiguration(saved(t, "accounts: []\n"+strings.Repeat(padding, maxConfiguration/maxSettings))); err == nil || !strings.Contains(err.Error(), "64 MiB") {
 		t.Errorf("apply: %v", err)
 	}
 }

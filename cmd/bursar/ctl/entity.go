@@ -31,7 +31,7 @@ var entityColumns = []column[client.Entity]{
 type entitySetCmd struct {
 	Account  string            `arg:"" help:"ID of the account."`
 	Entity   string            `arg:"" help:"ID of the entity."`
-	Type     string            `arg:"" help:"Its entity type."`
+	Type     string            `names:"type" arg:"" help:"Its entity type."`
 	Parent   string            `help:"Parent entity. Default: the account's root."`
 	Name     string            `help:"Display name."`
 	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`

@@ -52,19 +52,16 @@ type guardrailSetCmd struct {
 	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"enforce: block or mask as the service says. redact: replace a blocked text by a notice, and go on. observe: change nothing." placeholder:"MODE"`
 	FailOpen         bool   `help:"Let calls go on unscanned while the service fails."`
 	TimeoutMS        int64  `name:"timeout-ms" help:"Milliseconds that the service has for a verdict. Default: 5000." placeholder:"MS"`
-	Params           string `help:"http: a JSON object, sent as additional_provider_specific_params." placeholder:"JSON"`
+	Params           string `names:"params" help:"http: a JSON object, sent as additional_provider_specific_params." placeholder:"JSON"`
 
-	Providers []string `name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
+	Providers []string `sets:"providers" name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
 	secretFlags
 	AdminFlags
 	keepFlag
 }
 
 func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
-	g := client.Guardrail{
-		ID: c.ID, Type: c.Type, URL: c.URL, Region: c.Region, GuardrailID: c.GuardrailID, GuardrailVersion: c.GuardrailVersion,
-		Scan: ifGiven(k, "scan", c.Scan), Mode: ifGiven(k, "mode", c.Mode), FailOpen: c.FailOpen, TimeoutMS: c.TimeoutMS, Providers: c.Providers,
-	}
+	g := copyFlags(k, client.Guardrail{ID: c.ID, Type: c.Type})
 	if c.Params != "" && json.Unmarshal([]byte(c.Params), &g.Params) != nil {
 		return UsageError{errors.New(`--params: give a JSON object, such as {"language":"en"}`)}
 	}

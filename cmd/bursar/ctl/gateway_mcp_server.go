@@ -34,9 +34,9 @@ var mcpServerColumns = []column[client.MCPServer]{
 
 // secretFlags give the secrets of an MCP server or a guardrail.
 type secretFlags struct {
-	CredentialFile string            `help:"File with the credential; - reads standard input. Omit it to keep the stored one, if the URL is unchanged." placeholder:"FILE"`
-	Header         map[string]string `xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
-	NoHeaders      bool              `xor:"headers" help:"Remove the stored headers."`
+	CredentialFile string            `names:"credential" help:"File with the credential; - reads standard input. Omit it to keep the stored one, if the URL is unchanged." placeholder:"FILE"`
+	Header         map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	NoHeaders      bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 }
 
 // secrets returns what the flags give. Nil headers keep the stored ones.
@@ -63,7 +63,7 @@ type mcpServerRef struct {
 type mcpServerSetCmd struct {
 	mcpServerRef
 	URL        string            `name:"url" required:"" help:"Its Streamable HTTP endpoint." placeholder:"URL"`
-	Price      map[string]string `mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
+	Price      map[string]string `names:"prices" mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
 	FreeErrors bool              `help:"Charge nothing for results with isError."`
 	TimeoutMS  int64             `name:"timeout-ms" help:"Milliseconds that the server may be silent during a request. Default: 120000." placeholder:"MS"`
 	secretFlags
@@ -72,7 +72,7 @@ type mcpServerSetCmd struct {
 }
 
 func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
-	m := client.MCPServer{ID: c.ID, URL: c.URL, Prices: map[string]int64{}, FreeErrors: c.FreeErrors, TimeoutMS: c.TimeoutMS}
+	m := copyFlags(k, client.MCPServer{ID: c.ID, Prices: map[string]int64{}})
 	for tool, text := range c.Price {
 		if m.Prices[tool], err = parseAmount(text, usdDecimals); err != nil {
 			return UsageError{fmt.Errorf("--price %s: %w", tool, err)}

@@ -29,10 +29,10 @@ type sinkSetCmd struct {
 	ID      string            `arg:"" help:"ID of the sink, of your choice."`
 	Type    string            `required:"" enum:"http,otlp" help:"http for JSON, otlp for OpenTelemetry spans." placeholder:"TYPE"`
 	URL     string            `name:"url" required:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
-	Header  map[string]string `help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	Header  map[string]string `names:"headers" help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
 	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
 	Sample  float64           `help:"Sample rate, from 0 to 1." default:"1"`
-	Content bool              `help:"Include prompts and responses."`
+	Content bool              `names:"privacy" help:"Include prompts and responses."`
 	AdminFlags
 	keepFlag
 }

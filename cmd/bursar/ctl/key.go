@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -71,7 +70,7 @@ type keyRef struct {
 // expiryFlags say when something ends.
 type expiryFlags struct {
 	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
-	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
+	ExpiresIn time.Duration `names:"expires_at" xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
 }
 
 func (f *expiryFlags) time() (*time.Time, error) {
@@ -85,49 +84,6 @@ func (f *expiryFlags) time() (*time.Time, error) {
 	return f.ExpiresAt.orNil(), nil
 }
 
-// budgetFlags are budgets as a person writes them.
-type budgetFlags struct {
-	Budget []string `sep:"none" help:"A budget of its own, such as usd=5.00/month or usd=2/5h, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
-}
-
-func (f *budgetFlags) budgets(ctx context.Context, s *Conn) ([]client.Budget, error) {
-	return parseBudgets(ctx, s, flaggedBudgets(f.Budget))
-}
-
-func flaggedBudgets(texts []string) []budgetSpec {
-	return mapped(texts, func(text string) budgetSpec { return budgetSpec{text: text} })
-}
-
-func parseBudgets(ctx context.Context, s *Conn, specs []budgetSpec) (out []client.Budget, err error) {
-	for _, spec := range specs {
-		text, where := spec.text, "--budget "+spec.text
-		if spec.line > 0 {
-			where = fmt.Sprint("line ", spec.line)
-		}
-		name, rest, named := strings.Cut(text, "=")
-		amount, every, cut := strings.Cut(rest, "/")
-		if !named || !cut {
-			return nil, UsageError{fmt.Errorf("--budget %s: write it as CAPABILITY=LIMIT/PERIOD, such as usd=5.00/month", text)}
-		}
-		capability, err := s.capability(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		limit, err := parseLimit(amount, capability.Decimals)
-		if err != nil {
-			return nil, UsageError{fmt.Errorf("--budget %s: %w", text, err)}
-		}
-		s.warnOfThousands(where, amount, capability.Decimals)
-		every, models, listed := strings.Cut(every, "@")
-		b := client.Budget{Capability: name, Limit: limit, Cadence: client.ParseCadence(every)}
-		if listed {
-			b.Models = strings.Split(models, ",")
-		}
-		out = append(out, b)
-	}
-	return out, nil
-}
-
 type keyCreateCmd struct {
 	Account string   `arg:"" help:"ID of the account."`
 	Entity  string   `arg:"" help:"Who or what the key is for."`
@@ -136,6 +92,7 @@ type keyCreateCmd struct {
 	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if you have only key:own."`
 	expiryFlags
 	budgetFlags
+	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
 	AdminFlags
 }
 
@@ -145,7 +102,7 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		budgets, err := c.budgets(ctx, s)
+		budgets, err := s.budgetsWith(ctx, c.Budget, &c.Options)
 		if err != nil {
 			return err
 		}
@@ -177,11 +134,12 @@ func (c *keyGetCmd) Run(ctx context.Context, k *kong.Context) error {
 type keySetCmd struct {
 	keyRef
 	Name         string   `help:"New name."`
-	Policy       []string `xor:"policy" help:"Policies to bind to it, replacing the current ones." placeholder:"POLICY"`
-	NoPolicy     bool     `xor:"policy" help:"Unbind all its policies."`
-	NeverExpires bool     `xor:"expiry" help:"Remove its expiry."`
+	Policy       []string `names:"policies" xor:"policy" help:"Policies to bind to it, replacing the current ones." placeholder:"POLICY"`
+	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all its policies."`
+	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove its expiry."`
 	expiryFlags
 	budgetFlags
+	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
 	AdminFlags
 	keepFlag
 }
@@ -193,29 +151,15 @@ func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	return c.With(k, func(s *Conn) error {
 		key, err := s.Key(ctx, c.Account, c.ID)
-		if err != nil {
+		if err != nil || len(s.changes.named) == 0 {
+			return table(s, keyColumns).one(key, err)
+		}
+		next := client.Key{ID: c.ID, Name: c.Name, ExpiresAt: expires, Policies: append([]string{}, c.Policy...)}
+		if next.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
 			return err
 		}
-		if c.Name != "" {
-			key.Name = c.Name
-		}
-		if expires != nil || c.NeverExpires {
-			key.ExpiresAt = expires
-		}
-		if c.NoPolicy || len(c.Policy) > 0 {
-			key.Policies = c.Policy
-		}
-		stored := key.Budgets
-		if key.Budgets, err = c.budgets(ctx, s); err != nil {
-			return err
-		}
-		s.inheritCadences(key.Budgets, stored)
-		for i, b := range key.Budgets {
-			if j := slices.IndexFunc(stored, func(o client.Budget) bool { return sameKind(b, o) }); j >= 0 && bool(c.Keep) {
-				key.Budgets[i].Enforcement, key.Budgets[i].AlertThresholds, key.Budgets[i].LowBalance = stored[j].Enforcement, stored[j].AlertThresholds, stored[j].LowBalance
-			}
-		}
-		return table(s, keyColumns).one(s.PutKey(ctx, c.Account, key))
+		s.inheritCadences(ctx, c.Account, next.Budgets, key.Budgets)
+		return table(s, keyColumns).one(s.PutKey(ctx, c.Account, next))
 	})
 }
 

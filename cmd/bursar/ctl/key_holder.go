@@ -176,7 +176,7 @@ func (c *childCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.with(k, func(s *Conn, h *client.Holder) error {
-		budgets, err := c.budgets(ctx, s)
+		budgets, err := s.parseBudgets(ctx, c.Budget)
 		if err != nil {
 			return err
 		}

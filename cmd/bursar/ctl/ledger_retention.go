@@ -57,7 +57,7 @@ func (c *retentionShowCmd) Run(ctx context.Context, k *kong.Context) error {
 type retentionSetCmd struct {
 	accountArg
 	Days          int  `help:"Days since a line was settled, 30 to 36500." xor:"days" env:"-" placeholder:"N"`
-	ForEver       bool `help:"Keep all lines." xor:"days" env:"-"`
+	ForEver       bool `names:"days" help:"Keep all lines." xor:"days" env:"-"`
 	RequireExport bool `help:"Drop only what retention exported has acknowledged." env:"-"`
 	keepFlag
 }

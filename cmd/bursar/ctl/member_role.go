@@ -54,7 +54,7 @@ type roleSetCmd struct {
 	ID      string   `arg:"" name:"role" help:"ID of the role, of your choice."`
 	Name    string   `help:"Display name." placeholder:"NAME"`
 	Tier    string   `required:"" help:"Where it can be granted: account, org, project or another entity type." placeholder:"TYPE"`
-	Allow   []string `required:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
+	Allow   []string `names:"permissions" required:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
 	AdminFlags
 	keepFlag
 }

@@ -44,14 +44,6 @@ var policyColumns = []column[client.Policy]{
 	{title: "GUARDRAILS", cell: func(p client.Policy) string { return strings.Join(p.Guardrails, " ") }},
 }
 
-// providerLists returns nil for empty lists, which a node of 0.5.0 would refuse.
-func providerLists(allow, block []string) *client.ProviderLists {
-	if len(allow)+len(block) == 0 {
-		return nil
-	}
-	return &client.ProviderLists{Allow: allow, Block: block}
-}
-
 // describeLists writes what is allowed, and what is not behind a minus.
 func describeLists(allow, block []string) string {
 	out := append([]string{}, allow...)
@@ -88,23 +80,23 @@ type policyRef struct {
 type policySetCmd struct {
 	policyRef
 	Name          string   `help:"Display name."`
-	AllowModel    []string `help:"Allow only these models, such as openai/* or gpt-4o." placeholder:"MODEL"`
-	BlockModel    []string `help:"Block these models." placeholder:"MODEL"`
-	AllowProvider []string `help:"Send calls only to these providers, by id, such as azure-eu." placeholder:"ID"`
-	BlockProvider []string `help:"Send no calls to these providers." placeholder:"ID"`
-	AllowTool     []string `help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
-	BlockTool     []string `help:"Block these MCP tools, such as '*/delete_*'. hosted:mcp blocks the MCP servers that providers call by themselves." placeholder:"SERVER/TOOL"`
-	Guardrail     []string `help:"Have gateways ask this guardrail about the texts of calls; repeatable." placeholder:"ID"`
-	AllowIP       []string `name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
-	BlockIP       []string `name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
-	AllowMember   []string `help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
-	DenyMember    []string `help:"Block these members." placeholder:"MEMBER"`
-	Rate          []string `sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
-	Fallback      []string `help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
+	AllowModel    []string `sets:"models.allow" help:"Allow only these models, such as openai/* or gpt-4o." placeholder:"MODEL"`
+	BlockModel    []string `sets:"models.block" help:"Block these models." placeholder:"MODEL"`
+	AllowProvider []string `sets:"providers.allow" help:"Send calls only to these providers, by id, such as azure-eu." placeholder:"ID"`
+	BlockProvider []string `sets:"providers.block" help:"Send no calls to these providers." placeholder:"ID"`
+	AllowTool     []string `sets:"tools.allow" help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
+	BlockTool     []string `sets:"tools.block" help:"Block these MCP tools, such as '*/delete_*'. hosted:mcp blocks the MCP servers that providers call by themselves." placeholder:"SERVER/TOOL"`
+	Guardrail     []string `sets:"guardrails" help:"Have gateways ask this guardrail about the texts of calls; repeatable." placeholder:"ID"`
+	AllowIP       []string `sets:"ips.allow" name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
+	BlockIP       []string `sets:"ips.block" name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
+	AllowMember   []string `sets:"members.allow" help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
+	DenyMember    []string `sets:"members.deny" help:"Block these members." placeholder:"MEMBER"`
+	Rate          []string `names:"rate_limits" sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Fallback      []string `names:"fallbacks" help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
 	Concurrent    int64    `help:"Concurrency limit: the most open reservations." placeholder:"N"`
-	Observe       bool     `help:"Refuse nothing, and list what would have been refused."`
+	Observe       bool     `sets:"mode=observe" help:"Refuse nothing, and list what would have been refused."`
 	Strict        bool     `help:"Have the provider enforce hard limits: the gateway reserves each call's whole output limit, lowers it to what the budgets can pay, and refuses what has no price."`
-	FullHolds     bool     `help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
+	FullHolds     bool     `sets:"holds=full" help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
 	Default       bool     `help:"Make it the account's default policy, which applies to every call after all other policies. The whole account shares its budgets; for a budget each, see bursar default."`
 
 	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
@@ -115,10 +107,11 @@ type policySetCmd struct {
 
 	NamedEntities string `help:"With own, refuse a call that names an entity outside its key's chain and subtree." placeholder:"own"`
 
-	WaitForApproval time.Duration `help:"Have a gateway call that a budget refuses request more, and wait this long for the decision, such as 9m." placeholder:"DURATION"`
+	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"Have a gateway call that a budget refuses request more, and wait this long for the decision, such as 9m." placeholder:"DURATION"`
 	WaitOwnKeysOnly bool          `help:"Only members' own keys and logins wait for approval; shared keys are refused at once."`
 
 	budgetFlags
+	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
 	AdminFlags
 	keepFlag
 }
@@ -130,23 +123,7 @@ func (*policySetCmd) Help() string {
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		p := client.Policy{
-			ID: c.ID, Name: c.Name, Default: c.Default, Models: client.ModelLists{Allow: c.AllowModel, Block: c.BlockModel},
-			IPs: client.IPLists{Allow: c.AllowIP, Block: c.BlockIP}, Members: client.MemberLists{Allow: c.AllowMember, Deny: c.DenyMember},
-			AllowUnpriced: c.AllowUnpriced, RefuseUnpriced: c.RefuseUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools, ForbidChildKeys: c.ForbidChildKeys,
-			NamedEntities: c.NamedEntities, ConfineObjects: c.ConfineObjects, WaitForApprovalMS: c.WaitForApproval.Milliseconds(), WaitOwnKeysOnly: c.WaitOwnKeysOnly,
-			Tools: toolLists(c.AllowTool, c.BlockTool), Guardrails: c.Guardrail, Strict: c.Strict,
-			Providers: providerLists(c.AllowProvider, c.BlockProvider),
-		}
-		if c.Observe {
-			p.Mode = "observe"
-		}
-		if c.FullHolds {
-			p.Holds = client.HoldsFull
-		}
-		if c.Concurrent != 0 {
-			p.Concurrent = &c.Concurrent
-		}
+		p := copyFlags(k, client.Policy{ID: c.ID, WaitForApprovalMS: c.WaitForApproval.Milliseconds()})
 		for _, text := range c.Fallback {
 			from, to, ok := strings.Cut(text, "=")
 			if !ok {
@@ -156,13 +133,13 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		var err error
 		for _, text := range c.Rate {
-			limit, err := parseRate(ctx, s, text)
+			limit, err := s.parseRate(ctx, text)
 			if err != nil {
-				return err
+				return fmt.Errorf("--rate %w", err)
 			}
 			p.RateLimits = append(p.RateLimits, limit)
 		}
-		if p.Budgets, err = c.budgets(ctx, s); err != nil {
+		if p.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
 			return err
 		}
 		return table(s, policyColumns).one(s.putPolicy(ctx, c.Account, p))
@@ -176,7 +153,7 @@ func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (
 		if err != nil && !isHidden(err) {
 			return stored, fmt.Errorf("reading the time zones of the policy's budgets: %w", err)
 		}
-		s.inheritCadences(p.Budgets, stored.Budgets)
+		s.inheritCadences(ctx, account, p.Budgets, stored.Budgets)
 	}
 	stored, err := s.PutPolicy(ctx, account, p)
 	for _, w := range stored.Warnings {
@@ -187,24 +164,16 @@ func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (
 	return stored, err
 }
 
-// toolLists returns nil if both lists are empty, so that an older node takes the policy.
-func toolLists(allow, block []string) *client.ToolLists {
-	if len(allow)+len(block) == 0 {
-		return nil
-	}
-	return &client.ToolLists{Allow: allow, Block: block}
-}
-
-// parseRate reads a rate limit as a person writes it.
-func parseRate(ctx context.Context, s *Conn, text string) (l client.RateLimit, err error) {
+// parseRate reads a rate limit as a person writes it. Its errors begin with the text.
+func (s *Conn) parseRate(ctx context.Context, text string) (l client.RateLimit, err error) {
 	name, rest, named := strings.Cut(text, "=")
 	amount, every, cut := strings.Cut(rest, "/")
 	if !named || !cut {
-		return l, UsageError{fmt.Errorf("--rate %s: write it as CAPABILITY=LIMIT/PERIOD, such as requests=60/minute", text)}
+		return l, UsageError{fmt.Errorf("%s: write it as CAPABILITY=LIMIT/PERIOD, such as requests=60/minute", text)}
 	}
 	capability, err := s.capability(ctx, name)
 	if err != nil {
-		return l, err
+		return l, fmt.Errorf("%s: %w", text, err)
 	}
 	every, burst, bursts := strings.Cut(every, ",")
 	l = client.RateLimit{Capability: name, Every: every}
@@ -212,7 +181,7 @@ func parseRate(ctx context.Context, s *Conn, text string) (l client.RateLimit, e
 		l.Burst, err = parseAmount(burst, capability.Decimals)
 	}
 	if err != nil {
-		return l, UsageError{fmt.Errorf("--rate %s: %w", text, err)}
+		return l, UsageError{fmt.Errorf("%s: %w", text, err)}
 	}
 	return l, nil
 }
@@ -255,8 +224,8 @@ var bindingColumns = []column[client.Bindings]{
 
 type policyBindCmd struct {
 	policyRef
-	Entities []string `arg:"" optional:"" name:"entity" help:"Entities, each with its descendants. Without entities or --key, the policy is unbound."`
-	Key      []string `help:"Keys, by id." placeholder:"key_…"`
+	Entities []string `names:"entities" arg:"" optional:"" name:"entity" help:"Entities, each with its descendants. Without entities or --key, the policy is unbound."`
+	Key      []string `names:"keys" help:"Keys, by id." placeholder:"key_…"`
 	AdminFlags
 	keepFlag
 }
@@ -386,8 +355,8 @@ var entityPolicyColumns = []column[client.EntityPolicies]{
 type entityPoliciesCmd struct {
 	Account  string   `arg:"" help:"ID of the account."`
 	Entity   string   `arg:"" help:"ID of the entity."`
-	Policies []string `arg:"" optional:"" name:"policy" help:"All its policies from now on. Without any, its policies are shown."`
-	None     bool     `env:"-" help:"Unbind all its policies, and delete the budgets that came with them."`
+	Policies []string `names:"policies" arg:"" optional:"" name:"policy" help:"All its policies from now on. Without any, its policies are shown."`
+	None     bool     `names:"policies" env:"-" help:"Unbind all its policies, and delete the budgets that came with them."`
 	AdminFlags
 	keepFlag
 }

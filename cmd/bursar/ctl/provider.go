@@ -54,18 +54,18 @@ type providerSetCmd struct {
 	ID                 string            `arg:"" help:"ID of the provider, of your choice."`
 	Account            string            `help:"Only for this account, where it is tried first. Default: all accounts." placeholder:"ID"`
 	Kind               string            `required:"" enum:"${provider_kinds}" help:"Its API: ${provider_kinds}. Not needed with --preset." placeholder:"KIND"`
-	Preset             presetFlag        `env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags win." placeholder:"NAME"`
+	Preset             presetFlag        `names:"preset kind base_url models apis on_hangup price_prefix stand_in_prices" env:"-" help:"Fill in the kind, address, models and prices of a well-known provider: ${provider_presets}. Other flags win." placeholder:"NAME"`
 	BaseURL            string            `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Optional for cloud providers." placeholder:"URL"`
 	Region             string            `help:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project            string            `help:"vertex: the Google Cloud project. azure: the resource's name, in place of --base-url." placeholder:"NAME"`
-	CredentialFile     string            `help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Omit it to keep the stored one, if kind and base URL are unchanged." placeholder:"FILE"`
+	CredentialFile     string            `names:"credential" help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Omit it to keep the stored one, if kind and base URL are unchanged." placeholder:"FILE"`
 	Models             []string          `help:"Models that it serves, such as gpt-*. Default: those of its preset, or else all." placeholder:"PATTERN"`
-	Alias              map[string]string `help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
+	Alias              map[string]string `sets:"aliases" help:"Model alias, such as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	AliasesOnly        bool              `help:"Serve only the aliases, which may end with a star, as in groq/*=*. Those names then reach only the providers that match them most closely."`
 	Translate          bool              `help:"Also serve clients of Chat Completions, Responses and Messages whose API it does not speak."`
 	APIs               []string          `name:"apis" help:"openai and azure: which of chat and responses the server speaks. Default: both." placeholder:"API"`
 	WebSockets         []string          `name:"websockets" help:"openai and azure: which of responses and realtime it also serves over a WebSocket. Default: none." placeholder:"API"`
-	Quirk              map[string]string `mapsep:"none" help:"What the server needs of a translated call, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
+	Quirk              map[string]string `sets:"quirks" mapsep:"none" help:"What the server needs of a translated call, such as family=kimi-k2 or supports_user_after_tool=false; repeatable." placeholder:"NAME=VALUE"`
 	Priority           int               `help:"The lowest priority is tried first."`
 	Weight             int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1, or tried in order if none has a weight." placeholder:"N"`
 	OnHangup           string            `enum:",cancel,drain,finish" default:"" help:"When a client disconnects: cancel the stream, drain it while the budgets allow, or finish it. Default: drain for bedrock, vertex and gemini, else cancel." placeholder:"MODE"`
@@ -74,8 +74,8 @@ type providerSetCmd struct {
 	PriceAs            map[string]string `help:"The price book's entry for a model, such as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
 	PriceFactor        string            `help:"Multiply its prices, such as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
 	StandInPrices      *bool             `negatable:"" help:"Charge a model without a price as its nearest relative, and correct that when its price arrives. Default: on with a hosted preset."`
-	Header             map[string]string `xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
-	NoHeaders          bool              `xor:"headers" help:"Remove the stored headers."`
+	Header             map[string]string `names:"headers" xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	NoHeaders          bool              `names:"headers" xor:"headers" help:"Remove the stored headers."`
 	AdminFlags
 	keepFlag
 }
@@ -106,13 +106,7 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if headers, err = headersFromEnvironment(headers); err != nil {
 		return UsageError{fmt.Errorf("--header: %w", err)}
 	}
-	x := client.Provider{
-		ID: c.ID, Kind: c.Kind, BaseURL: c.BaseURL, Credential: credential, Models: c.Models, Aliases: c.Alias, Priority: c.Priority, OnHangup: c.OnHangup,
-		Headers: headers, PricePrefix: c.PricePrefix, PriceAs: c.PriceAs, PriceFactor: c.PriceFactor,
-		Weight: c.Weight, Region: c.Region, Project: c.Project, AliasesOnly: c.AliasesOnly,
-		FirstByteTimeoutMS: c.FirstByteTimeoutMS, Translate: c.Translate, APIs: c.APIs, Quirks: c.Quirk, WebSockets: c.WebSockets,
-		Preset: string(c.Preset), StandInPrices: c.StandInPrices,
-	}
+	x := copyFlags(k, client.Provider{ID: c.ID, Preset: string(c.Preset), Credential: credential, Headers: headers})
 	if err := fillFromPreset(&x); err != nil {
 		return UsageError{fmt.Errorf("--preset: %w", err)}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // costReportPoll is how often `cost-report run` asks whether the run has ended.
@@ -45,7 +44,7 @@ type costReportName struct {
 type costReportSetCmd struct {
 	Name         costReportName `embed:""`
 	Kind         string         `required:"" enum:"openai,anthropic" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
-	AdminKeyFile string         `help:"File with the organization's admin key; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
+	AdminKeyFile string         `names:"admin_key" help:"File with the organization's admin key; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
 	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
 	Providers    []string       `help:"Providers whose requests the report covers. Default without --models: the one with the report's id." placeholder:"ID"`
 	Models       []string       `help:"Also cover events of these models that did not go through a gateway, such as gpt-*." placeholder:"PATTERN"`
@@ -60,9 +59,7 @@ func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		return table(s, costReportColumns).one(s.PutCostReport(ctx, c.Name.Account, client.CostReport{
-			ID: c.Name.ID, Kind: c.Kind, BaseURL: c.BaseURL, AdminKey: key, Providers: c.Providers, Models: c.Models, Tolerance: c.Tolerance,
-		}))
+		return table(s, costReportColumns).one(s.PutCostReport(ctx, c.Name.Account, copyFlags(k, client.CostReport{ID: c.Name.ID, AdminKey: key})))
 	})
 }
 
@@ -171,36 +168,4 @@ func (n costReportName) show(ctx context.Context, s *Conn, number uint64) error 
 	}
 	_, err = fmt.Fprintf(s.Out, "\nBilled but not in the ledger: %s USD\n", run.Unrecorded)
 	return err
-}
-
-// costReportSpec is a cost report in a file of `bursar apply`.
-type costReportSpec struct {
-	ID        string   `yaml:"id"`
-	Kind      string   `yaml:"kind"`
-	BaseURL   string   `yaml:"base_url"`
-	AdminKey  string   `yaml:"admin_key"`
-	Providers []string `yaml:"providers"`
-	Models    []string `yaml:"models"`
-	Tolerance string   `yaml:"tolerance"`
-}
-
-// applyCostReports writes the cost reports of an account; account "": those of the cluster.
-func applyCostReports(ctx context.Context, s *Conn, account string, all []costReportSpec, done *applied) error {
-	for _, r := range all {
-		if r.ID == "" {
-			return UsageError{errors.New("a cost report needs an id")}
-		}
-		key, err := input.FromEnvironment(r.AdminKey)
-		if err != nil {
-			return UsageError{fmt.Errorf("cost report %s: admin_key: %w", r.ID, err)}
-		}
-		_, err = s.PutCostReport(ctx, account, client.CostReport{
-			ID: r.ID, Kind: r.Kind, BaseURL: r.BaseURL, AdminKey: key, Providers: r.Providers, Models: r.Models, Tolerance: r.Tolerance,
-		})
-		if err != nil {
-			return fmt.Errorf("cost report %s: %w", r.ID, err)
-		}
-		done.CostReports++
-	}
-	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/amount"
 )
 
 // ComparedDoc is the command's JSON. Amounts are exact decimals in the capability's unit, as text.
@@ -68,7 +69,7 @@ func (rc *comparison) print(ctx context.Context) error {
 	left := rc.sheet.LeftOut()
 	doc := ComparedDoc{
 		Account: rc.cmd.Account, Entity: nonEmpty(rc.cmd.Entity), Timezone: rc.cmd.Timezone, Bills: rc.bills,
-		LeftOut: leftOut{left.Rows, left.Cost.Text(moneyDecimals)}, Items: []comparedLine{}, Totals: []comparedLine{}, Guessed: []guessedDoc{},
+		LeftOut: leftOut{left.Rows, left.Cost.Text(amount.MoneyDecimals)}, Items: []comparedLine{}, Totals: []comparedLine{}, Guessed: []guessedDoc{},
 	}
 	shown := ""
 	for i := range lines {
@@ -187,7 +188,7 @@ func (rc *comparison) amounts(ctx context.Context, out *comparedLine, ours, thei
 // decimalsOf returns how many decimals amounts of a capability are shown with at least.
 func decimalsOf(capability string) int {
 	if capability == fsm.CapUSD {
-		return moneyDecimals
+		return amount.MoneyDecimals
 	}
 	return 0
 }

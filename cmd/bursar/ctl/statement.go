@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
-	"gopkg.in/yaml.v3"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/internal/durable"
@@ -131,7 +131,7 @@ func printStatement(w io.Writer, s *client.Statement) error {
 	if s.Invoice.Number != nil {
 		what += ", invoice " + *s.Invoice.Number
 	}
-	local := func(t time.Time) string { return t.In(location(s.Timezone)).Format(time.RFC3339) }
+	local := func(t time.Time) string { return t.In(change.Location(s.Timezone)).Format(time.RFC3339) }
 	fmt.Fprintf(w, "%s of %s, %s to %s: %s\n\n", what, cmp.Or(s.EntityName, s.Account), local(s.From), local(s.To), amountDue(&s.Invoice))
 	if err := writeTable(w, statementTotalColumns, s.Totals); err != nil {
 		return err
@@ -296,9 +296,10 @@ const maxSettings = 1 << 20
 
 func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	var settings client.InvoiceSettings
+	var named []string
 	if c.File != "" {
 		var err error
-		if settings, err = readInvoiceSettings(c.File); err != nil {
+		if settings, named, err = readInvoiceSettings(c.File); err != nil {
 			return UsageError{fmt.Errorf("%s: %w", c.File, err)}
 		}
 	}
@@ -307,6 +308,7 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 		if c.File == "" {
 			settings, err = s.InvoiceSettings(ctx, c.Account)
 		} else {
+			s.changes.named = named
 			settings, err = s.PutInvoiceSettings(ctx, c.Account, settings)
 		}
 		if err != nil {
@@ -316,22 +318,13 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-// invoiceSpec is an account's invoice settings in a file of `bursar apply`.
-type invoiceSpec struct{ settings client.InvoiceSettings }
-
-// UnmarshalYAML reads the form of `bursar statement settings`.
-func (x *invoiceSpec) UnmarshalYAML(n *yaml.Node) error {
-	text, err := yaml.Marshal(n)
-	if err != nil {
-		return err
-	}
-	return input.YAMLAsJSON(text, &x.settings)
-}
-
-func readInvoiceSettings(path string) (s client.InvoiceSettings, err error) {
+// readInvoiceSettings also returns the fields that the file names.
+func readInvoiceSettings(path string) (s client.InvoiceSettings, named []string, err error) {
 	text, err := readInput(path, maxSettings)
-	if err == nil {
-		err = input.YAMLAsJSON(text, &s)
+	if err != nil {
+		return s, nil, err
 	}
-	return s, err
+	var fields change.Object
+	err = cmp.Or(input.YAMLAsJSON(text, &s), input.YAML(text, &fields))
+	return s, fieldsInFile(change.Of[client.InvoiceSettings](), fields), err
 }

@@ -2,9 +2,6 @@ package ctl
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -19,7 +16,7 @@ type statementBuyerCmd struct {
 	Address []string `help:"A line of the address; repeatable." sep:"none" placeholder:"LINE" env:"-" xor:"address"`
 	TaxID   string   `help:"Tax number." placeholder:"ID" env:"-" xor:"tax"`
 	Contact string   `help:"An email address, a telephone number or a department." env:"-" xor:"contact"`
-	Clear   bool     `help:"Address it to the account's buyer again." env:"-" xor:"name,address,tax,contact"`
+	Clear   bool     `names:"name address tax_id contact" help:"Address it to the account's buyer again." env:"-" xor:"name,address,tax,contact"`
 	AdminFlags
 	keepFlag
 }
@@ -43,22 +40,4 @@ func (c *statementBuyerCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return table(s, buyerColumns).one(s.PutBuyer(ctx, c.Account, c.Entity, client.Party{Name: c.Name, Address: c.Address, TaxID: c.TaxID, Contact: c.Contact}))
 	})
-}
-
-// buyerSpecs are an account's buyers in a file of `bursar apply`, by entity.
-type buyerSpecs map[string]struct {
-	Name    string   `yaml:"name"`
-	Address []string `yaml:"address"`
-	TaxID   string   `yaml:"tax_id"`
-	Contact string   `yaml:"contact"`
-}
-
-func (all buyerSpecs) put(ctx context.Context, s *Conn, account string, done *applied) error {
-	for _, entity := range slices.Sorted(maps.Keys(all)) {
-		if _, err := s.PutBuyer(ctx, account, entity, client.Party(all[entity])); err != nil {
-			return fmt.Errorf("buyer of %s: %w", entity, err)
-		}
-		done.Invoices++
-	}
-	return nil
 }

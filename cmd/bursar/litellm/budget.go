@@ -142,7 +142,7 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 	}
 	cadence.Timezone = p.timezone
 	_, end := cadence.Period(p.Now.UnixMilli())
-	b.Cadence.Timezone, b.Until = p.timezone, time.UnixMilli(end).UTC()
+	b.Cadence.Timezone, b.Until = cmp.Or(p.timezone, "UTC"), time.UnixMilli(end).UTC()
 	switch reset := w.ResetAt.Time; {
 	case reset.IsZero():
 	case !reset.After(p.Now): // LiteLLM resets some minutes late

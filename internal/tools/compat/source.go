@@ -59,6 +59,7 @@ func (src *source) describe(s surface) {
 	for _, p := range src.packages {
 		describeCalls(s, p)
 		describeDocuments(s, p.Types, "yaml", "setting")
+		describeApplyFiles(s, p.Types)
 		switch path := below(p.PkgPath); {
 		case isPublic(p.Types):
 			describeTags(s, p.Types, "json")
@@ -252,4 +253,45 @@ func enclosing(stack []ast.Node) string {
 		}
 	}
 	return ""
+}
+
+// applyDocuments has the structs into which `bursar apply` reads wire types, with the kinds under which releases have their keys.
+var applyDocuments = map[string]string{"configuration": "setting", "configurationLine": "command-json", "accountEntry": "command-json"}
+
+// describeApplyFiles adds the keys of apply's files, as the tags json, file and alias declare them.
+func describeApplyFiles(s surface, p *types.Package) {
+	var walk func(kind, path string, t types.Type)
+	walk = func(kind, path string, t types.Type) {
+		fields, _ := t.Underlying().(*types.Struct)
+		for i := 0; fields != nil && i < fields.NumFields(); i++ {
+			field, tag := fields.Field(i), reflect.StructTag(fields.Tag(i))
+			name, _, _ := strings.Cut(tag.Get("json"), ",")
+			if field.Embedded() {
+				walk(kind, path, field.Type())
+			}
+			isReadOnly := tag.Get("readOnly") == "true" && name != "id" && tag.Get("file") == ""
+			if name == "" || name == "-" || tag.Get("file") == "-" || isReadOnly {
+				continue
+			}
+			marks, inner := element(field.Type())
+			shapes := []string{shape(field.Type())}
+			if slices.Contains([]string{"capability", "key", "usd"}, tag.Get("unit")) { // a decimal, which releases have read into a struct or a text
+				shapes = []string{marks + "object", marks + "string"}
+			}
+			if named, ok := inner.(*types.Named); ok && slices.Contains([]string{"Budget", "RateLimit"}, named.Obj().Name()) { // or as its flag takes it
+				shapes = append(shapes, marks+"string")
+			}
+			for _, key := range slices.DeleteFunc([]string{name, tag.Get("file"), tag.Get("alias")}, func(key string) bool { return key == "" }) {
+				for _, shape := range shapes {
+					s.add(kind+" ."+path, key+"="+shape)
+				}
+				walk(kind, strings.TrimPrefix(path+"."+key+marks, "."), inner)
+			}
+		}
+	}
+	for name, kind := range applyDocuments {
+		if o := p.Scope().Lookup(name); o != nil && below(p.Path()) == "cmd/bursar/ctl" {
+			walk(kind, "", o.Type())
+		}
+	}
 }

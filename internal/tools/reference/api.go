@@ -62,6 +62,9 @@ const controlIntroduction = `- Requests go to ~--admin-addr~, with ~Authorizatio
 - A page is ~{"items":[…],"next":"…"}~. Pass ~next~ as ~after~ until it is ~null~.
 - Every error is a [Problem](#problem-object) with a stable ~code~. An unknown request field is a 400.
 - The response header ~Bursar-Index~ is the log index that was read or written.
+- A ~PUT~ replaces its resource. To change some fields, and undo no other write, use [~POST /v1/edit~](../configuration.md#from-a-program).
+- The request header ~Bursar-Known-Version~ has the [cluster version](../upgrading.md) whose fields your program knows; the default is 7. A ~PUT~ keeps
+  later fields that it leaves out. To clear one, send its empty value.
 
 For the OpenAPI document, run ~bursar openapi~ or get ~/openapi.json~. Calls are checked and recorded on the [data plane](data-api.md).`
 

@@ -222,7 +222,7 @@ class Operations(ControlPlane):
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger/verify", ids={"account": account}, query={"consistency": consistency}, accept=accept))
 
     def edit_resource(self, body: c.Write) -> Any:
-        """Make a PUT that changes only some fields; it needs the permissions to read and to write the resource."""
+        """Make a PUT that changes only some fields, and undoes no other write; it needs the permissions to read and to write the resource."""
         return self._json(Operation("POST", "/v1/edit", body=body, repeatable=False))
 
     def effective_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, key: str | None = None, entity: str | None = None) -> c.Effective:
@@ -1572,7 +1572,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger/verify", ids={"account": account}, query={"consistency": consistency}, accept=accept))
 
     async def edit_resource(self, body: c.Write) -> Any:
-        """Make a PUT that changes only some fields; it needs the permissions to read and to write the resource."""
+        """Make a PUT that changes only some fields, and undoes no other write; it needs the permissions to read and to write the resource."""
         return await self._json(Operation("POST", "/v1/edit", body=body, repeatable=False))
 
     async def effective_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, key: str | None = None, entity: str | None = None) -> c.Effective:

@@ -15,6 +15,7 @@ SignInRule = TypedDict("SignInRule", {
 })
 
 Account = TypedDict("Account", {
+    "align_budgets": NotRequired[bool],
     "created_at": NotRequired[str],
     "detect_subjects": NotRequired[bool],
     "embed_origins": NotRequired[list[str]],
@@ -93,11 +94,17 @@ RecentCall = TypedDict("RecentCall", {
     "usage": dict[str, int],
 })
 
+CarryOver = TypedDict("CarryOver", {
+    "debt": NotRequired[bool],
+    "max": int,
+})
+
 Budget = TypedDict("Budget", {
     "alert_thresholds": NotRequired[list[int]],
     "assignment": NotRequired[str],
     "cadence": Cadence,
     "capability": str,
+    "carry_over": NotRequired[CarryOver],
     "default": NotRequired[str],
     "enforcement": NotRequired[Literal["hard", "soft"]],
     "limit": int | None,
@@ -328,11 +335,6 @@ Approval = TypedDict("Approval", {
     "until": NotRequired[str],
 })
 
-CarryOver = TypedDict("CarryOver", {
-    "debt": NotRequired[bool],
-    "max": int,
-})
-
 Assignment = TypedDict("Assignment", {
     "alert_thresholds": NotRequired[list[int]],
     "backfill": NotRequired[bool],
@@ -366,6 +368,12 @@ Attempt = TypedDict("Attempt", {
     "took_ms": int,
 })
 
+ChangeWords = TypedDict("ChangeWords", {
+    "from": str,
+    "setting": str,
+    "to": str,
+})
+
 AuditEntry = TypedDict("AuditEntry", {
     "account": str | None,
     "account_hash": str | None,
@@ -374,6 +382,7 @@ AuditEntry = TypedDict("AuditEntry", {
     "actor": Actor,
     "agent": str,
     "at": str,
+    "changes": NotRequired[list[ChangeWords] | None],
     "count": int,
     "from": Any,
     "hash": str,
@@ -384,6 +393,7 @@ AuditEntry = TypedDict("AuditEntry", {
     "reason": str,
     "seq": int,
     "target": str,
+    "title": NotRequired[str],
     "to": Any,
 })
 
@@ -913,6 +923,7 @@ FieldChange = TypedDict("FieldChange", {
     "resource": str,
     "to": Any,
     "to_text": str,
+    "words": NotRequired[ChangeWords],
 })
 
 FieldError = TypedDict("FieldError", {
@@ -2132,6 +2143,7 @@ WriteResult = TypedDict("WriteResult", {
     "id": str,
     "name": str,
     "resource": str,
+    "title": NotRequired[str],
 })
 
 WriteWarning = TypedDict("WriteWarning", {
@@ -2150,6 +2162,7 @@ Preview = TypedDict("Preview", {
 
 Write = TypedDict("Write", {
     "body": NotRequired[Any],
+    "from": NotRequired[Any],
     "method": Literal["PUT", "PATCH", "POST", "DELETE"],
     "only": NotRequired[list[str] | None],
     "path": str,
@@ -2158,6 +2171,7 @@ Write = TypedDict("Write", {
 PreviewRequest = TypedDict("PreviewRequest", {
     "after": NotRequired[list[Write] | None],
     "body": NotRequired[Any],
+    "from": NotRequired[Any],
     "method": Literal["PUT", "PATCH", "POST", "DELETE"],
     "only": NotRequired[list[str] | None],
     "path": str,

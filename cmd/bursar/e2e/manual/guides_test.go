@@ -29,14 +29,7 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			t.Skipf("there is no %s", tool)
 		}
 	}
-	var guides []string
-	for _, row := range regexp.MustCompile(`(?m)^\| \[.*\]\((\S+\.md)\)`).FindAllStringSubmatch(section(read(t, "README.md"), "Guides"), -1) {
-		guides = append(guides, row[1])
-	}
-	if len(guides) == 0 {
-		t.Fatal("the index lists no guides")
-	}
-	guides = append(guides, "reference/embedding.md")
+	guides := append(pagesUnder(t, "Guides"), "reference/embedding.md")
 	t.Run("all in order", func(t *testing.T) {
 		t.Parallel()
 		r := newReader(t)
@@ -62,6 +55,17 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			r.follow(guide, read(t, guide))
 		})
 	}
+}
+
+// pagesUnder returns the pages that the index lists under a heading.
+func pagesUnder(t *testing.T, heading string) (pages []string) {
+	for _, row := range regexp.MustCompile(`(?m)^\| \[.*\]\((\S+\.md)\)`).FindAllStringSubmatch(section(read(t, "README.md"), heading), -1) {
+		pages = append(pages, row[1])
+	}
+	if len(pages) == 0 {
+		t.Fatalf("the index lists nothing under %s", heading)
+	}
+	return pages
 }
 
 // lacksPython reports whether a page runs Python, and there is none with what the client needs.
@@ -123,7 +127,7 @@ func (r *reader) follow(name, page string) {
 		var err error
 		switch {
 		case s.File != "":
-			err = os.WriteFile(filepath.Join(r.dir, s.File), []byte(s.Content), 0o600)
+			r.save(s.File, s.Content)
 		case strings.HasPrefix(s.Command, "bursar serve "):
 			err = r.serve(s)
 		case strings.HasPrefix(s.Command, "bursar login "):
@@ -153,7 +157,19 @@ func (r *reader) serve(s step) error {
 	})
 }
 
+func (r *reader) save(name, content string) {
+	if err := os.WriteFile(filepath.Join(r.dir, name), []byte(content), 0o600); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
 func (r *reader) run(s step) error {
+	_, err := r.output(s)
+	return err
+}
+
+// output runs a command, and returns what it has printed. The error says how that differs from the page.
+func (r *reader) output(s step) (string, error) {
 	command := placeholder.ReplaceAllStringFunc(s.Command, func(p string) string { return r.printed[strings.TrimSuffix(p, "…")] })
 	p := r.shell("trap 'export -p >.variables' EXIT\n" + command)
 	code, want := p.Wait(e2e.CommandWithin), e2e.ExitDone
@@ -162,12 +178,12 @@ func (r *reader) run(s step) error {
 	}
 	output := p.Stdout.String() + p.Logged()
 	if code != want || !shows(output, s.Output) {
-		return fmt.Errorf("exited with %d and printed\n%s\nbut the page says %d and shows\n%s", code, output, want, s.Output)
+		return output, fmt.Errorf("exited with %d and printed\n%s\nbut the page says %d and shows\n%s", code, output, want, s.Output)
 	}
 	for _, m := range secretOrID.FindAllStringSubmatch(output, -1) {
 		r.printed[m[1]] = m[0]
 	}
-	return nil
+	return output, nil
 }
 
 func (r *reader) shell(script string) *e2e.Process {

@@ -1,0 +1,100 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// budgetRef names a budget in a command: by its id, or by who has it.
+type budgetRef struct {
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" help:"Whose budget: an entity, a key's ID, a member's email, or a value such as end_user:u-17. Or the budget's ID, from bursar budget list."`
+
+	Metric string `env:"-" help:"Of several budgets, the one of this metric, such as usd." placeholder:"METRIC"`
+	Period string `env:"-" help:"Of several budgets, the one with this period, such as day." placeholder:"PERIOD"`
+}
+
+// budgetUse says what a command does with a budget.
+type budgetUse struct {
+	credits bool // it needs one that never resets
+	adds    bool // to it, so a member who has made no call yet is admitted to their default
+}
+
+// find replaces who has a budget by the budget's id, and returns its capability.
+func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.Capability, error) {
+	if strings.HasPrefix(ref.Assignment, "asg_") {
+		return s.capabilityOf(ctx, ref.Account, ref.Assignment)
+	}
+	all, err := ref.budgets(ctx, s, use)
+	if err != nil {
+		return client.Capability{}, err
+	}
+	all = slices.DeleteFunc(all, func(b client.Assignment) bool {
+		otherMetric := ref.Metric != "" && b.Capability != ref.Metric
+		otherPeriod := ref.Period != "" && b.Cadence.Period() != client.ParseCadence(ref.Period).Period()
+		takesNoCredits := b.Cadence.Every != "never" || b.Policy != ""
+		return otherMetric || otherPeriod || use.credits && takesNoCredits
+	})
+	// A budget for some calls is meant only if there is none for all.
+	if general := slices.DeleteFunc(slices.Clone(all), func(b client.Assignment) bool { return len(b.Models)+len(b.Scope) > 0 }); len(general) > 0 {
+		all = general
+	}
+	switch {
+	case len(all) == 0 && use.credits:
+		return client.Capability{}, fmt.Errorf("%s has no such budget that never resets, which credits need; see bursar budget list %s", visible(ref.Assignment), ref.Account)
+	case len(all) == 0:
+		return client.Capability{}, fmt.Errorf("%s has no such budget; see bursar budget list %s", visible(ref.Assignment), ref.Account)
+	case len(all) > 1:
+		names := mapped(all, func(b client.Assignment) string { return b.ID + "  " + visible(identityOf(&b).Name()) })
+		return client.Capability{}, UsageError{fmt.Errorf("%s has %d budgets; add --metric or --period, or give one's ID:\n  %s", visible(ref.Assignment), len(all), strings.Join(names, "\n  "))}
+	}
+	ref.Assignment = all[0].ID
+	return s.capability(ctx, all[0].Capability)
+}
+
+// budgets returns the budgets of whom the argument names. An entity's id may look like a subject's value, and comes first.
+func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]client.Assignment, error) {
+	who := ref.Assignment
+	own, err := client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Entity: who}))
+	own = slices.DeleteFunc(own, func(b client.Assignment) bool { return b.Subject != "" })
+	if len(own) > 0 || !strings.ContainsAny(who, ":@") {
+		return own, err
+	}
+	if !strings.Contains(who, ":") {
+		who = fsm.SubjectMember + ":" + who
+	}
+	all, err := client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
+	if err != nil || len(all) > 0 || !use.adds {
+		return all, err
+	}
+	if err := s.admitToOnlyDefault(ctx, ref.Account, who); err != nil {
+		return nil, err
+	}
+	return client.Collect(s.Assignments(ctx, ref.Account, client.AssignmentFilter{Subject: who}))
+}
+
+// admitToOnlyDefault gives a subject's value its budgets before its first call, if it is clear from where.
+func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) error {
+	name, value, _ := strings.Cut(subject, ":")
+	defaults, err := client.Collect(s.Defaults(ctx, account))
+	if err != nil && !isHidden(err) {
+		return err
+	}
+	defaults = slices.DeleteFunc(defaults, func(d client.Default) bool { return d.Subject != name })
+	if len(defaults) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(defaults, func(d client.Default) bool { return d.Under != defaults[0].Under }) {
+		return fmt.Errorf("%s has no budget yet, and several defaults could give one; choose with: bursar default admit %s DEFAULT %[1]s", visible(value), account)
+	}
+	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.warnings, "warning: %s has made no call yet, and now has the budgets of default %s\n", visible(value), visible(defaults[0].ID)) // it may be mistyped
+	return nil
+}

@@ -1,0 +1,98 @@
+package manual
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/bursar-dev/bursar/internal/test/suite"
+)
+
+// needsMore matches the commands of the feature pages that this test cannot run. Each has a test of its own.
+var needsMore = regexp.MustCompile(strings.Join([]string{
+	`(provider|channel|mcp-server|guardrail) test|prices refresh|identity-provider set|trust set`, // they call other servers
+	`bursar (run|gateway) |--data-dir`,                                                // other programs, or a stopped node
+	`me token create|request (approve|deny)|member suspend|key hand-over|# Ben knows`, // a password, or a second person
+}, "|"))
+
+// outsideHost matches the hosts in the pages' commands. The test puts names that never resolve in their places.
+var outsideHost = regexp.MustCompile(`(https://[\w.-]+)`)
+
+// assumed has what the pages take for granted, by the beginning of the command that needs it.
+var assumed = map[string]string{
+	"bursar raise create acme cleo":     "bursar default admit acme everybody cleo@acme.test",
+	"export BURSAR_KEY":                 "bursar key create acme alice desktop --budget usd=10/day",
+	"bursar provider set openai --webs": "bursar provider set openai --preset openai --credential-file openai.key --websockets realtime",
+	"bursar provider set openai --pres": "bursar provider delete openai",
+	"bursar policy set acme residency":  "for id in azure-eu bedrock-eu-1; do bursar provider set $id --kind demo --models $id; done",
+	"bursar policy set acme tools":      "bursar mcp-server set github --url https://github.invalid/mcp",
+	"bursar account freeze initech":     "bursar account create initech Initech",
+}
+
+// typed puts what a reader would type in the place of what the pages leave open.
+var typed = strings.NewReplacer("services/…", "services/T0/B0/secret", "bursar ingest", "BURSAR_TOKEN=$TRY bursar ingest")
+
+// secretFiles are the credentials that the pages assume.
+var secretFiles = map[string]string{
+	"openai.key": "k", "spare.key": "k", "anthropic.key": "k", "azure.key": "k", "gemini.key": "k", "exa.key": "k", "aws.json": "k", "service-account.json": "k",
+}
+
+// A reader tries the feature pages after the guides, on the same account. No command may fail, or warn of anything
+// that its page does not show: such a command undoes what an earlier page has set up.
+func TestTheFeaturePagesUndoNothing(t *testing.T) {
+	if !suite.Full() {
+		t.Skip("it needs BURSAR_FULL")
+	}
+	t.Parallel()
+	r := newReader(t)
+	for _, guide := range []string{quickStart, governance, "coding-agents.md", "application-budget.md"} {
+		r.follow(guide, read(t, guide))
+	}
+	for name, content := range secretFiles {
+		r.save(name, content)
+	}
+	for _, page := range pagesUnder(t, "Features") {
+		for _, s := range steps(r.adapt.Replace(asConsole(read(t, page)))) {
+			if s.File != "" {
+				r.save(s.File, outsideHost.ReplaceAllString(s.Content, "$1.invalid"))
+			} else if regexp.MustCompile(`^(bursar|export BURSAR_KEY|export SCAN_KEY)\b`).MatchString(s.Command) && !needsMore.MatchString(s.Command) {
+				r.try(page, s)
+			}
+		}
+	}
+}
+
+var shellBlock = regexp.MustCompile("(?ms)^```sh\n.*?^```$")
+
+// asConsole turns a page's sh blocks into console blocks without output.
+func asConsole(page string) string {
+	return shellBlock.ReplaceAllStringFunc(page, func(block string) string {
+		return strings.Replace(regexp.MustCompile(`(?m)^([A-Za-z])`).ReplaceAllString(block, "$$ $1"), "```sh", "```console", 1)
+	})
+}
+
+// try runs a command of a feature page. Its output depends on all pages before, so only its warnings are compared.
+func (r *reader) try(page string, s step) {
+	for beginning, command := range assumed {
+		if strings.HasPrefix(s.Command, beginning) {
+			if err := r.run(step{Command: command}); err != nil {
+				r.t.Fatalf("%s assumes %s, which %v", page, command, err)
+			}
+		}
+	}
+	shown := s.Output
+	s.Command, s.Output = outsideHost.ReplaceAllString(typed.Replace(s.Command), "$1.invalid"), ""
+	output, err := r.output(s)
+	if err != nil && strings.Contains(output, "confirm with --yes") {
+		s.Command = regexp.MustCompile(`\s*(#.*)?\n$`).ReplaceAllString(s.Command, " --yes\n")
+		output, err = r.output(s)
+	}
+	if err != nil {
+		r.t.Errorf("%s:\n$ %s%v", page, s.Command, err)
+	}
+	warnings := regexp.MustCompile(`(?m)warning: .*$`)
+	got, want := strings.Join(warnings.FindAllString(output, -1), "\n"), warnings.FindAllString(shown, -1)
+	if strings.Count(got, "warning: ") != len(want) || !shows(got, strings.Join(want, "…")) {
+		r.t.Errorf("%s:\n$ %swarns\n%s\nbut the page shows %q", page, s.Command, got, want)
+	}
+}
