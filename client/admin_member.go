@@ -67,7 +67,7 @@ type Member struct {
 
 // MemberRoles is the body of PUT …/members/{id}/roles.
 type MemberRoles struct {
-	Roles []HeldRole `json:"roles" nullable:"false" maxItems:"1000"`
+	Roles []HeldRole `json:"roles" managedBy:"source" nullable:"false" maxItems:"1000"`
 }
 
 // Invitation lets somebody become a member. Link is present once, in the answer that made it, and only if

@@ -152,7 +152,7 @@ type InvoiceSettings struct {
 type InvoiceNumbers struct {
 	Prefix string `json:"prefix" required:"false"`
 	Digits int    `json:"digits" required:"false" minimum:"0" maximum:"12"`
-	Next   uint64 `json:"next" required:"false" doc:"if omitted: as it was, or 1"`
+	Next   uint64 `json:"next" omitted:"stays" required:"false" doc:"if omitted: as it was, or 1"`
 }
 
 // FinalizeStatement is the body of POST …/statements. Nothing in it: the next month, as the invoice settings say.

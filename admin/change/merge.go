@@ -196,10 +196,15 @@ func (s *Setting) withoutOptionsForAll(o Object) Object {
 	return o
 }
 
-// withoutUnchanged removes what a PUT keeps by itself, because sending it may need more permissions.
+// withoutUnchanged removes what a PUT keeps by itself, because sending it may need more permissions, or set a
+// counter back.
 func (s *Setting) withoutUnchanged(body, stored Object) Object {
 	for _, f := range s.Fields {
+		inner, isObject := body[f.Name].(Object)
+		storedInner, _ := stored[f.Name].(Object)
 		switch {
+		case !f.Stays && f.Shape == Group && isObject:
+			f.withoutUnchanged(inner, storedInner)
 		case !f.Stays:
 		case reflect.DeepEqual(body[f.Name], stored[f.Name]):
 			delete(body, f.Name)

@@ -175,6 +175,9 @@ func (s *Setting) Writable(o Object) Object {
 			delete(o, f.Name)
 			continue
 		}
+		if manager := f.Tag("managedBy"); manager != "" && o[f.Name] != nil {
+			o[f.Name] = anyList(slices.DeleteFunc(Objects(o[f.Name]), func(item Object) bool { return item[manager] != nil }))
+		}
 		inner, _ := o[f.Name].(Object)
 		for _, item := range append(Objects(o[f.Name]), inner) {
 			f.Writable(item)

@@ -156,6 +156,11 @@ func (p *Plane) Token(role fsm.Role, account string) string {
 	return secret
 }
 
+// Through returns a plane that calls the same cluster through a server, and fails t.
+func (p *Plane) Through(t testing.TB, server *httptest.Server) *Plane {
+	return &Plane{T: t, Cluster: p.Cluster, Machine: p.Machine, Server: server, Root: p.Root, Logs: p.Logs}
+}
+
 // Call makes a request; body "" sends none.
 func (p *Plane) Call(token, method, path, body string) Reply {
 	p.T.Helper()

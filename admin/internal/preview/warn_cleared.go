@@ -48,8 +48,7 @@ func (p *run) warnOfLosses(result client.WriteResult, governed string, before, a
 		title = "the " + title
 	}
 	for _, loss := range p.scope.Losses(p.setting, before, after, given) {
-		// Only an edit from an earlier form says what it removes.
-		w := client.WriteWarning{Code: "cleared", Keepable: loss.Omitted && !p.isEdit(), Expected: len(p.From) > 0}
+		w := client.WriteWarning{Code: "cleared", Keepable: loss.Omitted && !p.isEdit()}
 		switch {
 		case p.kind == kindBindings || p.kind == kindPlans || p.kind == kindKey && loss.Path == "policies":
 			p.warnOfUnbound(result.Name, change.Texts(loss.Members))

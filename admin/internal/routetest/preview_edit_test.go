@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // otherItems has a second item for the lists and maps of the samples, by their path or by their last name. Any other list
@@ -234,6 +235,24 @@ func TestAnEditUndoesNoWriteOfAnotherRoute(t *testing.T) {
 		if refused := p.Must("GET", "/v1/audit?outcome=refused", ""); !strings.Contains(string(refused.Body), `"items":[]`) {
 			t.Errorf("%s: a retry is on the audit trail: %s", name, refused.Body)
 		}
+	}
+}
+
+// A role that a directory has given must end when the directory takes it away.
+func TestAnEditOfRolesGrantsNoManagedRoleByHand(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t)
+	member := p.ids.Replace("$member")
+	managed := people.SetRoles{By: people.Cluster, Account: "acme", Member: member, Source: "scim", Grants: []people.Grant{{Role: "finance", Entity: "acme"}}}
+	p.Apply(people.Body(managed))
+	path := "/v1/accounts/acme/members/" + member
+	p.Must("POST", "/v1/edit", `{"method":"PUT","path":"`+path+`/roles","from":{"roles":[]},"body":{"roles":[{"role":"auditor","entity":"acme"}]}}`)
+	managed.Grants = nil
+	p.Apply(people.Body(managed))
+	got := admintest.Decoded[client.Member](t, p.Must("GET", path, "").Body).Roles
+	slices.SortFunc(got, func(a, b client.HeldRole) int { return strings.Compare(a.Role, b.Role) })
+	if diff := cmp.Diff([]client.HeldRole{{Role: "auditor", Entity: "acme"}, {Role: "owner", Entity: "acme"}}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

@@ -39,8 +39,7 @@ func FuzzPreviewAndEdit(f *testing.F) {
 		if err != nil || callsOut {
 			t.Skip()
 		}
-		own := *p.Plane
-		own.T = t
+		own := p.Through(t, p.Server)
 		index := own.Cluster.Index
 		previewed := own.Call(own.Root, "POST", "/v1/preview", string(request))
 		if previewed.Status >= http.StatusInternalServerError || own.Cluster.Index != index {

@@ -135,8 +135,7 @@ func newPlane(t testing.TB) plane {
 	t.Cleanup(issuer.Close)
 	p.Server = httptest.NewServer(admintest.NewHandler(c))
 	t.Cleanup(p.Server.Close)
-	second := *p
-	second.Server = httptest.NewServer(admintest.NewHandler(c))
+	second := p.Through(t, httptest.NewServer(admintest.NewHandler(c)))
 	t.Cleanup(second.Server.Close)
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/policies/careful", `{}`)
@@ -147,7 +146,7 @@ func newPlane(t testing.TB) plane {
 	key := admintest.Decoded[client.Key](t, p.Must("POST", "/v1/accounts/acme/keys", `{"name":"first","entity":"team-a"}`).Body)
 	p.NewMember("acme", people.Grant{Role: "owner", Entity: "acme"})
 	member := p.NewMember("acme", people.Grant{Role: "owner", Entity: "acme"})
-	return plane{p, &second, c.Vault, strings.NewReplacer("$issuer", issuer.URL, "$second", other.ID, "$key", key.ID, "$member", member, "$budget", p.Assignment("team-a", "tokens").ID)}
+	return plane{p, second, c.Vault, strings.NewReplacer("$issuer", issuer.URL, "$second", other.ID, "$key", key.ID, "$member", member, "$budget", p.Assignment("team-a", "tokens").ID)}
 }
 
 func writeRequest(t *testing.T, method, path, body string, only ...string) string {

@@ -26,7 +26,7 @@ var assumed = map[string]string{
 	"bursar provider set openai --pres": "bursar provider delete openai",
 	"bursar policy set acme residency":  "for id in azure-eu bedrock-eu-1; do bursar provider set $id --kind demo --models $id; done",
 	"bursar policy set acme tools":      "bursar mcp-server set github --url https://github.invalid/mcp",
-	"bursar account freeze initech":     "bursar account create initech Initech",
+	"bursar account freeze initech":     "BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token) bursar account create initech Initech",
 }
 
 // typed puts what a reader would type in the place of what the pages leave open.
