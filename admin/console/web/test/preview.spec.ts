@@ -13,7 +13,7 @@ test("a form shows what it would change and whom that frees, and writes nothing"
   await blocked.fill("opus*");
   await blocked.press("Enter");
   const preview = dialog.getByRole("group", { name: "What this changes" });
-  await expect(preview.getByRole("row", { name: /models\.block/ })).toContainText("[gpt-4o*, opus*]");
+  await expect(preview.getByRole("row", { name: /blocked models/ })).toContainText("gpt-4o*, opus*");
   await expect(preview.getByRole("note")).toContainText("o1* is no longer blocked for the whole account.");
   expect(await ask(policy)).toMatchObject({ models: { block: ["gpt-4o*", "o1*"] } });
 });

@@ -148,13 +148,13 @@ test("the search finds settings, actions and accounts", async ({ open }) => {
   await expect(page.getByRole("button", { name: "Add rate limit" })).toBeVisible();
 });
 
-test("an error names no field's path, permission's id or nano-dollar", async ({ open }) => {
+test("an error names no field's path or permission's id", async ({ open }) => {
   const page = await open("/acme/settings");
   const problems: [object, string][] = [
     [{ errors: [{ field: "roles[0].entity", message: 'is "a_b", of type "team"; choose a project' }] }, "The place is “a_b”, of type “team”. Choose a project."],
     [{ errors: [{ field: "rate_limits[1].burst", message: "has the capability of rate_limits[0]; send each once" }] }, "The burst in rate limit 2 has the metric of rate limit 1. Keep only one."],
     [{ detail: 'this needs key:write for "eng"; bursar member explain shows which role would, and where' }, "This needs the permission to change keys for “eng”."],
-    [{ detail: '"eng" has 5000000000 of its 7000000000 usd left to allocate', numbers: { available: 5e9, limit: 7e9 } }, "“eng” has $5.00 of its $7.00 left to allocate."],
+    [{ detail: '"eng" has $5.00 of its $7.00 left to allocate', numbers: { available: 5e9, limit: 7e9 } }, "“eng” has $5.00 of its $7.00 left to allocate."],
     [{ code: "internal", detail: "the request could not be completed" }, "Something went wrong."],
   ];
   await page.getByRole("textbox", { name: "Name" }).fill("Another");

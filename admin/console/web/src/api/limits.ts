@@ -76,19 +76,13 @@ export function useLimits(of: Holder) {
   return { found, error: of.entity ? chain.error : activity.error, place: entity ? { entity, subject: member && `member:${member.member.email}` } : undefined };
 }
 
-/** A budget as it is written, with all its other terms. */
-export async function termsOf(account: string, l: Limit): Promise<Schemas["Assignment"]> {
-  if (!hasBegun(l)) return { entity: l.entity, subject: l.subject, capability: "usd", cadence: l.cadence, limit: l.base as unknown as number, alert_thresholds: l.thresholds };
-  return { ...await take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: l.id } } })), id: undefined, default: undefined };
-}
-
-export const putBudgets = (account: string, assignments: Schemas["Assignment"][]) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments } }));
-
 /** Raises or lowers a limit for a while. */
 export async function raise(account: string, l: Limit, body: Schemas["Raise"]) {
   const post = (id: string) => take(api.POST("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account, id } }, body }));
   if (hasBegun(l)) return post(l.id);
   // Only a budget that exists has raises. An exception makes it, and deleting that returns it to its default.
-  const id = (await putBudgets(account, [await termsOf(account, l)])).assignments[0]!.id!;
+  const exception = { entity: l.entity, subject: l.subject, capability: "usd", cadence: l.cadence, limit: l.base as unknown as number, alert_thresholds: l.thresholds };
+  const made = await take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [exception] } }));
+  const id = made.assignments[0]!.id!;
   return post(id).finally(() => take(api.DELETE("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id } } })));
 }

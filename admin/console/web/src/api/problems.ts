@@ -1,6 +1,5 @@
 // The API's problems in the console's words. The API writes for programs: it names fields by their path in a request,
-// permissions by their id, and amounts in the smallest unit. Every screen shows a problem through `explain`.
-import { decimalsOf, show } from "./amount";
+// and permissions by their id. Every screen shows a problem through `explain`.
 import type { Problem } from "./client";
 import { permissions } from "./roles";
 
@@ -39,12 +38,8 @@ const forPrograms: [RegExp, string][] = [
 ];
 
 /** Rewords a text outside its quoted names, which users have chosen. */
-function reword(text: string, numbers: Problem["numbers"]): string {
-  const metric = text.replace(/"[^"]*"/g, "").split(/\W+/).find((word) => decimalsOf(word) > 0);
-  const amounts = metric ? Object.values(numbers ?? {}).map(String) : [];
+function reword(text: string): string {
   const outside = (part: string) => part
-    .replace(/\b\d+\b/g, (n) => (amounts.includes(n) ? show(metric!, BigInt(n)) : n))
-    .replace(/(\$[\d.,]+) usd\b/g, "$1")
     .replace(/\b[a-z]+:[a-z]+\b/g, (id) => (permissions[id] ? `the permission to ${permissions[id]}` : id))
     .replace(/\b([a-z_]+)\[(\d+)\]/g, (_, list: string, i: string) => `${wordsOf(list).replace(/s$/, "")} ${Number(i) + 1}`)
     .replace(/(?<=^|\s)([a-z]+(_[a-z]+)+|capability|cadence)(?=$|[\s,;:])/g, wordsOf);
@@ -71,7 +66,7 @@ const advice: Record<string, string> = {
 export function explain(error: Problem): Explained {
   const fields = error.errors?.filter((e) => e.field) ?? [];
   if (fields.length) {
-    return { lines: fields.map(({ field, message }) => sentences(`the ${fieldName(field)}${continuesName.test(message) ? "" : ":"} ${reword(message, error.numbers)}`)) };
+    return { lines: fields.map(({ field, message }) => sentences(`the ${fieldName(field)}${continuesName.test(message) ? "" : ":"} ${reword(message)}`)) };
   }
   if (!error.detail || error.code === "internal") {
     return { lines: ["Something went wrong."], advice: "Retry. If it happens again, the node’s log has the cause." };
@@ -79,7 +74,7 @@ export function explain(error: Problem): Explained {
   // "unavailable" also stands for a missing master key and the like. Their own words say what to do.
   const noQuorum = error.code === "unavailable" && /no leader|cannot be reached|did not respond/.test(error.detail);
   return {
-    lines: [sentences(reword(error.detail, error.numbers))],
+    lines: [sentences(reword(error.detail))],
     advice: noQuorum ? "This resolves once a majority of the nodes can reach each other. The Cluster page shows the nodes." : advice[error.code],
   };
 }

@@ -20,5 +20,7 @@ export function namedEntry(entry: Schemas["AuditEntry"]): Schemas["AuditEntry"] 
     if (Array.isArray(value)) return value.map(within);
     return value && typeof value === "object" ? Object.fromEntries(Object.entries(value).map(([field, inner]) => [text(field), within(inner)])) : value;
   };
-  return { ...entry, actor: { ...entry.actor, name: text(entry.actor.name) }, target: text(entry.target), reason: text(entry.reason), from: within(entry.from), to: within(entry.to) };
+  const changes = entry.changes?.map((c) => ({ setting: text(c.setting), from: text(c.from), to: text(c.to) }));
+  const actor = { ...entry.actor, name: text(entry.actor.name) };
+  return { ...entry, actor, target: text(entry.target), reason: text(entry.reason), from: within(entry.from), to: within(entry.to), title: entry.title && text(entry.title), changes };
 }

@@ -3,13 +3,12 @@ import { Alert, Button, Menu, Select, Text } from "@mantine/core";
 import { IconDownload, IconShieldCheck } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { tidy, useAddress } from "../address";
-import { show } from "../api/amount";
 import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useName } from "../api/names";
 import { namedEntry } from "../api/pseudonyms";
 import { live, useAccount, useAsk, useChange } from "../api/queries";
-import { moment, periodOf } from "../api/time";
+import { moment } from "../api/time";
 import { noun } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
@@ -70,7 +69,7 @@ export function Audit() {
               <div><dt>Actor</dt><dd><Button variant="subtle" size="compact-xs" aria-label="Filter by this actor" onClick={() => set({ actor: open.actor.id })}><Actor of={open} /></Button><small>{open.actor.type}</small></dd></div>
               {open.ip && <div><dt>IP address</dt><dd>{open.ip}</dd></div>}
             </dl>
-            <Difference from={open.from} to={open.to} />
+            <Difference all={open.changes ?? []} />
             <Text size="xs" c="dimmed">Entry {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
             <Copyable text={open.hash} />
           </Beside>
@@ -84,15 +83,15 @@ const columnsOf = (zone: string): Column<Entry>[] => [
   { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
   { name: "Actor", width: "minmax(4rem, 1fr)", cell: (e) => <b className="who"><Actor of={e} /></b> },
   { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => <span title={e.action}>{actionText(e)}</span> },
-  { name: "Target", width: "minmax(5.5rem, 1.4fr)", mid: true, cell: (e) => <Target of={e} /> },
-  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{changes(e.from, e.to).slice(0, 3).map(([k, a, b]) => (a === undefined ? `${k} ${b}` : `${k} ${a} → ${b ?? "removed"}`)).join(", ")}</span> },
+  { name: "Target", width: "minmax(5.5rem, 2.4fr)", mid: true, cell: (e) => <Target of={e} /> },
+  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{e.changes?.slice(0, 3).map((c) => (c.from ? `${c.setting} ${c.from} → ${c.to || "removed"}` : `${c.setting} ${c.to}`)).join(", ")}</span> },
 ];
 
 /** The trail has only the ids of people. */
 const Actor = ({ of: e }: { of: Entry }) => <>{e.actor.name === "BURSAR_ROOT_TOKEN" ? "Root token" : e.actor.name || <Name id={e.actor.id} />}</>;
 
 const things: Record<string, string> = { assignment: "budget", default: "default budget", totp: "authenticator", keyset: "signing keys", invoice: "invoice settings" };
-const phrases: Record<string, string> = { "member.roles": "Change roles", "session.create": "Sign in", "session.delete": "Sign out", "session.fail": "Failed sign-in", "account.sign_in": "Change sign-in rules", "account.gateway": "Change gateway settings", "account.embed_origins": "Change embedding sites" };
+const phrases: Record<string, string> = { "member.roles": "Change roles", "entity.policies": "Change policies", "session.create": "Sign in", "session.delete": "Sign out", "session.fail": "Failed sign-in", "account.sign_in": "Change sign-in rules", "account.gateway": "Change gateway settings", "account.embed_origins": "Change embedding sites" };
 
 /** An action such as assignment.put, in words: "Create budget". */
 function actionText({ action, from }: Entry): string {
@@ -104,6 +103,7 @@ function actionText({ action, from }: Entry): string {
 /** What was changed, by the name that people have for it. */
 function Target({ of: e }: { of: Entry }) {
   const of = (e.to ?? e.from ?? {}) as { name?: string; entity?: string; capability?: string };
+  if (e.title) return <>{e.title}</>;
   if (of.capability && of.entity) return <><Name id={of.entity} />: {noun(of.capability)}</>;
   return <>{of.name || <Name id={e.target} />}</>;
 }
@@ -124,25 +124,12 @@ function ActorFilter({ seen }: { seen: Entry[] }) {
   );
 }
 
-const flat = (v: unknown): string | undefined => (v === undefined || v === null ? undefined : Array.isArray(v) && v.every((x) => typeof x !== "object") ? v.join(", ") || "none" : typeof v === "object" ? JSON.stringify(v, (_, x) => (typeof x === "bigint" ? x.toString() : x)) : String(v));
-
-/** The fields that differ, as [name, before, after]. */
-function changes(from: unknown, to: unknown): [string, string | undefined, string | undefined][] {
-  const a = (from ?? {}) as Record<string, unknown>, b = (to ?? {}) as Record<string, unknown>;
-  if (typeof a !== "object" || typeof b !== "object") return [["", flat(from), flat(to)]];
-  const capability = String(b.capability ?? a.capability ?? "");
-  const say = (k: string, v: unknown) => ((k === "limit" || k === "amount") && capability && (typeof v === "number" || typeof v === "bigint") ? show(capability, v) : k === "cadence" && v ? periodOf(v as { every: string }) : flat(v));
-  return [...new Set([...Object.keys(a), ...Object.keys(b)])].map((k): [string, string | undefined, string | undefined] => [k, say(k, a[k]), say(k, b[k])])
-    .filter(([k, x, y]) => x !== y && !["updated_at", "created_at", "id", "account", "num"].includes(k));
-}
-
-function Difference({ from, to }: { from: unknown; to: unknown }) {
-  const all = changes(from, to);
+function Difference({ all }: { all: Schemas["ChangeWords"][] }) {
   if (!all.length) return null;
   return (
     <table className="difference">
-      <thead><tr><th scope="col">Field</th><th scope="col">Before</th><th scope="col">After</th></tr></thead>
-      <tbody>{all.map(([k, a, b]) => <tr key={k}><th scope="row">{k}</th><td className="was">{a ?? "–"}</td><td className="is">{b ?? "–"}</td></tr>)}</tbody>
+      <thead><tr><th scope="col">Setting</th><th scope="col">Before</th><th scope="col">After</th></tr></thead>
+      <tbody>{all.map((c, i) => <tr key={i}><th scope="row">{c.setting}</th><td className="was">{c.from || "–"}</td><td className="is">{c.to || "–"}</td></tr>)}</tbody>
     </table>
   );
 }

@@ -6,6 +6,7 @@ import { useInfiniteQuery, keepPreviousData } from "@tanstack/react-query";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take, type Problem, type Schemas } from "../api/client";
+import { edit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { nameOfRole, useRoles, type Held } from "../api/roles";
@@ -92,6 +93,9 @@ function List() {
 
 type Doing = "give" | "suspend" | "sign-out" | "remove";
 
+/** The roles that were granted by hand, as they are written. */
+const granted = (held: Held[]) => ({ roles: held.filter((r) => !r.source).map(({ role, entity }) => ({ role, entity })) });
+
 function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
   const { id: account, zone } = useAccount();
   const me = useMe();
@@ -100,7 +104,7 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
   const [doing, setDoing] = useState<Doing>();
   const done = () => setDoing(undefined);
   const path = { id: m.id! };
-  const put = useChange((to: Held[], a) => take(api.PUT("/v1/accounts/{account}/members/{id}/roles", { params: { path: { account: a, ...path } }, body: { roles: to.filter((r) => !r.source).map(({ role, entity }) => ({ role, entity })) } })));
+  const put = useChange((to: Held[], a) => edit(["accounts", a, "members", m.id!, "roles"], granted(m.roles ?? []), granted(to)));
   const resume = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members/{id}/resume", { params: { path: { account: a, ...path } } })));
   const suspend = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members/{id}/suspend", { params: { path: { account: a, ...path } } })));
   const signOut = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", { params: { path: { account: a, ...path } } })));

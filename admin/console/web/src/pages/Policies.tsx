@@ -4,6 +4,7 @@ import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
+import { edit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
 import { useAccount, useAsk, useChange } from "../api/queries";
@@ -80,15 +81,16 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const [doing, setDoing] = useState<"edit" | "delete">();
   const params = { path: { account, id: p.id! } };
   const bound = useAsk(["policy", p.id, "bindings"], () => take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params })));
-  const bind = useChange((body: Schemas["Bindings"]) => take(api.PUT("/v1/accounts/{account}/policies/{id}/bindings", { params, body })));
+  const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
+  const rebind = (from: Schemas["Bindings"], to: Schemas["Bindings"]) => edit(["accounts", account, "policies", p.id!, "bindings"], from, to);
+  const bind = useChange((body: Schemas["Bindings"]) => rebind({ keys, entities }, body));
   const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/accounts/{account}/policies/{id}", { params })), close);
   const [who, setWho] = useState("");
-  const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
   const more = who.startsWith("key_") ? { keys: [...keys, who], entities } : { keys, entities: [...entities, who] };
   const add = useCheckedSave({
     of: more, then: () => setWho(""),
     check: me.holds("ledger:read") ? () => stoppedByPolicy(account, p.id!, { policy: p, bindings: more }, { policy: p, bindings: { keys, entities } }) : undefined,
-    save: () => take(api.PUT("/v1/accounts/{account}/policies/{id}/bindings", { params, body: more })),
+    save: () => rebind({ keys, entities }, more),
   });
   const edits = me.can("policy:write") && !p.read_only;
   const binds = edits || (me.can("policy:write") && !p.default && !p.allow_unpriced);

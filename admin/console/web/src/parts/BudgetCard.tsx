@@ -5,6 +5,7 @@ import { useState, type FormEvent } from "react";
 import { To } from "../address";
 import { decimalsOf, parseAmount, roundUp, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
+import { editBudget } from "../api/edit";
 import { credited, hasCredits } from "../api/credits";
 import { useChain, useMay, useMe } from "../api/me";
 import { useNames } from "../api/names";
@@ -130,12 +131,7 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
   const limit = parseAmount(b.capability, text);
   const pool = usePoolOf(b);
   const most = pool && allocatable(pool) + now;
-  const save = useChange(async (to: bigint, account) => {
-    const path = { account, id: b.assignment };
-    const { data } = await api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path } });
-    if (!data) throw { title: "Budget not found", detail: "It has been deleted.", code: "not_found" };
-    return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...data, id: undefined, default: undefined, limit: to as unknown as number }] } }));
-  }, close);
+  const save = useChange((to: bigint, account) => editBudget(account, b.assignment, { limit: to as unknown as number }), close);
   const submit = (e: FormEvent) => { e.preventDefault(); if (limit !== undefined) save.mutate(limit); };
   return (
     <form className="limit" onSubmit={submit} onKeyDown={(e) => { if (e.key === "Escape" && close) { e.stopPropagation(); close(); } }}>

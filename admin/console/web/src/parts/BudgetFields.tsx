@@ -34,19 +34,20 @@ export const complete = (d: Draft) => hasLimit(d) && !!thresholdsOf(d);
 /** A new budget resets in the account's time zone. */
 export function budgetOf(d: Draft, zone: string): Budget {
   const same = d.was && periodOf(d.was.cadence) === d.every;
+  const kept = same && d.was!.capability === d.capability ? d.was : undefined;
   const { every, count } = periodParts(d.every) as { every: keyof typeof periods; count?: number };
   return {
     alert_thresholds: d.alerts || d.was ? thresholdsOf(d) : undefined, capability: d.capability, limit: unlimited(d) ? null : ((parseAmount(d.capability, d.text) ?? 0n) as unknown as number),
     cadence: same ? d.was!.cadence : (zone === "UTC" && !count) || every === "never" ? every : { every, count, timezone: zone },
     enforcement: d.soft ? "soft" : "hard", models: d.models.length ? d.models : undefined,
-    low_balance: same && d.was!.capability === d.capability ? d.was!.low_balance : undefined,
+    low_balance: kept?.low_balance, carry_over: kept?.carry_over,
   };
 }
 
 /** The values of --budget, or undefined if the flag cannot say all of it. */
 export function budgetFlags(all: Budget[]): string[] | undefined {
   const zoned = (c: Budget["cadence"]) => typeof c !== "string" && ((c.timezone ?? "UTC") !== "UTC" || !!c.anchor);
-  if (all.some((b) => b.enforcement === "soft" || b.alert_thresholds?.length || b.low_balance || zoned(b.cadence))) return undefined;
+  if (all.some((b) => b.enforcement === "soft" || b.alert_thresholds?.length || b.low_balance || b.carry_over || zoned(b.cadence))) return undefined;
   return all.map((b) => `${b.capability}=${b.limit == null ? "unlimited" : typed(b.capability, b.limit)}/${periodOf(b.cadence)}${b.models?.length ? `@${b.models.join(",")}` : ""}`);
 }
 

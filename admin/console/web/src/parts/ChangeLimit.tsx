@@ -3,8 +3,8 @@
 import { Box, Button, Modal, SegmentedControl, Select, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { show, typed } from "../api/amount";
-import type { Schemas } from "../api/client";
-import { putBudgets, raise, termsOf, useLimits, type Holder, type Limit, type OtherLimit } from "../api/limits";
+import { put, send, type Write } from "../api/edit";
+import { raise, useLimits, type Holder, type Limit, type OtherLimit } from "../api/limits";
 import { useMay, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount } from "../api/queries";
@@ -12,7 +12,7 @@ import { bucketAt, fromNow, periodOf } from "../api/time";
 import { cadenceIn, useDollars } from "../tasks/fields";
 import { perPeriod } from "../tasks/steps";
 import { SaveButtons, useCheckedSave } from "./CheckedSave";
-import { put, WritePreview, type Write } from "./Preview";
+import { WritePreview } from "./Preview";
 import { Failure, Waiting } from "./Say";
 
 export function ChangeLimitButton({ of }: { of: Holder }) {
@@ -71,15 +71,12 @@ function Form({ own, others, place, usual, close }: Props) {
   const fresh = { ...place!, capability: "usd", limit: dollars.amount!, cadence, alert_thresholds: [80, 100], backfill: !place?.subject };
   const path = ["accounts", id, "assignments"];
   const write: Write = main
-    ? { ...put(path, { assignments: targets.map((l) => ({ entity: l.entity, subject: l.subject, capability: "usd", cadence: l.cadence, limit: amount })) }), only: ["limit"] }
+    ? { ...put(path, { assignments: targets.map((l) => ({ entity: l.entity, subject: l.subject, capability: "usd", cadence: l.cadence, limit: amount, alert_thresholds: l.thresholds })) }), only: ["limit"] }
     : put(path, { assignments: [fresh] });
-  const budgets = async (account: string): Promise<Schemas["Assignment"][]> => (main
-    ? Promise.all(targets.map(async (l) => ({ ...await termsOf(account, l), limit: dollars.amount! })))
-    : [fresh]);
   const save = useCheckedSave({
     of: [amount, duration, period], then: close,
     save: async (account) => {
-      if (duration === "always") return putBudgets(account, await budgets(account));
+      if (duration === "always") return send(write);
       const until = duration === "today" && period !== "day" ? bucketAt(new Date(), "day", zone)[1].toISOString() : undefined;
       for (const l of targets) await raise(account, l, { amount: (amount - l.total) as unknown as number, until });
       return undefined;

@@ -2,6 +2,7 @@
 import { Button, Group, Modal, MultiSelect, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
+import { useEdit } from "../api/edit";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { limitText } from "../api/words";
 import { AlreadyUsed } from "./AlreadyUsed";
@@ -15,7 +16,8 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
   const bound = useAsk(["policies", "of", k.id], () => take(api.GET("/v1/accounts/{account}/entities/{id}/policies", { params: { path } })), { placeholderData: undefined });
   const [chosen, setChosen] = useState<string[]>();
   const body = { policies: chosen ?? bound.data?.policies ?? [] };
-  const change = useChange<void, unknown>(() => take(api.PUT("/v1/accounts/{account}/entities/{id}/policies", { params: { path }, body })), close);
+  const form = useEdit(!!bound.data, body, !chosen);
+  const change = useChange((_: void, a) => form.save(["accounts", a, "entities", k.id, "policies"]), close);
   const budgets = all.data?.items.filter((p) => body.policies.includes(p.id!)).flatMap((p) => p.budgets ?? []) ?? [];
   return (
     <Modal opened onClose={close} title={`Policies of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
@@ -27,7 +29,7 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
           {chosen && <AlreadyUsed entity={k.id} budgets={budgets} />}
           <Failure error={all.error ?? bound.error ?? change.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={change.isPending} disabled={!chosen}>Save</Button></Group>
-          <Same cli={`entity policies ${quote(account)} ${quote(k.id)} ${body.policies.map(quote).join(" ") || "--none"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${k.id}/policies`, body }} />
+          <Same cli={`entity policies ${quote(account)} ${quote(k.id)} ${body.policies.map(quote).join(" ") || "--none"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${k.id}/policies`, from: form.from, body }} />
         </Stack>
       </form>
     </Modal>

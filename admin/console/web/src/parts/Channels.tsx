@@ -4,6 +4,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { events, nameOfEvent } from "../api/alerts";
 import { api, take, type Schemas } from "../api/client";
+import { edit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment } from "../api/time";
@@ -57,7 +58,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const test = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/test", { params: { path: { account: a, ...path } } })));
   const replay = useChange((delivery: string, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/deliveries/{delivery}/replay", { params: { path: { account: a, ...path, delivery } } })));
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/rotate", { params: { path: { account: a, ...path } }, body: { overlap_ms: 86_400_000 } })));
-  const again = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } }, body: { type: c.type, url: c.url, to: c.to, to_concerned: c.to_concerned, events: c.events, entity: c.entity, status: "active" } })));
+  const again = useChange((_: void, a) => edit(["accounts", a, "channels", c.id!], { status: c.status }, { status: "active" }));
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } } })), close);
   const [deleting, setDeleting] = useState(false);
   const waiting = data?.items.filter((d) => d.state === "pending").length ?? 0;

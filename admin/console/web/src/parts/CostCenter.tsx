@@ -2,6 +2,7 @@
 import { Button, Group, Modal, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
+import { edit } from "../api/edit";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { Failure } from "./Say";
 
@@ -12,12 +13,8 @@ export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const [key, setKey] = useState("cost_center");
   const [typed, setTyped] = useState<string>();
   const value = typed ?? data?.metadata?.[key] ?? "";
-  const save = useChange<void, unknown>(async () => {
-    const now = await read(); // its other metadata stays
-    const others = Object.fromEntries(Object.entries(now.metadata ?? {}).filter(([name]) => name !== key));
-    const metadata = value.trim() ? { ...others, [key]: value.trim() } : others;
-    return take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body: { entities: [{ id: k.id, type: k.type, parent: k.parent, name: now.name, metadata }] } }));
-  }, close);
+  const having = (costCenter?: string) => ({ entities: [{ id: k.id, metadata: { [key]: costCenter || undefined } }] });
+  const save = useChange((_: void, a) => edit(["accounts", a, "entities"], having(data?.metadata?.[key]), having(value.trim())), close);
   return (
     <Modal opened onClose={close} title={`Cost center of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>

@@ -1,7 +1,8 @@
 // Creates or changes a cost report. Saving starts a run.
 import { Button, Checkbox, Group, Modal, PasswordInput, SegmentedControl, Stack, TagsInput, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../api/client";
+import type { Schemas } from "../api/client";
+import { useEdit } from "../api/edit";
 import { accountFlag, pathOf, type CostReport } from "../api/costReports";
 import { useMe } from "../api/me";
 import { useProviders } from "../api/providers";
@@ -22,7 +23,8 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
   const [models, setModels] = useState(r?.models ?? []);
   const [tolerance, setTolerance] = useState(r?.tolerance ?? "1.00");
   const body: Schemas["CostReport"] = { kind, admin_key: key.trim() || undefined, base_url: url || undefined, providers, models, tolerance };
-  const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/cost-reports/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/cost-reports/{id}", { params: { path: { id } }, body })), close);
+  const form = useEdit(!!r, body);
+  const save = useChange((_: void, a) => form.save([...(own ? ["accounts", a] : []), "cost-reports", id]), close);
   const flags = Object.entries({ kind, "admin-key-file": key && "FILE", "base-url": url, providers: providers.join(","), models: models.join(","), tolerance });
   const cli = `cost-report set ${quote(id || "ID")}${accountFlag(own, account)}${flags.map(([name, value]) => (value ? ` --${name} ${quote(value)}` : "")).join("")}`;
   return (
@@ -41,7 +43,7 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
           </Group>
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || (!r && !key)}>{r ? "Save" : "Create"}</Button></Group>
-          <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), body: { ...body, admin_key: key ? "…" : undefined } }} />
+          <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), from: form.from, body: { ...body, admin_key: key ? "…" : undefined } }} />
         </Stack>
       </form>
     </Modal>

@@ -3,6 +3,7 @@ import { Button, Group, Select, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
 import { api, take } from "../api/client";
+import { editBudget } from "../api/edit";
 import { useAccount, useChange, type Balance } from "../api/queries";
 import { quantity } from "../api/words";
 import { flags, quote, Same } from "./Same";
@@ -55,10 +56,7 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
   const [text, setText] = useState(b.low_balance ? typed(b.capability, b.low_balance) : "");
   const amount = text === "" ? 0n : parseAmount(b.capability, text);
   const change = { low_balance: (amount ?? 0n) as unknown as number };
-  const save = useChange(async (_: void, account) => {
-    const old = await take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } }));
-    return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...old, ...change }] } }));
-  }, close);
+  const save = useChange((_: void, account) => editBudget(account, b.assignment, change), close);
   return (
     <form className="limit" onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <TextInput label="Low balance" description={`Alerts once after each grant, when this much or less remains. Empty: no alert.${b.default ? " It makes this budget an exception from its default." : ""}`}

@@ -3,6 +3,7 @@ import { Button, Group, TagsInput, Text } from "@mantine/core";
 import { useMemo, useState } from "react";
 import { dollars, show, toUnits } from "../api/amount";
 import { api, take } from "../api/client";
+import { editBudget } from "../api/edit";
 import { useMay } from "../api/me";
 import { useName } from "../api/names";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
@@ -55,16 +56,14 @@ function Thresholds({ budget: b, now }: { budget: Balance; now: string[] }) {
   const may = useMay("assignment:write", b.entity);
   const [text, setText] = useState(now);
   const wrong = text.some((t) => !/^\d+$/.test(t) || Number(t) < 1);
-  const save = useChange(async (_: void, account) => {
-    const old = await take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } }));
-    return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...old, alert_thresholds: text.map(Number).sort((x, y) => x - y) }] } }));
-  });
+  const change = { alert_thresholds: text.map(Number).sort((x, y) => x - y) };
+  const save = useChange((_: void, account) => editBudget(account, b.assignment, change));
   if (!may || b.default || b.policy) return <Text size="sm" c="dimmed">{now.length ? `Alerts at ${now.join("%, ")}%.` : "No alert thresholds."}</Text>;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Alert thresholds (%)" value={text} onChange={setText} error={wrong ? "Whole numbers, such as 80" : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>
       <Failure error={save.error} />
-      {!wrong && text.join() !== now.join() && <SameBudget id={b.assignment} change={{ alert_thresholds: text.map(Number).sort((x, y) => x - y) }} />}
+      {!wrong && text.join() !== now.join() && <SameBudget id={b.assignment} change={change} />}
     </form>
   );
 }

@@ -4,6 +4,7 @@ import { IconArchive, IconArrowsMove, IconDots, IconPencil, IconShield, IconTag 
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
+import { edit } from "../api/edit";
 import { useMay } from "../api/me";
 import { useAccount, useChange, type Kin } from "../api/queries";
 import { stoppedByMove } from "../api/stops";
@@ -89,12 +90,8 @@ export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" |
 }
 
 function Rename({ of: k, close }: { of: Kin; close: () => void }) {
-  const { id: account } = useAccount();
   const [name, setName] = useState(k.name);
-  const save = useChange(async (_: void) => {
-    const now = await take(api.GET("/v1/accounts/{account}/entities/{id}", { params: { path: { account, id: k.id } } })); // its metadata stays
-    return take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body: { entities: [{ id: k.id, type: k.type, parent: k.parent, name, metadata: now.metadata }] } }));
-  }, close);
+  const save = useChange((_: void, a) => edit(["accounts", a, "entities"], { entities: [{ id: k.id, name: k.name }] }, { entities: [{ id: k.id, name }] }), close);
   return (
     <Modal opened onClose={close} title={`Rename ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>

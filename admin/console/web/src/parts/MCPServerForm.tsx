@@ -3,7 +3,8 @@ import { Button, Checkbox, Modal, NumberInput, Stack, TagsInput, TextInput } fro
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { typed } from "../api/amount";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import type { Problem, Schemas } from "../api/client";
+import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
 import { testMCPServer, type MCPServer, type Tool } from "../api/services";
@@ -47,10 +48,11 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
     return result;
   };
   const listing = useMutation<Objection | undefined, Problem>({ mutationFn: async () => objectionOf(await test()), gcTime: 0 });
+  const form = useEdit(!!was, body);
   const save = useCheckedSave({
     of: [id, own, body], then: close,
     check: async () => { const result = await test(); return objectionOf(result) ?? unpriced(result.tools); },
-    save: (a) => take(own ? api.PUT("/v1/accounts/{account}/mcp-servers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/mcp-servers/{id}", { params: { path: { id } }, body })),
+    save: (a) => form.save([...(own ? ["accounts", a] : []), "mcp-servers", id]),
   });
   const cli = `mcp-server set ${quote(id || "ID")}${flags({
     account: own && account, url: url || "URL", "credential-file": credential.value && "credential.txt", price: Object.entries(prices).map(([tool, usd]) => `${tool}=${typed("usd", usd)}`),
@@ -79,7 +81,7 @@ export function MCPServerForm({ of: was, taken, close }: { of?: MCPServer; taken
             </Stack>
           </details>
           <SaveButtons save={save} label="Test and save" disabled={!id || exists || !url || !valid || !headersValid} close={close} />
-          <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, body: shown }} />
+          <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${id || "ID"}`, from: form.from, body: shown }} />
         </Stack>
       </form>
     </Modal>

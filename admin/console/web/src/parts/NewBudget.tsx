@@ -49,7 +49,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   }, () => set({ new: undefined, entity }, { replace: true }));
   const more = strict && offersStrict ? strictCommands(account, entity || "ENTITY") : undefined;
   const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${quote(draft.capability)} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
-    every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": budget.alert_thresholds?.join(),
+    every: draft.every, timezone: (timezone !== "UTC" || zone !== "UTC") && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: wanted, "no-backfill": !wanted, "alert-thresholds": budget.alert_thresholds?.join(),
   })}`;
   return (
     <Modal opened onClose={close} title="New budget" size="lg" closeButtonProps={{ "aria-label": "Close" }}>

@@ -5,18 +5,14 @@ import { IconAlertTriangle } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { toJSON } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
+import type { Write } from "../api/edit";
 import { parseExact } from "../api/json";
 import type { Objection } from "./CheckedSave";
 
-/** One request, with its whole path. `only` keeps the fields that it does not name; `after` are writes to assume first. */
-export type Write = Schemas["PreviewRequest"];
 type Preview = Schemas["Preview"];
 
 const shownChanges = 12;
 const typingMS = 400;
-
-/** A PUT. Each part of the path is escaped. */
-export const put = (path: string[], body: unknown): Write => ({ method: "PUT", path: `/v1/${path.map(encodeURIComponent).join("/")}`, body });
 
 /** Throws the problem that the write would have. */
 export const previewOf = (write: Write) => take(api.POST("/v1/preview", { body: write }));
@@ -29,8 +25,8 @@ function Details({ of }: { of: Preview["warnings"] }) {
 
 /** The changed fields of a preview, and its warnings. */
 export function Effects({ of }: { of: Preview }) {
-  const changes = of.changes.filter((c) => of.resources.some((r) => r.name === c.name && r.action === "change"));
-  const several = new Set(changes.map((c) => c.name)).size > 1;
+  const changed = of.resources.filter((r) => r.action === "change");
+  const changes = changed.flatMap((r) => of.changes.flatMap((c) => (c.name === r.name && c.words ? [{ ...c.words, of: r.title ?? r.name }] : [])));
   const [unexpected, expected] = [surprises(of), of.warnings.filter((w) => w.expected)];
   if (!changes.length && !of.warnings.length) return null;
   return (
@@ -41,8 +37,8 @@ export function Effects({ of }: { of: Preview }) {
           <Table.Thead><Table.Tr><Table.Th>Changes</Table.Th><Table.Th>From</Table.Th><Table.Th>To</Table.Th></Table.Tr></Table.Thead>
           <Table.Tbody>
             {changes.slice(0, shownChanges).map((c) => (
-              <Table.Tr key={`${c.name} ${c.field}`}>
-                <Table.Td>{several && `${c.name}: `}{c.field.replaceAll("_", " ")}</Table.Td><Table.Td>{c.from_text || "none"}</Table.Td><Table.Td>{c.to_text || "none"}</Table.Td>
+              <Table.Tr key={`${c.of} ${c.setting}`}>
+                <Table.Td>{c.setting}{changed.length > 1 && ` of ${c.of}`}</Table.Td><Table.Td>{c.from || "none"}</Table.Td><Table.Td>{c.to || "none"}</Table.Td>
               </Table.Tr>
             ))}
           </Table.Tbody>

@@ -1,6 +1,7 @@
 import { Checkbox, Code, Group, Modal, NumberInput, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../api/client";
+import type { Schemas } from "../api/client";
+import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { isCloud, prefixFor, presetGroups, presets, type Kind } from "../api/presets";
 import { useProviders, type Provider } from "../api/providers";
@@ -83,9 +84,10 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   // A change of routing or prices needs no test, and must be possible while the provider is down.
   const moved = !p || (["base_url", "project", "region"] as const).some((name) => (body[name] ?? "") !== (p[name] ?? ""));
   const tested = moved || !!body.credential || !!body.headers;
+  const form = useEdit(!!p, body);
   const save = useCheckedSave({
     of: [id, own, body], then: close, check: tested ? async (a) => objectionOf(await testConnection({ account: own ? a : undefined, id, provider: body })) : undefined,
-    save: (a) => take(own ? api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/providers/{id}", { params: { path: { id } }, body })),
+    save: (a) => form.save([...(own ? ["accounts", a] : []), "providers", id]),
   });
   const cli = `provider set ${quote(id || "ID")}${flags({
     kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly, translate, apis: spoken,
@@ -183,7 +185,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         {start.selfHosted && <Text size="sm">Its models need a price. On the Prices page, set one for <Code>{start.prefix}/*</Code>, even if it is 0. Otherwise a model with a vendor’s name is charged that vendor’s price.</Text>}
         <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
         {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}
-        <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
+        <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, from: form.from, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
       </Stack>
     </form>
   );

@@ -2,6 +2,7 @@
 import { Badge, Button, Group, Modal, MultiSelect, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
+import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } from "../api/roles";
@@ -58,7 +59,8 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const [chosen, setChosen] = useState(r?.permissions ?? []);
   const id = r?.id ?? name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^_|_$/g, "");
   const body = { name, tier, permissions: chosen };
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/roles/{id}", { params: { path: { account: a, id } }, body })), close);
+  const form = useEdit(!!r, body);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "roles", id]), close);
   return (
     <Modal opened onClose={close} title={r ? `Edit “${r.name}”` : "New role"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
@@ -71,7 +73,7 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
             data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !chosen.length}>{r ? "Save" : "Create"}</Button></Group>
-          <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${tier} --allow ${chosen.join(",")}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, body }} />
+          <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${tier} --allow ${chosen.join(",")}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, from: form.from, body }} />
         </Stack>
       </form>
     </Modal>

@@ -3,11 +3,13 @@ import { IconCheck, IconCopy } from "@tabler/icons-react";
 import { useState } from "react";
 import { node } from "../api/client";
 import { toJSON } from "../api/amount";
+import type { Write } from "../api/edit";
 import { useMe } from "../api/me";
 import { place } from "../place";
-import { WritePreview, type Write } from "./Preview";
+import { WritePreview } from "./Preview";
 
-export type Call = { method: string; path: string; body?: unknown; data?: boolean };
+/** `from` is the body as it was, if a form sends only its change. A shell gets the whole body. */
+export type Call = { method: string; path: string; from?: unknown; body?: unknown; data?: boolean };
 
 /** A word as a shell takes it. */
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);
@@ -23,8 +25,8 @@ const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
 /** The write of a form that replaces one setting. An identity provider is left out, because its preview contacts the issuer, which may be half typed. */
-const settingOf = ({ method, path, body }: Call, further: Call[]) =>
-  method === "PUT" && further.length === 0 && !path.includes("/identity-providers/") && ({ method, path, body } as Write);
+const settingOf = ({ method, path, from, body }: Call, further: Call[]) =>
+  method === "PUT" && further.length === 0 && !path.includes("/identity-providers/") && ({ method, path, from, body } as Write);
 
 /**
  * The same as a form does, for a shell: as a command of bursar, and as the call of the API. It starts collapsed, unless it is all that a page has to offer.

@@ -9,7 +9,8 @@ export function SameBudget({ id, change }: { id: string; change: Partial<Schemas
   const { id: account } = useAccount();
   const { data } = useAsk(["assignment", id], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id } } })), { refetchInterval: false });
   if (!data) return null;
-  const b = { ...data, ...change, id: undefined, created_at: undefined, updated_at: undefined, backfill: undefined, default: undefined };
+  const was = { ...data, id: undefined, created_at: undefined, updated_at: undefined, backfill: undefined, default: undefined };
+  const b = { ...was, ...change };
   const cadence = (typeof b.cadence === "string" ? { every: b.cadence } : b.cadence) as { every: string; timezone?: string; anchor?: string };
   const rest = flags({
     every: periodOf(cadence), timezone: (cadence.timezone !== "UTC" || !!b.subject) && cadence.timezone, anchor: cadence.anchor, soft: b.enforcement === "soft", mode: b.mode !== "cap" && b.mode, scope: b.scope?.join(), models: b.models?.join(), subject: b.subject,
@@ -17,5 +18,5 @@ export function SameBudget({ id, change }: { id: string; change: Partial<Schemas
     "low-balance": !!b.low_balance && typed(b.capability, b.low_balance),
   });
   return <Same cli={`budget set ${quote(account)} ${quote(b.entity)} ${quote(b.capability)} ${b.limit == null ? "unlimited" : typed(b.capability, b.limit)}${rest}`}
-    call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body: { assignments: [b] } }} />;
+    call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, from: { assignments: [was] }, body: { assignments: [b] } }} />;
 }

@@ -2,6 +2,7 @@
 import { Badge, Button, Checkbox, Group, Modal, SegmentedControl, Slider, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../api/client";
+import { useEdit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { Card } from "./Card";
@@ -66,7 +67,8 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const [percent, setPercent] = useState((s?.sample ?? 1) * 100);
   const [content, setContent] = useState(s?.privacy === false);
   const body: Sink = { type, url, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined, entity: entity || null, sample: percent / 100, privacy: !content };
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/sinks/{id}", { params: { path: { account: a, id } }, body })), close);
+  const form = useEdit(!!s, body);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
   const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
   return (
     <Modal opened onClose={close} title={s ? `Edit “${s.id}”` : "New export"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
@@ -84,7 +86,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
           <Checkbox label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={(e) => setContent(e.currentTarget.checked)} color="orange" />
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
+          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, from: form.from, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
         </Stack>
       </form>
     </Modal>

@@ -1,6 +1,7 @@
 // The offer of a strict policy beside a budget.
 import { Checkbox } from "@mantine/core";
-import { api, take } from "../api/client";
+import type { Schemas } from "../api/client";
+import { edit, put, send } from "../api/edit";
 import { quote, type Call } from "./Same";
 
 export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at a hard limit.";
@@ -26,13 +27,7 @@ export function strictCommands(account: string, entity: string): { cli: string; 
 
 /** Binds a strict policy to an entity or a key. One that exists keeps its other rules and bindings. */
 export async function makeStrict(account: string, entity: string) {
-  const params = { path: { account, id: strictPolicyOf(entity) } };
-  const found = await api.GET("/v1/accounts/{account}/policies/{id}", { params });
-  const old = found.response.status === 404 ? undefined : await take(Promise.resolve(found));
-  if (!old?.strict) await take(api.PUT("/v1/accounts/{account}/policies/{id}", { params, body: { name: "Strict limits", ...old, strict: true } }));
-  const bound = old && await take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params }));
-  const body = { keys: [...(bound?.keys ?? [])], entities: [...(bound?.entities ?? [])] };
-  const list = entity.startsWith("key_") ? body.keys : body.entities;
-  if (!list.includes(entity)) list.push(entity);
-  await take(api.PUT("/v1/accounts/{account}/policies/{id}/bindings", { params, body }));
+  const policy = ["accounts", account, "policies", strictPolicyOf(entity)];
+  await send({ ...put(policy, { name: "Strict limits", strict: true }), only: ["strict"] });
+  await edit<Schemas["Bindings"]>([...policy, "bindings"], {}, entity.startsWith("key_") ? { keys: [entity] } : { entities: [entity] });
 }

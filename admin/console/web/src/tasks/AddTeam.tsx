@@ -42,7 +42,7 @@ function useLeadApproval(team: string, above: Kin[], hasLead: boolean) {
   const [unit, limit] = [perPeriod(budget.cadence), everybody.approval_limits?.usd];
   const offered = hasLead && !limit && mayAll, changes = offered && delegates;
   return {
-    valid: !changes || more.valid, steps: changes ? [defaultStep(account, everybody.id!, { ...everybody, approval_limits: { ...everybody.approval_limits, usd: more.amount ?? 0 } })] : [],
+    valid: !changes || more.valid, steps: changes ? [defaultStep(account, everybody.id!, { ...everybody, approval_limits: { ...everybody.approval_limits, usd: more.amount ?? 0 } }, everybody)] : [],
     fields: (
       <>
         <div><EachMember chain={above} />{!!limit && <Text size="sm">The lead may add up to <b>{show("usd", limit)}</b> to that.</Text>}</div>

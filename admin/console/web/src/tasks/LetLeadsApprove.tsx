@@ -26,8 +26,8 @@ function useWaiting() {
   const [path, name] = [pathOf(account, "policies", policyID), `${quote(account)} ${policyID}`];
   const policy: Schemas["Policy"] = { name: "Wait for approval", ...old, wait_for_approval_ms: old?.wait_for_approval_ms || waitMinutes * 60_000, wait_own_keys_only: true };
   const entities = [...(bound?.entities ?? []).filter((id) => id !== account), ...(on ? [account] : [])];
-  const write = put(old ? undefined : `policy set ${name} --name 'Wait for approval' --wait-for-approval ${waitMinutes}m --wait-own-keys-only`, path, policy);
-  const bind = put(old ? undefined : `policy bind ${name} ${quote(account)}`, `${path}/bindings`, { keys: bound?.keys ?? [], entities });
+  const write = put(old ? undefined : `policy set ${name} --name 'Wait for approval' --wait-for-approval ${waitMinutes}m --wait-own-keys-only`, path, policy, old);
+  const bind = put(old ? undefined : `policy bind ${name} ${quote(account)}`, `${path}/bindings`, { keys: bound?.keys ?? [], entities }, { keys: bound?.keys, entities: bound?.entities });
   return {
     on, known: !!policies && (!old || !!bound), steps: [...(on && (!was || !old.wait_own_keys_only) ? [write] : []), ...(on === was ? [] : [bind])],
     field: <Checkbox label="Members’ calls wait for the decision" description={`A member’s refused call asks for more by itself, and waits up to ${policy.wait_for_approval_ms! / 60_000} minutes. Shared keys are refused at once.`} checked={on} onChange={(e) => setOn(e.currentTarget.checked)} />,
@@ -51,7 +51,7 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
   const channel: Schemas["Channel"] = { type: "slack", url: slack.trim(), events: ["request.created"], entity: null };
   const slackValid = /^(https?:\/\/\S+)?$/.test(slack.trim());
   const steps = [
-    ...(forAll ? [everybody.step] : []), ...ofTeams.map((d) => defaultStep(account, d.id!, { ...d, ...limitsOf(d) })), ...waiting.steps,
+    ...(forAll ? [everybody.step] : []), ...ofTeams.map((d) => defaultStep(account, d.id!, { ...d, ...limitsOf(d) }, d)), ...waiting.steps,
     ...(channel.url ? [put(`channel set ${quote(account)} approvers --slack ${quote(channel.url)} --events request.created`, pathOf(account, "channels", "approvers"), channel)] : []),
   ];
   return (

@@ -66,7 +66,7 @@ export function useEverybody(more: Partial<Default> = {}) {
   };
   const lowered = !!budget && !!dollars.amount && dollars.amount < budget.limit!;
   return {
-    valid: known && dollars.valid, unit: perPeriod(cadence), step: defaultStep(account, id, body),
+    valid: known && dollars.valid, unit: perPeriod(cadence), step: defaultStep(account, id, body, everybody),
     field: dollars.field("Each member gets", perPeriod(cadence), "Across all of their keys."),
     check: async () => (lowered ? stoppedByDefault(account, id, body) : undefined),
   };

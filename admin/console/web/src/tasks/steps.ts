@@ -1,6 +1,7 @@
 // A task is a list of writes. A form runs the very list that it shows as commands.
 import { typed } from "../api/amount";
-import { api, take, type Schemas } from "../api/client";
+import type { Schemas } from "../api/client";
+import { send, type Write } from "../api/edit";
 import type { Held } from "../api/roles";
 import { periodOf } from "../api/time";
 import { budgetFlags } from "../parts/BudgetFields";
@@ -10,10 +11,10 @@ import { flags, quote, type Call } from "../parts/Same";
 export type Step = { cli?: string; call: Call };
 
 /** Every step can be sent twice, so a task that has failed halfway can be repeated. */
-export const put = (cli: string | undefined, path: string, body: unknown): Step => ({ cli, call: { method: "PUT", path, body } });
+export const put = (cli: string | undefined, path: string, body: unknown, from?: unknown): Step => ({ cli, call: { method: "PUT", path, from, body } });
 
 export async function run(steps: Step[]) {
-  for (const { call } of steps) await take((call.method === "POST" ? api.POST : api.PUT)(call.path as never, { body: call.body } as never));
+  for (const { call } of steps) await send(call as Write);
 }
 
 export const pathOf = (account: string, ...parts: string[]) => `/v1/accounts/${[account, ...parts].map(encodeURIComponent).join("/")}`;
@@ -26,11 +27,15 @@ export const moveStep = (account: string, member: Schemas["Member"], from: strin
   call: { method: "POST", path: pathOf(account, "members", member.id!, "move"), body: { from, to } satisfies Schemas["MemberMove"] },
 });
 
-export function defaultStep(account: string, id: string, { under, subject, budgets, approval_limits: limits, max, idle_days: idle }: Schemas["Default"]): Step {
-  const budget = budgetFlags(budgets);
-  const approvals = Object.entries(limits ?? {}).map(([capability, n]) => `${capability}=${typed(capability, n)}`);
+const writable = ({ under, subject, budgets, approval_limits, max, idle_days }: Schemas["Default"]): Schemas["Default"] => ({ under, subject, budgets, approval_limits, max, idle_days });
+
+/** Creates a default, or changes it from what it `was`. */
+export function defaultStep(account: string, id: string, to: Schemas["Default"], was?: Schemas["Default"]): Step {
+  const { under, subject, max, idle_days: idle } = to;
+  const budget = budgetFlags(to.budgets);
+  const approvals = Object.entries(to.approval_limits ?? {}).map(([capability, n]) => `${capability}=${typed(capability, n)}`);
   return put(budget && `default set ${quote(account)} ${quote(id)}${flags({ subject, under: under !== account && under, budget, "approval-limit": approvals, max, "idle-days": idle })}`,
-    pathOf(account, "defaults", id), { under, subject, budgets, approval_limits: limits, max, idle_days: idle } satisfies Schemas["Default"]);
+    pathOf(account, "defaults", id), writable(to), was && writable(was));
 }
 
 /** "a day", for a budget. */

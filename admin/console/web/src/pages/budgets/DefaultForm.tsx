@@ -1,7 +1,7 @@
 import { Modal, NumberInput, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../../api/amount";
-import { api, take } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { each, useDefaults, type Default } from "../../api/defaults";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
@@ -47,9 +47,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const leadLimit = delegates ? parseAmount("usd", lead) : undefined, wrongLead = delegates && lead !== "" && !leadLimit;
   const limits = Object.entries({ ...was?.approval_limits, usd: leadLimit as unknown as number }).filter(([capability, n]) => n && budgets.some((b) => b.capability === capability));
   const body: Default = { under: under || undefined, ...who, budgets, approval_limits: limits.length ? Object.fromEntries(limits) : undefined };
+  const form = useEdit(!!was, body);
   const save = useCheckedSave({
     of: [id, body], then: () => close(id), check: was && ((a) => stoppedByDefault(a, id, body)),
-    save: (a) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id } }, body })),
+    save: (a) => form.save(["accounts", a, "defaults", id]),
   });
   const wrongTag = kind === "tag:" && !/^[a-z0-9_]{1,32}$/.test(tag), duplicate = !was && !save.saved && taken.includes(id);
   const tooHigh = !!project && !kind.startsWith("type:") && under === project && me.places("assignment:write").length === 1;
@@ -83,7 +84,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
           {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
-            call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, body }} />}
+            call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}
         </Stack>
       </form>
     </Modal>

@@ -1,7 +1,8 @@
 // Everything that `bursar guardrail set` takes.
 import { Checkbox, JsonInput, Modal, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import type { Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
 import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
@@ -48,6 +49,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
     ...(bedrock && { region: g.region, guardrail_id: g.guardrail_id, guardrail_version: g.guardrail_version }),
     credential: credential.value, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined,
   };
+  const form = useEdit(!!was, body);
   const save = useCheckedSave({
     of: [id, body], then: close,
     check: async (a) => {
@@ -55,7 +57,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
       const passes = g.fail_open || g.mode === "observe";
       return failed && { ...failed, says: <>{failed.says} <b>Until it works, calls under this guardrail {passes ? "pass unscanned" : "are refused"}.</b></> };
     },
-    save: (a) => take(api.PUT("/v1/accounts/{account}/guardrails/{id}", { params: { path: { account: a, id } }, body })),
+    save: (a) => form.save(["accounts", a, "guardrails", id]),
   });
   const addressed = bedrock ? g.region && g.guardrail_id && g.guardrail_version && (keeps || credential.value) : g.url;
   const cli = `guardrail set ${quote(account)} ${quote(id || "ID")}${flags({
@@ -97,7 +99,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
             </Stack>
           </details>
           <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, body: shown }} />
+          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, from: form.from, body: shown }} />
         </Stack>
       </form>
     </Modal>

@@ -3,7 +3,8 @@ import { Alert, Button, Checkbox, Group, Modal, NumberInput, Select, SimpleGrid,
 import { useState, type ReactNode } from "react";
 import { To, useAddress } from "../../address";
 import { parseAmount, typed } from "../../api/amount";
-import { api, take, type Schemas } from "../../api/client";
+import type { Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
@@ -41,9 +42,10 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     }
     return me.holds("ledger:read") ? stoppedByPolicy(a, id, { policy: body, bindings }, was && { policy: was, bindings }) : undefined;
   };
+  const form = useEdit(!!was, body);
   const save = useCheckedSave({
     of: [id, body], check, then: () => { set({ new: undefined, group: undefined, policy: id }, { replace: true }); close(); },
-    save: (a) => take(api.PUT("/v1/accounts/{account}/policies/{id}", { params: { path: { account: a, id } }, body })),
+    save: (a) => form.save(["accounts", a, "policies", id]),
   });
   const tags = (label: string, example: string, value: string[] | undefined, to: (all: string[]) => Policy) => (
     <TagsInput label={label} placeholder={value?.length ? "" : example} value={value ?? []} onChange={(all) => change(to(all))} />
@@ -116,7 +118,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under {rates.valid && list.valid ? "“When a budget is exceeded”" : "“Limits”"}.</Text>}
           {valid && <Replay id={id || "new"} policy={body} bindings={bindings} />}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
-          {valid && <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, body }} />}
+          {valid && <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, from: form.from, body }} />}
         </Stack>
       </form>
     </Modal>

@@ -8,6 +8,7 @@ import { Box } from "../../parts/Card";
 import { Confirm, WhatStops } from "../../parts/Confirm";
 import { Failure } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
+import { AlignBudgets } from "./AlignBudgets";
 import { CloseAccount, usePurgeAt } from "./CloseAccount";
 import { DetectSubjects } from "./DetectSubjects";
 import { Pseudonyms } from "./Pseudonyms";
@@ -31,6 +32,7 @@ export function Account() {
           <Same cli={`account rename ${quote(id)} ${quote(text || "NAME")}`} call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { name: text } }} />
         </Stack>
       </form>
+      {me.can("account:read") && <AlignBudgets />}
       {me.can("account:read") && <DetectSubjects />}
       {me.can("account:read") && <Pseudonyms />}
       {me.can("account:write") && (

@@ -1,7 +1,8 @@
 // Capabilities that are derived from cost, for those who run the cluster.
 import { Button, Group, NumberInput, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { api, take, type Schemas } from "../../api/client";
+import type { Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useCapabilities, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
@@ -29,7 +30,8 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
   const [rate, setRate] = useState(of?.from_cost?.rate ?? "");
   const [exceptions, setExceptions] = useState(of?.from_cost?.exceptions ?? []);
   const body = { capabilities: [{ ...c, from_cost: rate ? { rate, exceptions } : {} }] };
-  const save = useChange(() => take(api.PUT("/v1/capabilities", { body })), () => saved(c.id));
+  const form = useEdit(!!of, body);
+  const save = useChange(() => form.save(["capabilities"]), () => saved(c.id));
   const cli = `capability set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "not-derived": !rate })}`;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(undefined); }}>
@@ -49,7 +51,7 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
         ))}
         <Failure error={save.error} />
         {operates && <Group><Button type="submit" loading={save.isPending}>Save</Button>{rate && <Button variant="default" onClick={() => setExceptions([...exceptions, { models: [], rate }])}>Add exception</Button>}</Group>}
-        <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", body }} />
+        <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", from: form.from, body }} />
       </Stack>
     </form>
   );

@@ -3,6 +3,7 @@ import { Button, Checkbox, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text
 import { useState } from "react";
 import { toJSON } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
@@ -21,7 +22,8 @@ export function Invoice() {
   const s: Settings = { ...data, ...changes };
   // The next number is left out, because a month may be finalized while the form is open.
   const body = { ...s, updated_at: undefined, numbers: s.numbers && { ...s.numbers, next: undefined } };
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/invoice", { params: { path: { account: a } }, body })));
+  const form = useEdit(!!data, body, !Object.keys(changes).length);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "invoice"]));
   const change = (to: Settings) => { save.reset(); setChanges({ ...changes, ...to }); };
   if (!data) return <Box>{error ? <Failure error={error} /> : <Waiting rows={6} />}</Box>;
   return (
@@ -45,7 +47,7 @@ export function Invoice() {
           <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
           <Failure error={save.error} />
           {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}
-          <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, body }} />
+          <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, from: form.from, body }} />
         </Stack>
       </form>
     </Box>

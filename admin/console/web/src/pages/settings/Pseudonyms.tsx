@@ -1,6 +1,7 @@
 // Whether people are kept out of the account's history, and the way to erase one.
 import { Group, Stack, Switch } from "@mantine/core";
 import { api, take } from "../../api/client";
+import { edit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { people } from "../../api/pseudonyms";
 import { useAccount, useAsk, useChange } from "../../api/queries";
@@ -14,7 +15,7 @@ export function Pseudonyms() {
   const { data, error } = useAsk(["account"], (account) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), { refetchInterval: false });
   const present = data?.pseudonymize ?? [], on = people.every((subject) => present.includes(subject));
   const others = present.filter((subject) => !people.includes(subject)), next = on ? others : [...people, ...others];
-  const save = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account } }, body: { pseudonymize: next } })));
+  const save = useChange((_: void, account) => edit(["accounts", account], { pseudonymize: present }, { pseudonymize: next }));
   const besides = on ? others : present;
   return (
     <Stack gap="xs" mt="lg">

@@ -2,6 +2,7 @@
 import { Button, Checkbox, Group, NumberInput, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date, moment } from "../../api/time";
@@ -23,7 +24,8 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
   const [days, setDays] = useState<number | null>(r.days);
   const [exported, setExported] = useState(r.require_export ?? false);
   const body = { days, require_export: exported };
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/retention", { params: { path: { account: a } }, body })));
+  const form = useEdit(true, body);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "retention"]));
   return (
     <Box>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
@@ -34,7 +36,7 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
           {days !== null && <Checkbox label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={(e) => setExported(e.currentTarget.checked)} />}
           <Failure error={save.error} />
           {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}
-          <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, body }} />
+          <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, from: form.from, body }} />
         </Stack>
       </form>
     </Box>

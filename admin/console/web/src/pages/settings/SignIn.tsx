@@ -2,6 +2,7 @@
 import { Badge, Button, Checkbox, Group, Modal, PasswordInput, Radio, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, node, take, type Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { nameOfRole, useRoles } from "../../api/roles";
@@ -31,7 +32,7 @@ function Rule() {
   const now = data?.sign_in?.require ?? "";
   const [chosen, setChosen] = useState<string>();
   const want = (chosen ?? now) as typeof now;
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account: a } }, body: { name: data!.name, sign_in: { require: want } } })), () => setChosen(undefined));
+  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account: a } }, body: { sign_in: { require: want } } })), () => setChosen(undefined));
   return (
     <Card title="Sign-in requirement">
       <Failure error={error ?? save.error} />
@@ -40,7 +41,7 @@ function Rule() {
         <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
           <Radio.Group aria-label="Sign-in requirement" value={want} onChange={setChosen}><Stack gap="xs">{ways.map((w) => <Radio key={w.value} {...w} disabled={!me.can("account:write")} />)}</Stack></Radio.Group>
           {me.can("account:write") && <Button mt="md" type="submit" loading={save.isPending} disabled={want === now}>Save</Button>}
-          <Same call={{ method: "PUT", path: `/v1/accounts/${account}`, body: { name: data.name, sign_in: { require: want } } }} />
+          <Same call={{ method: "PUT", path: `/v1/accounts/${account}`, body: { sign_in: { require: want } } }} />
         </form>
       )}
     </Card>
@@ -85,7 +86,8 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const change = (i: number, to: Partial<GroupRole>) => setGroups(groups.map((g, at) => (at === i ? { ...g, ...to } : g)));
   const [moves, setMoves] = useState(groups.some((g) => g.move_keys));
   const body: Provider = { issuer, client_id: client, client_secret: secret || undefined, domains, groups_claim: claim, roles: groups.map((g) => ({ ...g, move_keys: moves || undefined })) };
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/identity-providers/{id}", { params: { path: { account: a, id } }, body })), close);
+  const form = useEdit(!!p, body);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "identity-providers", id]), close);
   return (
     <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New identity provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
@@ -116,7 +118,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !issuer || !client}>{p ? "Save" : "Create"}</Button></Group>
           <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
-            call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, body: { ...body, client_secret: secret ? "…" : undefined } }} />
+            call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, from: form.from, body: { ...body, client_secret: secret ? "…" : undefined } }} />
         </Stack>
       </form>
     </Modal>

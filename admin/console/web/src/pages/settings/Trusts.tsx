@@ -2,6 +2,7 @@
 import { Alert, Badge, Button, Group, JsonInput, Modal, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { trustPresets } from "../../api/trusts";
@@ -100,7 +101,8 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
   const jwks = keySet(pasted), exists = !t && taken.includes(id);
   const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
   const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(allClaims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
-  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/trusts/{id}", { params: { path: { account: a, id } }, body })), close);
+  const form = useEdit(!!t, body);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "trusts", id]), close);
   const complete = id && !exists && !ownerWrong && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
   const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: allClaims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
   return (
@@ -127,7 +129,7 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
           <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
           <Failure error={save.error ?? keys.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, body }} />
+          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, from: form.from, body }} />
         </Stack>
       </form>
     </Modal>

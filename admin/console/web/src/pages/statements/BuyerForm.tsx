@@ -2,6 +2,7 @@
 import { Button, Group, Modal, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
+import { useEdit } from "../../api/edit";
 import { useName } from "../../api/names";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { flags, quote, Same } from "../../parts/Same";
@@ -15,7 +16,8 @@ export function BuyerForm({ entity, close }: { entity: string; close: () => void
   const { data, error } = useAsk(["buyer", entity], () => take(api.GET("/v1/accounts/{account}/buyers/{id}", { params })), { refetchInterval: false, placeholderData: undefined });
   const [changed, change] = useState<Schemas["Party"]>();
   const body = changed ?? data ?? {};
-  const save = useChange(() => take(api.PUT("/v1/accounts/{account}/buyers/{id}", { params, body })), close);
+  const form = useEdit(!!data, body, !changed);
+  const save = useChange((_: void, a) => form.save(["accounts", a, "buyers", entity]), close);
   return (
     <Modal opened onClose={close} title={`Invoice details of ${name}`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(undefined); }}>
@@ -24,7 +26,7 @@ export function BuyerForm({ entity, close }: { entity: string; close: () => void
           {data ? <Party legend="Bill to" of={body} may change={change} /> : !error && <Waiting />}
           <Failure error={error ?? save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!changed}>Save</Button></Group>
-          <Same cli={`statement buyer ${quote(account)} ${quote(entity)}${flags({ name: body.name, address: body.address, "tax-id": body.tax_id, contact: body.contact }) || " --clear"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/buyers/${entity}`, body }} />
+          <Same cli={`statement buyer ${quote(account)} ${quote(entity)}${flags({ name: body.name, address: body.address, "tax-id": body.tax_id, contact: body.contact }) || " --clear"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/buyers/${entity}`, from: form.from, body }} />
         </Stack>
       </form>
     </Modal>
