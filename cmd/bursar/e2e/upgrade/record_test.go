@@ -170,6 +170,9 @@ func (r *recorder) fill() {
 	if r.has("provider", "route") {
 		r.fillSellers()
 	}
+	if strings.Contains(r.help("account", "set"), "align-budgets") {
+		r.fillEdits()
+	}
 	if r.has("account", "set") {
 		r.fillSubjects(north)
 	}
