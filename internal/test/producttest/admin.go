@@ -32,6 +32,10 @@ func budgetBody(b oracle.Budget, terms oracle.Terms) object {
 	if terms.Soft {
 		body["enforcement"] = "soft"
 	}
+	body["carry_over"] = nil // a PUT that leaves it out keeps it
+	if terms.CarryMax > 0 || terms.Debt {
+		body["carry_over"] = object{"max": terms.CarryMax, "debt": terms.Debt}
+	}
 	return body
 }
 
@@ -66,9 +70,6 @@ func (t *tenant) putBudget(s step) {
 	}
 	if b.Scope != "" {
 		body["scope"] = []string{b.Scope}
-	}
-	if terms.CarryMax > 0 || terms.Debt {
-		body["carry_over"] = object{"max": terms.CarryMax, "debt": terms.Debt}
 	}
 	if terms.Allocated {
 		body["mode"] = "allocated"

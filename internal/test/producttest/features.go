@@ -149,7 +149,7 @@ var features = []feature{
 
 	// Budgets.
 	{name: "short periods", percent: 60, verbs: budgetVerbs, vary: sometimes(80, "every", "minute")},
-	{name: "carry-over", percent: 30, verbs: []string{"budget"}, vary: func(g *generator, s step) {
+	{name: "carry-over", percent: 30, verbs: []string{"budget", "default"}, vary: func(g *generator, s step) {
 		if !s.has("subject") && g.chance(80) {
 			s.set("every", "minute").set("carry", g.amount(s.args[1], 1, 3, 100))
 			sometimes(20, "debt", "")(g, s)

@@ -24,7 +24,7 @@ var verbs = map[string]verb{
 	"delete":    {"ENTITY METRIC", budgetOptions + "as", acting((*tenant).deleteBudget)},
 	"guarantee": {"ENTITY METRIC", budgetOptions + "off as", acting((*tenant).switchGuarantee)},
 	"raise":     {"ENTITY METRIC AMOUNT", budgetOptions + "for as", acting((*tenant).raise)},
-	"default":   {"TYPE|SUBJECT METRIC LIMIT", "under every model soft as", acting((*tenant).putDefault)},
+	"default":   {"TYPE|SUBJECT METRIC LIMIT", "under every model soft carry debt as", acting((*tenant).putDefault)},
 	"move":      {"ENTITY PARENT", "as", acting((*tenant).move)},
 	"key":       {"NAME ENTITY", "", (*tenant).createKey},
 	"child":     {"NAME KEY METRIC LIMIT", "every model", (*tenant).createChild},

@@ -5,6 +5,7 @@
 //	faults*_test.go         what a cluster keeps when processes, networks and disks fail
 //	limits*_test.go         budgets, rate limits and alerts across a cluster
 //	linearizable*_test.go   what clients see has one order, whatever fails
+//	settings*_test.go       edits through several nodes, and commands that find a budget
 //	signin*_test.go         trusted tokens, logins and the CLI's contexts, on three nodes with gateways
 package guarantees
 
