@@ -1047,6 +1047,15 @@ var coreBugs = []bug{
 		in:     "admin/internal/routetest",
 	},
 	{
+		name:   "budgets: a default's budget carries nothing over",
+		breaks: "a call is refused although the period before has left enough",
+		file:   "fsm/budget_default.go",
+		old:    "CarryMax: b.CarryMax, CarryDebt: b.CarryDebt,",
+		new:    "CarryDebt: b.CarryDebt,",
+		test:   "TestScripts",
+		in:     "internal/test/producttest",
+	},
+	{
 		name:   "budgets: a backfill leaves out what its proposer has summed",
 		breaks: "a new cap ignores what its period has used",
 		file:   "fsm/budget_backfill.go",
