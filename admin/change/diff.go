@@ -39,7 +39,10 @@ type Field struct {
 }
 
 // exists reports whether the field differs from one that is left out.
-func (f Field) exists() bool { return f.Unlimited || f.Value != nil && f.Setting.Says(f.Value) }
+func (f Field) exists() bool {
+	hasValue := f.Value != nil && f.Setting.Says(f.Value)
+	return hasValue || f.Unlimited
+}
 
 // Difference is a field that two resources do not have alike. A side that lacks it has no Value.
 type Difference struct {
@@ -59,7 +62,8 @@ func differences(from, to map[string]Field) (all []Difference) {
 	for _, path := range unionOfKeys(from, to) {
 		a, b := from[path], to[path]
 		same := a.Unlimited == b.Unlimited && reflect.DeepEqual(a.Value, b.Value)
-		if same || !a.exists() && !b.exists() {
+		bothMissing := !a.exists() && !b.exists()
+		if same || bothMissing {
 			continue
 		}
 		if a.Setting == nil {
@@ -109,7 +113,8 @@ func (w walker) object(path string, s *Setting, o Object, around Field) {
 	for _, name := range names {
 		declared := s.fieldOf(name, o[name])
 		byPosition := w.Numbered && s.Shape == Items && !s.IsBudget()
-		if declared.Secret || declared.isInName() && !byPosition {
+		isInPath := declared.isInName() && !byPosition
+		if declared.Secret || isInPath {
 			continue
 		}
 		f := around
@@ -158,7 +163,8 @@ func (w walker) add(path string, f Field, key string) {
 	if isEmpty(f.Value) {
 		f.Value = nil
 	}
-	f.IsDefault = !f.exists() || f.unset != "" && plain(f.Value) == f.unset
+	hasDefaultValue := f.unset != "" && plain(f.Value) == f.unset
+	f.IsDefault = hasDefaultValue || !f.exists()
 	if f.itemWords != "" {
 		f.Label += " of the " + f.itemWords
 	}

@@ -52,11 +52,16 @@ func (s *Setting) mergeValue(stored, given any, named bool, inner []string) any 
 	givenObject, isObject := given.(Object)
 	_, isList := given.([]any)
 	addsToList := s.Shape == List && s.Tag("merge") == "add"
-	hasParts := isObject && (s.Shape == Group || s.Shape == Map) || isList && s.Shape == Items
+	hasParts := isList && s.Shape == Items
+	if isObject {
+		hasParts = s.Shape == Group || s.Shape == Map
+	}
+	isReplaced := !hasParts || isEmpty(given) || s.Tag("merge") == "whole"
+	isListOrMissing := isList || given == nil // any other value is passed on, so that the write refuses it
 	switch {
-	case addsToList && (isList || given == nil):
+	case addsToList && isListOrMissing:
 		return slices.Concat([]any{}, listOf[any](stored), without(given, stored))
-	case named && (!hasParts || isEmpty(given) || s.Tag("merge") == "whole"):
+	case named && isReplaced:
 		return given
 	case s.Shape == Items:
 		return s.mergeItems(Objects(stored), Objects(given), named, inner)
@@ -133,7 +138,8 @@ func (s *Setting) mergeItems(stored, given []Object, whole bool, options []strin
 		moves := false // to another time zone or anchor
 		if i < 0 && s.IsBudget() {
 			i = slices.IndexFunc(stored[:listed], func(o Object) bool {
-				return BudgetOf(o).Kind() == BudgetOf(item).Kind() && !slices.ContainsFunc(given, func(g Object) bool { return s.NameOf(g) == s.NameOf(o) })
+				isGivenToo := slices.ContainsFunc(given, func(g Object) bool { return s.NameOf(g) == s.NameOf(o) })
+				return BudgetOf(o).Kind() == BudgetOf(item).Kind() && !isGivenToo
 			})
 			moves = i >= 0
 		}
@@ -245,9 +251,11 @@ func (s *Setting) rebaseValue(stored, from, to any) any {
 	fromObject, _ := from.(Object)
 	toObject, staysObject := to.(Object)
 	_, staysList := to.([]any)
+	isEmptied := to == nil && s.hasOnlyParts()
+	changesInside := staysObject || isEmptied
 	switch {
 	case s.Secret || s.Tag("merge") == "whole":
-	case isObject && (staysObject || to == nil && s.hasOnlyParts()):
+	case isObject && changesInside:
 		return s.rebaseObject(storedObject, fromObject, toObject)
 	case !staysList && to != nil:
 	case s.Shape == Items:
@@ -319,7 +327,8 @@ func (s *Setting) Replace(stored, body Object) Object {
 	after := maps.Clone(body)
 	for _, f := range s.Fields {
 		value, given := body[f.Name]
-		isLeftOut := !given || value == false && !f.Says(value)
+		isZeroFalse := value == false && !f.Says(value) // Go sends it for a field that was not set
+		isLeftOut := !given || isZeroFalse
 		switch {
 		case s.shows(f.Name), f.Stays && isLeftOut:
 			after[f.Name] = stored[f.Name]

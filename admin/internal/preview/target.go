@@ -69,7 +69,7 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 	if len(declared) < 3 || !slices.Contains(roots, declared[2]) || w.Method == http.MethodPost && !isAction || op.OperationID == "delete-account" {
 		return nil, api.InvalidField(api.JoinPath(field, "path"), "is %q, which is not a write of a setting; use the PUT or DELETE of a resource", w.Path)
 	}
-	if t.isEdit() && (w.Method != http.MethodPut || declared[2] == "prices") {
+	if editable := w.Method == http.MethodPut && declared[2] != "prices"; t.isEdit() && !editable {
 		return nil, api.InvalidField(api.JoinPath(field, "only"), "and from go with the PUT of a resource other than prices; leave them out")
 	}
 	if len(w.Only) > 0 && len(w.From) > 0 {
@@ -107,7 +107,8 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 
 // describe finds the declaration of the target's resources.
 func (t *target) describe(op, get *huma.Operation, a *api.API) {
-	if t.acts = t.Method == http.MethodPost && op.Path != get.Path; t.acts || t.Method == http.MethodDelete {
+	t.acts = t.Method == http.MethodPost && op.Path != get.Path
+	if t.acts || t.Method == http.MethodDelete {
 		op = a.OperationAt(http.MethodPut, t.read)
 	}
 	if op == nil || op.RequestBody == nil {
@@ -179,7 +180,8 @@ var signsOfEnds = []string{"status", "ends_at", "renews_at", "voided"}
 // writable removes from a resource what no write can set.
 func (t *target) writable(resource object) object {
 	for name := range resource {
-		if name == "id" || name == "created_at" || name == "updated_at" || t.part && t.setting.Field(name) == nil {
+		isOfAnotherPart := t.part && t.setting.Field(name) == nil
+		if name == "id" || name == "created_at" || name == "updated_at" || isOfAnotherPart {
 			delete(resource, name)
 		}
 	}

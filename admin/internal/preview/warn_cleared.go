@@ -49,8 +49,9 @@ func (p *run) warnOfLosses(result client.WriteResult, governed string, before, a
 	}
 	for _, loss := range p.scope.Losses(p.setting, before, after, given) {
 		w := client.WriteWarning{Code: "cleared", Keepable: loss.Omitted && !p.isEdit()}
+		ofKeysPolicies := p.kind == kindKey && loss.Path == "policies"
 		switch {
-		case p.kind == kindBindings || p.kind == kindPlans || p.kind == kindKey && loss.Path == "policies":
+		case p.kind == kindBindings || p.kind == kindPlans || ofKeysPolicies:
 			p.warnOfUnbound(result.Name, change.Texts(loss.Members))
 		case p.kind == kindKey && loss.Path == "expires_at": // see below
 		case loss.From.Setting.Tag("rule") != "":

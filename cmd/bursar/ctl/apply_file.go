@@ -142,16 +142,19 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 	given := map[string]bool{}
 	for _, f := range s.Fields {
 		member, found := r.take(members, f)
-		isRequired := f.Tag("unit") == "capability" && !strings.Contains(f.Tag("json"), "omitempty")
+		given[f.Name] = found && member.ShortTag() != "!!null"
+		if !given[f.Name] && !isRequiredAmount(f) {
+			continue
+		}
 		inner := at
 		if len(f.Fields) == 0 {
 			inner = at.in(f.Name)
 		}
-		if given[f.Name] = found && member.ShortTag() != "!!null"; given[f.Name] {
-			r.read(ctx, &member, f, v.FieldByIndex(f.Index), inner)
-		} else if isRequired {
+		if !given[f.Name] {
 			r.fail(n, inner, UsageError{errors.New("is missing; give an amount")})
+			continue
 		}
+		r.read(ctx, new(member), f, v.FieldByIndex(f.Index), inner)
 		if f.Name == "capability" && f.Shape == change.Value {
 			at.capability = v.FieldByIndex(f.Index).String()
 		}
@@ -167,9 +170,14 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 	}
 }
 
+// isRequiredAmount reports whether leaving a setting out would be read as 0 or as unlimited.
+func isRequiredAmount(f *change.Setting) bool {
+	return f.Tag("unit") == "capability" && !strings.Contains(f.Tag("json"), "omitempty")
+}
+
 // take removes a setting's member from an object. If the object has it under two keys, the other is left to be refused.
 func (r *fileReader) take(members map[string]yaml.Node, f *change.Setting) (member yaml.Node, found bool) {
-	if fileKey(f) == "" {
+	if len(members) == 0 || fileKey(f) == "" {
 		return member, false
 	}
 	keys := []string{fileKey(f), f.Name, cmp.Or(f.Tag("alias"), f.Name)}
@@ -204,7 +212,8 @@ func (r *fileReader) amount(ctx context.Context, n *yaml.Node, v reflect.Value, 
 		return UsageError{errors.New("expected an amount, such as 250.00")}
 	}
 	capability, err := r.capability(ctx, of)
-	if err != nil || v.Kind() == reflect.Pointer && n.Value == unlimited {
+	isUnlimited := v.Kind() == reflect.Pointer && n.Value == unlimited
+	if err != nil || isUnlimited {
 		return err
 	}
 	value, err := parseAmount(plainAmount(n.Value, capability.Decimals), capability.Decimals)
@@ -258,7 +267,7 @@ func (form fileForm) object(s *change.Setting, o change.Object, capability strin
 	capability = cmp.Or(change.Text(o["capability"]), capability)
 	for _, f := range s.Fields {
 		switch key := fileKey(f); {
-		case key == "" || f.ReadOnly && f.Name != "id":
+		case key == "", f.ReadOnly && f.Name != "id":
 		case f.IsUnlimited(o):
 			out[key] = unlimited
 		case !f.Says(o[f.Name]):

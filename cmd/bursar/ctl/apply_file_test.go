@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -96,4 +97,14 @@ func FuzzFile(f *testing.F) {
 			t.Errorf("%v (-read +exported and read):\n%s", err, diff)
 		}
 	})
+}
+
+func BenchmarkALineOfAFile(b *testing.B) {
+	line := []byte(`{"assignment": {"entity": "u1", "capability": "tokens", "limit": 5000, "cadence": "month"}}`)
+	r, declared := &lineReader{s: offline(), line: 1}, change.Of[configurationLine]()
+	for b.Loop() {
+		if _, err := r.decode(b.Context(), line, declared); err != nil {
+			b.Fatal(err)
+		}
+	}
 }

@@ -38,7 +38,8 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 		otherMetric := ref.Metric != "" && b.Capability != ref.Metric
 		otherPeriod := ref.Period != "" && b.Cadence.Period() != client.ParseCadence(ref.Period).Period()
 		takesNoCredits := b.Cadence.Every != "never" || b.Policy != ""
-		return otherMetric || otherPeriod || use.credits && takesNoCredits
+		isUnfit := use.credits && takesNoCredits
+		return otherMetric || otherPeriod || isUnfit
 	})
 	// A budget for some calls is meant only if there is none for all.
 	if general := slices.DeleteFunc(slices.Clone(all), func(b client.Assignment) bool { return len(b.Models)+len(b.Scope) > 0 }); len(general) > 0 {

@@ -28,11 +28,14 @@ type budgetOptions struct {
 // or those that do not, goes to that kind alone, and is an error if there is none.
 func (o *budgetOptions) applyTo(ctx context.Context, s *Conn, budgets []client.Budget) error {
 	resets := func(b client.Budget) bool { return b.Cadence.Every != "never" }
-	allReset, noneResets := !slices.ContainsFunc(budgets, func(b client.Budget) bool { return !resets(b) }), !slices.ContainsFunc(budgets, resets)
+	allReset := !slices.ContainsFunc(budgets, func(b client.Budget) bool { return !resets(b) })
+	noneResets := !slices.ContainsFunc(budgets, resets)
 	for i := range budgets {
 		b := &budgets[i]
 		b.Cadence.Timezone = cmp.Or(b.Cadence.Timezone, o.Timezone)
-		if resets(*b) || noneResets {
+		takesPeriodOptions := resets(*b) || noneResets
+		takesCreditOptions := !resets(*b) || allReset
+		if takesPeriodOptions {
 			b.Cadence.Anchor = cmp.Or(b.Cadence.Anchor, o.Anchor.orNil())
 		}
 		if o.Soft {
@@ -44,11 +47,11 @@ func (o *budgetOptions) applyTo(ctx context.Context, s *Conn, budgets []client.B
 			b.AlertThresholds = o.AlertThresholds
 		}
 		var err error
-		if carries := o.CarryOver != "" || o.Debt; carries && (resets(*b) || noneResets) {
+		if carries := o.CarryOver != "" || o.Debt; carries && takesPeriodOptions {
 			b.CarryOver = &client.CarryOver{Debt: o.Debt}
 			b.CarryOver.Max, err = s.flagAmount(ctx, b.Capability, "--carry-over", o.CarryOver)
 		}
-		if err == nil && b.LowBalance == 0 && (!resets(*b) || allReset) {
+		if err == nil && b.LowBalance == 0 && takesCreditOptions {
 			b.LowBalance, err = s.flagAmount(ctx, b.Capability, "--low-balance", o.LowBalance)
 		}
 		if err != nil {

@@ -41,8 +41,9 @@ export async function editBudget(account: string, id: string, change: Partial<Sc
  */
 export function useEdit<T>(exists: boolean, body: T, untouched = false) {
   const [from, setFrom] = useState(exists ? body : undefined);
-  const hasLoaded = from === undefined || (untouched && toJSON(from) !== toJSON(body));
-  if (exists && hasLoaded) setFrom(body);
+  const wasReloaded = untouched && toJSON(from) !== toJSON(body);
+  const showsStored = from === undefined || wasReloaded;
+  if (exists && showsStored) setFrom(body);
   async function save(path: string[]) {
     await send({ ...put(path, body), from });
     if (exists) setFrom(body);

@@ -22,5 +22,6 @@ export function namedEntry(entry: Schemas["AuditEntry"]): Schemas["AuditEntry"] 
   };
   const changes = entry.changes?.map((c) => ({ setting: text(c.setting), from: text(c.from), to: text(c.to) }));
   const actor = { ...entry.actor, name: text(entry.actor.name) };
-  return { ...entry, actor, target: text(entry.target), reason: text(entry.reason), from: within(entry.from), to: within(entry.to), title: entry.title && text(entry.title), changes };
+  const texts = { target: text(entry.target), reason: text(entry.reason), title: entry.title && text(entry.title) };
+  return { ...entry, ...texts, actor, changes, from: within(entry.from), to: within(entry.to) };
 }

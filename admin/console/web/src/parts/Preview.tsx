@@ -26,7 +26,10 @@ function Details({ of }: { of: Preview["warnings"] }) {
 /** The changed fields of a preview, and its warnings. */
 export function Effects({ of }: { of: Preview }) {
   const changed = of.resources.filter((r) => r.action === "change");
-  const changes = changed.flatMap((r) => of.changes.flatMap((c) => (c.name === r.name && c.words ? [{ ...c.words, of: r.title ?? r.name }] : [])));
+  const changes = changed.flatMap((r) => {
+    const worded = of.changes.filter((c) => c.name === r.name && c.words);
+    return worded.map((c) => ({ ...c.words!, of: r.title ?? r.name }));
+  });
   const [unexpected, expected] = [surprises(of), of.warnings.filter((w) => w.expected)];
   if (!changes.length && !of.warnings.length) return null;
   return (
