@@ -193,7 +193,11 @@ func (a *API) screenError(s *Screen, err error) error {
 	}
 	a.machine.View(func(v *fsm.View) {
 		for word := range strings.FieldsSeq(p.Detail) {
-			if word = strings.TrimRight(word, ".,;:"); v.Capability(word) != nil && s.Hides(word) {
+			word = strings.TrimRight(word, ".,;:")
+			if strings.Contains(word, "$") {
+				word = fsm.CapUSD // an amount of dollars stands without the capability's id
+			}
+			if v.Capability(word) != nil && s.Hides(word) {
 				err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
 			}
 		}
