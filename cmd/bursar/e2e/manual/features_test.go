@@ -18,6 +18,9 @@ var needsMore = regexp.MustCompile(strings.Join([]string{
 // outsideHost matches the hosts in the pages' commands. The test puts names that never resolve in their places.
 var outsideHost = regexp.MustCompile(`(https://[\w.-]+)`)
 
+// asOperator goes before a command about initech, an account of which the reader is no member.
+const asOperator = "BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token) "
+
 // assumed has what the pages take for granted, by the beginning of the command that needs it.
 var assumed = map[string]string{
 	"bursar raise create acme cleo":     "bursar default admit acme everybody cleo@acme.test",
@@ -26,7 +29,7 @@ var assumed = map[string]string{
 	"bursar provider set openai --pres": "bursar provider delete openai",
 	"bursar policy set acme residency":  "for id in azure-eu bedrock-eu-1; do bursar provider set $id --kind demo --models $id; done",
 	"bursar policy set acme tools":      "bursar mcp-server set github --url https://github.invalid/mcp",
-	"bursar account freeze initech":     "BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token) bursar account create initech Initech",
+	"bursar account freeze initech":     asOperator + "bursar account create initech Initech",
 }
 
 // typed puts what a reader would type in the place of what the pages leave open.
@@ -79,6 +82,9 @@ func (r *reader) try(page string, s step) {
 				r.t.Fatalf("%s assumes %s, which %v", page, command, err)
 			}
 		}
+	}
+	if strings.Contains(s.Command, " initech") {
+		s.Command = asOperator + s.Command
 	}
 	shown := s.Output
 	s.Command, s.Output = outsideHost.ReplaceAllString(typed.Replace(s.Command), "$1.invalid"), ""
