@@ -54,6 +54,23 @@ func TestAViewWithoutTheLedgerLearnsNoCost(t *testing.T) {
 	}
 }
 
+func TestAConflictShowsNoAmountOfAMetricThatAViewDoesNotName(t *testing.T) {
+	t.Parallel()
+	w := admintest.NewWalk(t)
+	w.Must("PUT", "/v1/capabilities", `{"capabilities":[{"id":"gpu_time","unit":"second"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"gpu_time","limit":900,"cadence":"month"},
+		{"entity":"zebra-user","capability":"gpu_time","limit":765,"cadence":"month","mode":"allocated"}]}`)
+	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"other","type":"org"}]}`)
+	all, _ := json.Marshal(people.Permissions)
+	for capability, shown := range map[string]bool{"gpu_time": true, "usd": false} {
+		view := w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"acme","permissions":`+string(all)+`,"capabilities":["`+capability+`"]}`).JSON["token"].(string)
+		r := w.Call(view, "POST", "/v1/accounts/acme/entities/zebra-user/move", `{"parent":"other"}`)
+		if r.Status != 409 || strings.Contains(string(r.Body), "765") != shown {
+			t.Errorf("a view of %s: %d %s", capability, r.Status, r.Body)
+		}
+	}
+}
+
 func TestAKeyThatPaysInCreditsLearnsNoCost(t *testing.T) {
 	t.Parallel()
 	w := admintest.NewWalk(t)

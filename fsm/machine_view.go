@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"iter"
+	"maps"
+)
+
 // View is a consistent read of the hot state. It is valid only inside Machine.View. Its results are
 // shared: change nothing, and copy what has to outlive the call.
 type View struct {
@@ -47,6 +52,9 @@ func (v *View) EntityType(id string) *EntityType { return v.s.types[id] }
 
 // Capability returns a capability, or nil.
 func (v *View) Capability(id string) *Capability { return v.s.caps[id] }
+
+// CapabilityIDs returns the ids of all capabilities, in no order.
+func (v *View) CapabilityIDs() iter.Seq[string] { return maps.Keys(v.s.caps) }
 
 // Entity returns an entity of an account, or nil.
 func (v *View) Entity(account, id string) *Entity {

@@ -192,15 +192,20 @@ func (a *API) screenError(s *Screen, err error) error {
 		return err
 	}
 	a.machine.View(func(v *fsm.View) {
-		for word := range strings.FieldsSeq(p.Detail) {
-			word = strings.TrimRight(word, ".,;:")
-			if strings.Contains(word, "$") {
-				word = fsm.CapUSD // an amount of dollars stands without the capability's id
-			}
-			if v.Capability(word) != nil && s.Hides(word) {
+		for id := range v.CapabilityIDs() {
+			if s.Hides(id) && speaksOf(p.Detail, id) {
 				err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
 			}
 		}
 	})
 	return err
+}
+
+// speaksOf reports whether a text has a capability's id, or an amount of it as amount.Words writes that.
+func speaksOf(text, capability string) bool {
+	if capability == fsm.CapUSD && strings.Contains(text, "$") {
+		return true
+	}
+	spaced := strings.NewReplacer("_", " ", ".", " ", ",", " ", ";", " ", ":", " ")
+	return strings.Contains(spaced.Replace(" "+text+" "), spaced.Replace(" "+capability+" "))
 }
