@@ -54,7 +54,7 @@ test("unbinding one customer leaves a new one on the plan", async ({ open }) => 
   const page = await open(`/${account.id}/policies?policy=free`);
   await beforeNextEdit(page, () => ask(`${account.path}/entities/hooli/policies`, "PUT", { policies: ["free"] }));
   await page.getByRole("button", { name: /^Unbind/ }).click();
-  await expect.poll(async () => (await ask(bindings)).entities).toEqual(["hooli"]);
+  await expect.poll(() => ask(bindings)).toMatchObject({ entities: ["hooli"] });
 });
 
 test("a form that stays open can undo what it has saved", async ({ open }) => {
@@ -63,7 +63,7 @@ test("a form that stays open can undo what it has saved", async ({ open }) => {
   for (const days of [400, null]) {
     await page.getByRole("checkbox", { name: "Keep all lines forever" }).click();
     await page.getByRole("button", { name: "Save" }).click();
-    await expect.poll(async () => (await ask(`${account.path}/retention`)).days).toBe(days);
+    await expect.poll(() => ask(`${account.path}/retention`)).toMatchObject({ days });
   }
 });
 
@@ -76,8 +76,8 @@ test("an account switches to aligned budgets, and the audit trail words their ch
   await ask(`${account.path}/entities`, "PUT", { entities: [{ id: "web", type: "project", name: "Web shop" }] });
   for (const limit of [20e9, 35.5e9]) {
     const assignments = [{ entity: "web", capability: "usd", limit, cadence: "month" }];
-    const written = await ask(`${account.path}/assignments`, "PUT", { assignments });
-    expect(written.assignments[0].cadence.timezone).toBe("Europe/Berlin");
+    const written: unknown = await ask(`${account.path}/assignments`, "PUT", { assignments });
+    expect(written).toMatchObject({ assignments: [{ cadence: { timezone: "Europe/Berlin" } }] });
   }
   await open(`/${account.id}/audit?action=assignment.`);
   const row = page.getByRole("row", { name: /Change budget/ });
