@@ -150,7 +150,7 @@ func (e *Enforcer) extend(ctx context.Context, g *growth, req *ExtendRequest) (r
 		if refusal, err = e.grow(ctx, g, req, ttl); refusal != nil {
 			return *refusal, nil
 		}
-	} else {
+	} else if g.mustWrite(req) {
 		err = e.lengthen(ctx, g, ttl)
 	}
 	switch {
@@ -176,11 +176,15 @@ func (e *Enforcer) journalChange(g *growth) error {
 	return nil
 }
 
+// mustWrite reports whether a request that adds nothing has to change the reservation. A stream only asks whether its
+// budgets are still ample. But the undo of a repeated growth may be under way, and only a later change makes that stale.
+func (g *growth) mustWrite(req *ExtendRequest) bool {
+	repeatsGrowth := req.Grows()
+	return !g.logged || g.rec.Expires != g.was.Expires || repeatsGrowth
+}
+
 // lengthen moves a reservation's end and nothing else.
 func (e *Enforcer) lengthen(ctx context.Context, g *growth, ttl int64) (err error) {
-	if g.logged && g.rec.Expires == g.was.Expires { // a stream only asks whether its budgets are still ample
-		return nil
-	}
 	c := &Call{ReserveTTL: ttl, Wait: g.wait, growth: g}
 	if !e.needsRow(c, nil, 0) {
 		if err := e.unlessStale(); err != nil {

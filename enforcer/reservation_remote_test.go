@@ -258,3 +258,34 @@ func TestAnEventOnExpiryIsRecordedIfItsRowComesAfterItsEnd(t *testing.T) {
 		}
 	})
 }
+
+// A growth reaches the log, but its node hears nothing of that. The caller repeats it, and is told yes before the undo comes.
+func TestARepeatedGrowthIsNotTakenBack(t *testing.T) {
+	for _, again := range []fsm.NodeNum{2, 3} {
+		onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
+			nd := s.node(2)
+			id, _ := nd.reserveFor(5, long)
+			nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+				sent := *part
+				sent.Holds = slices.DeleteFunc(slices.Clone(part.Holds), func(h fsm.Hold) bool { return h.Undoes != 0 })
+				_, _ = nd.deliver(ctx, &sent)
+				return nil, ErrUnknownOutcome
+			})
+			grow := ExtendRequest{TTLMS: 1, Add: []fsm.Quantity{reqs(50)}, Step: 1}
+			if reply, err := nd.e.Extend(t.Context(), id, new(grow)); err == nil {
+				t.Fatalf("%+v without an answer of the log", reply)
+			}
+			nd.set(&nd.cut, again != 2)
+			reply, err := s.node(again).e.Extend(t.Context(), id, new(grow))
+			if again != 2 && err != nil {
+				t.Fatal(err)
+			}
+			nd.set(&nd.cut, false)
+			nd.sendThrough(nil)
+			time.Sleep(5 * time.Second)
+			if b := s.budget(num); reply.ExpiresAt != 0 && b.Held != 55 {
+				t.Errorf("node %d has granted 55, and %d are held", again, b.Held)
+			}
+		})
+	}
+}

@@ -28,6 +28,8 @@ var known = []struct {
 	{"after a power cut, a replacement took the number of the node whose name it has", []uint64{7300000449}},
 	{"a node far from its leader never drained, because a heartbeat was always under way", []uint64{7567613309752}},
 	{"a removal that was repeated was refused", []uint64{6017239}},
+	{"the simulation expected an event on expiry of a replaced node", []uint64{7400000265}},
+	{"a growth was taken back after its repeat had been granted", []uint64{7400000390}},
 	{"the simulation took a node for cut off that reached one that had joined", []uint64{6002375, 6004492}},
 	{"the simulation demanded a write of a cluster without a majority", []uint64{
 		6001806, 6003365, 6008405, 6009665, 6011481, 6013099, 6013207, 6014973, 6018626,

@@ -124,6 +124,7 @@ func (w *World) replaceAndBringBack(h *host, d *dice) {
 	time.Sleep(d.wait(0, 3*time.Second))
 	w.joinOne(d)
 	w.within(departureWait, h.name+" is replaced", func() bool { return w.votersWithout(h.name) > 0 })
+	w.oracle.forgets(h.name)                            // it records no event on expiry any more
 	time.Sleep(pick(d, 0, time.Second, 80*time.Second)) // the last: its leases have been freed
 	w.linksMu.Lock()
 	w.links.unpin()

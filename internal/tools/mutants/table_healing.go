@@ -141,6 +141,14 @@ var healingBugs = []bug{
 		test:   "TestAReplacementNeverStartsWithTheNumberOfTheReplacedNode",
 	},
 	{
+		name:   "healing, leave: a repeated growth is granted without a change",
+		breaks: "the undo of its first try takes back what the caller holds",
+		file:   "enforcer/reservation_extend.go",
+		old:    "repeatsGrowth := req.Grows()",
+		new:    "repeatsGrowth := false",
+		test:   "TestARepeatedGrowthIsNotTakenBack",
+	},
+	{
 		name:   "healing, replace: at once",
 		breaks: "a node that reboots loses its place",
 		file:   "cluster/membership_replace.go",
