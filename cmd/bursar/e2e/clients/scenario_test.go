@@ -203,7 +203,10 @@ func (r *run) withClient(work func() error) error {
 	if r.Exit && r.driver.exit != nil {
 		return errors.Join(work(), r.driver.exit())
 	}
-	return errors.Join(work(), r.expect(step{Do: "close"}))
+	err := work()
+	// A request that was under way when the client closed may still arrive, so the outage of a shutdown does not end.
+	outageLasts := slices.ContainsFunc(r.Steps, func(s step) bool { return s.Do == "close" && s.Outage })
+	return errors.Join(err, r.expect(step{Do: "close", Outage: outageLasts}))
 }
 
 func (r *run) steps() error {
