@@ -120,8 +120,22 @@ func (j *judge) leastCarried(p budgetPeriod, t Time) int64 {
 	if !terms.debt {
 		left = max(0, left)
 	}
-	if !j.always(Span{before.period.To, t}, func(v version) bool { return v.has(p.Budget) }) {
+	existed := j.always(Span{before.period.To, t}, func(v version) bool { return v.has(p.Budget) })
+	if !existed || p.Subject != "" && !j.admittedBefore(p) {
 		return min(0, left) // it may have been created in p
 	}
 	return min(left, terms.leastCarry)
+}
+
+// admittedBefore reports whether a budget has admitted a call before p. A subject's budget begins with its first call.
+func (j *judge) admittedBefore(p budgetPeriod) bool {
+	for earlier := range j.charges {
+		if earlier.Budget != p.Budget {
+			continue
+		}
+		if granted, _ := j.granted(earlier, p.period.From); granted > 0 && earlier.period.To <= p.period.From {
+			return true
+		}
+	}
+	return false
 }
