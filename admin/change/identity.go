@@ -78,10 +78,18 @@ func Location(name string) *time.Location {
 //
 // A budget in another time zone, or with another anchor, is another budget: it starts at zero, and the first still
 // applies. So what a write leaves out is taken from the budget that it changes. The budget that the write would create
-// in UTC comes first, because releases up to 0.5.0 created that one for the same words.
+// in UTC comes first, because releases up to 0.5.0 created that one for the same words. But
+// where an account aligns its budgets to a zone, the same words create one in that zone. aligned is empty otherwise.
 //
 // anchorIn returns the write's anchor if it is a date, which begins at another time in each zone. It may be nil.
-func MeantCadence(want client.Cadence, stored []client.Cadence, anchorIn func(zone string) *time.Time) int {
+func MeantCadence(want client.Cadence, stored []client.Cadence, aligned string, anchorIn func(zone string) *time.Time) int {
+	if want.Timezone == "" && aligned != "" {
+		inZone := want
+		inZone.Timezone = aligned
+		if i := MeantCadence(inZone, stored, "", anchorIn); i >= 0 {
+			return i
+		}
+	}
 	if anchorIn == nil {
 		anchorIn = func(string) *time.Time { return want.Anchor }
 	}
@@ -146,7 +154,7 @@ func (s *Setting) Meant(stored []Object, given Object) int {
 			indexes, cadences = append(indexes, i), append(cadences, b.comparableCadence())
 		}
 	}
-	if i := MeantCadence(want.Cadence, cadences, nil); i >= 0 {
+	if i := MeantCadence(want.Cadence, cadences, "", nil); i >= 0 {
 		return indexes[i]
 	}
 	return -1

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -223,8 +224,20 @@ func (s *Setting) withoutUnchanged(body, stored Object) Object {
 
 // Rebase returns the body of a PUT that makes, in a stored resource, the change from one body to another. What the
 // two have alike stays as it is stored, also within a list or a map.
-func (s *Setting) Rebase(stored, from, to Object) Object {
-	return s.withoutUnchanged(s.rebaseObject(ObjectOf(stored), from, to), stored)
+//
+// It fails if that would leave nothing of a list of which the new body keeps some, because an empty list may mean all.
+func (s *Setting) Rebase(stored, from, to Object) (Object, error) {
+	rebased := s.rebaseObject(ObjectOf(stored), from, to)
+	after := Scope{}.fields(s, rebased)
+	for _, d := range (Scope{}).Diff(s, from, to) {
+		list := d.To.Setting
+		emptyMeansNone := list.Tag("rule") == "block" || list.Tag("merge") == "add"
+		left, stays := after[d.Path]
+		if list.Shape == List && !emptyMeansNone && d.To.exists() && stays && !left.exists() {
+			return nil, fmt.Errorf("somebody else has changed the %s meanwhile, and both changes together would leave none; load them again", d.To.Label)
+		}
+	}
+	return s.withoutUnchanged(rebased, stored), nil
 }
 
 // rebaseObject changes o in place, and returns it.

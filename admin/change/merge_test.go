@@ -71,7 +71,11 @@ func TestRebaseKeepsWhatAnotherWriteHasChanged(t *testing.T) {
 		"a deleted item": {`{"quotas":[{"capability":"usd","limit":1}]}`, `{"name":"a","quotas":[{"capability":"usd","limit":1}]}`, `{}`, `{"name":"a"}`},
 		"a counter":      {`{"name":"a"}`, `{"name":"b"}`, `{"numbers":{"prefix":"A","next":7}}`, `{"name":"b","numbers":{"prefix":"A"}}`},
 	} {
-		wantPlan(t, name, plans.Rebase(object(c.stored), object(c.from), object(c.to)), c.want)
+		got, err := plans.Rebase(object(c.stored), object(c.from), object(c.to))
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		wantPlan(t, name, got, c.want)
 	}
 }
 

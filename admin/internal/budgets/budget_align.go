@@ -34,10 +34,7 @@ func alignCadence(account *fsm.Account, a *fsm.Assignment, given client.Cadence,
 				cadences = append(cadences, wire.Cadence(o.Cadence))
 			}
 		}
-		if i := slices.IndexFunc(cadences, func(c client.Cadence) bool { return c.Timezone == account.Zone() }); i > 0 {
-			cadences[0], cadences[i] = cadences[i], cadences[0] // of twins, this one was made without a zone
-		}
-		if i := change.MeantCadence(given, cadences, nil); i >= 0 {
+		if i := change.MeantCadence(given, cadences, account.Zone(), nil); i >= 0 {
 			a.Cadence = api.DomainCadence(cadences[i])
 			return
 		}

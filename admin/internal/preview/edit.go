@@ -106,7 +106,9 @@ func (t *target) complete(ctx context.Context, a *api.API) (body json.RawMessage
 		case stored == nil:
 			return nil, read, api.NotFound("the %s to change does not exist; it may have been deleted", change.Noun(t.kind))
 		default:
-			items[i] = t.setting.Rebase(stored, from[i], item)
+			if items[i], err = t.setting.Rebase(stored, from[i], item); err != nil {
+				return nil, read, api.Conflict("%v", err)
+			}
 		}
 		if t.bulk != "" && item["id"] != nil {
 			items[i]["id"] = item["id"]

@@ -242,8 +242,7 @@ func (p *run) warnOfTerms(before, after, given object) {
 		byCalendar := !slices.Contains([]fsm.Every{fsm.EveryMinute, fsm.EveryHour, fsm.EveryNever}, fsm.Every(b.Cadence.Every))
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
 		if isNew && inOtherZone && change.At(sent, "cadence.timezone") == nil {
-			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. Create it with that time zone, or have all new budgets take it: bursar account set %s --align-budgets",
-				name, b.Cadence.Timezone, p.scope.Zone, p.account)
+			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. %s", name, b.Cadence.Timezone, p.scope.Zone, p.zoneAdvice())
 		}
 		if isNew && p.kind == kindDefault && b.Cadence.Every != string(fsm.EveryNever) {
 			p.warnOfDefaultsStart(name, b, after)
@@ -252,6 +251,16 @@ func (p *run) warnOfTerms(before, after, given object) {
 			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is %s. The API takes nano-dollars: $%d is %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
 		}
 	}
+}
+
+// zoneAdvice says why a new budget is in another zone than its account, or what to do about that.
+func (p *run) zoneAdvice() string {
+	aligns := false
+	p.box.View(func(v *fsm.View) { aligns = v.Account(p.account).AlignBudgets })
+	if aligns {
+		return "It follows its pool, or the default that it replaces."
+	}
+	return "Create it with that time zone, or have all new budgets take it: bursar account set " + p.account + " --align-budgets"
 }
 
 // warnOfDefaultsStart is the warning starts_at_zero for a new budget of a default, whose spenders may not be known yet.

@@ -54,6 +54,9 @@ func (p *run) warnOfLosses(result client.WriteResult, governed string, before, a
 		case p.kind == kindBindings || p.kind == kindPlans || ofKeysPolicies:
 			p.warnOfUnbound(result.Name, change.Texts(loss.Members))
 		case p.kind == kindKey && loss.Path == "expires_at": // see below
+		case p.kind == kindBudget && loss.Path == "default":
+			w.Keepable, w.Expected = false, true // that is how an exception is made
+			p.warn(w, "From now on, %s is an exception to default %s.", title, p.scope.Words(loss.From))
 		case loss.From.Setting.Tag("rule") != "":
 			p.warnOfLostRule(w, governed, loss.Difference)
 		case loss.Kind == change.LostValue && p.isEdit() && p.names(loss.Path):
@@ -74,8 +77,12 @@ func (p *run) warnOfLosses(result client.WriteResult, governed string, before, a
 // itemInPath matches the name of an item in a path, such as [usd/day].
 var itemInPath = regexp.MustCompile(`\[.*\]`)
 
-// names reports whether an edit asks for the change of a field.
+// names reports whether an edit asks for the change of a field. One that lists whole items may have left it out of them.
 func (p *run) names(path string) bool {
+	list, _, inItem := strings.Cut(path, "[")
+	if inItem && slices.Contains(p.Only, list) {
+		return false
+	}
 	path = itemInPath.ReplaceAllString(path, "")
 	return len(p.From) > 0 || slices.Contains(p.Only, path)
 }
@@ -98,7 +105,7 @@ func (p *run) warnOfUnbound(name string, gone []string) {
 		p.warn(w, "Policy %s no longer applies to %s.%s", p.id, change.Some(gone), usage)
 		return
 	}
-	w.Expected = true // replacing them is what these writes are for
+	w.Expected = p.kind == kindPlans // replacing them is what that write is for
 	p.warn(w, "Policy %s no longer applies to %s.%s", change.Some(gone), name, usage)
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -72,7 +73,7 @@ func (k keptSecrets) headers(vault *api.Vault) (headers map[string]string, err e
 		return nil, nil
 	}
 	if k.moved {
-		return nil, api.InvalidField("headers", "are required: the stored ones are not sent to another server or kind; give them again, or {} for none")
+		return nil, api.InvalidField("headers", "are required: the stored ones (%s) are not sent to another server or kind; give each again, or {} for none", strings.Join(k.of.Headers, ", "))
 	}
 	text, err := vault.Open(k.of.SealedHeaders, k.of.Account, k.headersField)
 	if err != nil {

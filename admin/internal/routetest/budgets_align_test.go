@@ -107,3 +107,16 @@ func TestBudgetsWithoutBackfillSayThatTheyStartAtZero(t *testing.T) {
 		}
 	}
 }
+
+func TestARepeatedWriteMeansItsOwnBudgetBesideATwinInUTC(t *testing.T) {
+	t.Parallel()
+	p := sydney(t, true)
+	put := func(cadence string) any {
+		body := p.Must("PUT", "/v1/accounts/acme/assignments", budget("team-b", 90, `"cadence":`+cadence)).Body
+		return change.Objects(change.Decode(body)["assignments"])[0]["id"]
+	}
+	own, twin, again := put(`"week"`), put(`{"every":"week","timezone":"UTC"}`), put(`"week"`)
+	if own == twin || again != own {
+		t.Errorf("made %v and its twin %v, and then changed %v", own, twin, again)
+	}
+}

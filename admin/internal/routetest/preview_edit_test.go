@@ -374,3 +374,46 @@ func TestAnEditKeepsSecretHeadersButNotForAnotherServer(t *testing.T) {
 	moved := writeRequest(t, "PUT", path, `{"base_url":"https://other.example/v1","headers":{"X-New":"3"}}`, "base_url", "headers")
 	admintest.WantStatus(t, "another server", p.Call(p.Root, "POST", "/v1/edit", moved), http.StatusBadRequest)
 }
+
+func TestTwoEditsThatNarrowAnAllowListDoNotEmptyIt(t *testing.T) {
+	t.Parallel()
+	for field, names := range map[string][2]string{
+		"models": {"gpt-4o", "o3"}, "ips": {"10.0.0.0/8", "192.0.2.1"}, "members": {"a@acme.test", "b@acme.test"},
+		"tools": {"git/*", "web/*"}, "providers": {"eu-*", "us-*"},
+	} {
+		p := newPlane(t)
+		const path = "/v1/accounts/acme/policies/careful"
+		allow := func(names ...string) string { return fmt.Sprintf(`{%q:{"allow":%s}}`, field, change.Encode(names)) }
+		narrow := func(to ...string) int {
+			return p.Call(p.Root, "POST", "/v1/edit", fmt.Sprintf(`{"method":"PUT","path":%q,"from":%s,"body":%s}`, path, allow(names[:]...), allow(to...))).Status
+		}
+		p.Must("PUT", path, allow(names[:]...))
+		first, second := narrow(names[0]), narrow(names[1])
+		stored := change.Texts(change.At(change.Decode(p.Must("GET", path, "").Body), field+".allow"))
+		if first != 200 || second != 409 || !slices.Equal(stored, names[:1]) {
+			t.Errorf("%s: the edits got %d and %d, and allow %q", field, first, second, stored)
+		}
+		if status := narrow([]string{}...); status != 200 {
+			t.Errorf("%s: an edit that asks for an empty list got %d", field, status)
+		}
+	}
+}
+
+func TestAnEditOfAKeyNamesWhatItTakes(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t)
+	path := p.ids.Replace("accounts/acme/keys/$key")
+	p.Must("PUT", "/v1/"+path, `{"policies":["careful"],"budgets":[{"capability":"usd","limit":5000000000,"cadence":"day","enforcement":"soft"}]}`)
+	body := `{"policies":["other"],"budgets":[{"capability":"usd","limit":6000000000,"cadence":"day"}]}`
+	var said []string
+	for _, w := range p.preview(t, "PUT", path, body, "policies", "budgets", "budgets.enforcement").Warnings {
+		if !w.Expected { // or a script would not see it
+			said = append(said, w.Detail)
+		}
+	}
+	for _, want := range []string{"Policy careful no longer applies", "from soft to hard"} {
+		if !strings.Contains(strings.Join(said, "\n"), want) {
+			t.Errorf("no warning says %q: %q", want, said)
+		}
+	}
+}

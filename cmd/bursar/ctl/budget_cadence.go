@@ -24,7 +24,11 @@ func (s *Conn) resolveCadence(ctx context.Context, account string, want client.C
 		}
 		return new(inLocation(*want.Anchor, change.Location(zone)))
 	}
-	if i := change.MeantCadence(want, existing, anchorIn); i >= 0 {
+	aligned := ""
+	if len(existing) > 1 { // only twins need it
+		aligned = s.alignedZone(ctx, account)
+	}
+	if i := change.MeantCadence(want, existing, aligned, anchorIn); i >= 0 {
 		if meant := existing[i]; want.Anchor != nil && at(anchorIn(meant.Timezone)) != at(meant.Anchor) { // release 0.5.0 read the date in UTC
 			fmt.Fprintf(s.warnings, "warning: the existing budget keeps its anchor %s, which is not midnight in %s. To correct it, delete the budget and set it again with backfill.\n",
 				at(meant.Anchor), meant.Timezone)

@@ -82,7 +82,11 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 	var was client.Default
 	if slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return b.Cadence.Timezone == "" }) {
 		var err error
-		if was, err = s.Default(ctx, account, d.ID); err != nil && !errors.Is(err, client.ErrNotFound) {
+		was, err = s.Default(ctx, account, d.ID)
+		if errors.Is(err, client.ErrForbidden) { // as it is for a new one, if the caller reads only some places
+			_, err = client.Collect(s.Defaults(ctx, account))
+		}
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return was, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
 		}
 	}

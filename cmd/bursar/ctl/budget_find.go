@@ -51,7 +51,13 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	case len(all) == 0:
 		return client.Capability{}, fmt.Errorf("%s has no such budget; see bursar budget list %s", visible(ref.Assignment), ref.Account)
 	case len(all) > 1:
-		names := mapped(all, func(b client.Assignment) string { return b.ID + "  " + visible(identityOf(&b).Name()) })
+		names := mapped(all, func(b client.Assignment) string {
+			name := identityOf(&b).Name()
+			if b.Policy != "" {
+				name += " from policy " + b.Policy
+			}
+			return b.ID + "  " + visible(name)
+		})
 		return client.Capability{}, UsageError{fmt.Errorf("%s has %d budgets; add --metric or --period, or give one's ID:\n  %s", visible(ref.Assignment), len(all), strings.Join(names, "\n  "))}
 	}
 	ref.Assignment = all[0].ID
@@ -96,6 +102,6 @@ func (s *Conn) admitToOnlyDefault(ctx context.Context, account, subject string) 
 	if _, err := s.PutSubjectValue(ctx, account, defaults[0].ID, value); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.warnings, "warning: %s has made no call yet, and now has the budgets of default %s\n", visible(value), visible(defaults[0].ID)) // it may be mistyped
+	fmt.Fprintf(s.warnings, "warning: %s has made no call yet, and now has the budgets of default %s; check the spelling\n", visible(value), visible(defaults[0].ID))
 	return nil
 }

@@ -158,6 +158,9 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			preview.Warnings = append(preview.Warnings, client.WriteWarning{Detail: detail})
 		}
 	}
+	if t.keep && t.namesOptions() && slices.Contains(t.named, "budgets") && isOfEarlierRelease(preview) {
+		return refuse(r, "this node runs an earlier release, which would give the option to every budget; use an upgraded node, or leave out --keep"), nil
+	}
 	if t.mayAsk && slices.ContainsFunc(preview.Warnings, func(w client.WriteWarning) bool { return w.Keepable }) {
 		t.asking = preview.Warnings
 		return refuse(r, "held back for a question"), nil
@@ -173,6 +176,11 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		t.print(preview.Warnings)
 	}
 	return resp, err
+}
+
+// isOfEarlierRelease reports whether a preview of the change of a default is by a node of release 0.6.0, which gives no titles.
+func isOfEarlierRelease(p client.Preview) bool {
+	return slices.ContainsFunc(p.Resources, func(x client.WriteResult) bool { return x.Resource == "default" && x.Action != "create" && x.Title == "" })
 }
 
 func writeOf(r *http.Request, body []byte) client.Write {

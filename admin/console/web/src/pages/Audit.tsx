@@ -79,12 +79,22 @@ export function Audit() {
   );
 }
 
+const shownChanges = 3;
+
+/** The first changes of an entry in one line, limits before the others. */
+function summary(changes: Schemas["ChangeWords"][]): string {
+  const isLimit = (c: Schemas["ChangeWords"]) => Number(c.setting.startsWith("limit"));
+  const shown = [...changes].sort((a, b) => isLimit(b) - isLimit(a)).slice(0, shownChanges);
+  const text = shown.map((c) => (c.from ? `${c.setting} ${c.from} → ${c.to || "removed"}` : `${c.setting} ${c.to}`)).join(", ");
+  return changes.length > shownChanges ? `${text}, and ${changes.length - shownChanges} more` : text;
+}
+
 const columnsOf = (zone: string): Column<Entry>[] => [
   { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
   { name: "Actor", width: "minmax(4rem, 1fr)", cell: (e) => <b className="who"><Actor of={e} /></b> },
   { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => <span title={e.action}>{actionText(e)}</span> },
   { name: "Target", width: "minmax(5.5rem, 2.4fr)", mid: true, cell: (e) => <Target of={e} /> },
-  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{e.changes?.slice(0, 3).map((c) => (c.from ? `${c.setting} ${c.from} → ${c.to || "removed"}` : `${c.setting} ${c.to}`)).join(", ")}</span> },
+  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{summary(e.changes ?? [])}</span> },
 ];
 
 /** The trail has only the ids of people. */
