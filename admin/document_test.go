@@ -200,6 +200,7 @@ var contract = []string{
 	"PUT /v1/accounts/{account}/retention",
 	"POST /v1/accounts/{account}/retention/exported",
 	"GET /v1/accounts/{account}/usage",
+	"GET /v1/accounts/{account}/usage/export",
 	"GET /v1/accounts/{account}/usage/top",
 	"GET /v1/accounts/{account}/rejected",
 	"GET /v1/rejected",

@@ -215,6 +215,7 @@ var roleMatrix = []roleCase{
 	{"PUT", "/v1/accounts/acme/retention", `{"days":400}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/retention/exported", `{"through_seq":9}`, 403, 403, 409, 409, 403, 403, 409, 404},
 	{"GET", "/v1/accounts/acme/usage", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/usage/export", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/usage/top", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/rejected", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/unattributed", "", 403, 200, 200, 200, 403, 200, 200, 404},

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"io"
 	"iter"
 	"net/url"
 	"strings"
@@ -60,6 +61,8 @@ type MemberSpend struct {
 	Used     *int64     `json:"used,omitempty" doc:"of that budget"`
 	Every    string     `json:"every,omitempty" doc:"the period of that budget, such as day"`
 	LastCall *time.Time `json:"last_call" doc:"null: none in the last 31 days"`
+
+	LastUsedAt *time.Time `json:"last_used_at,omitempty" doc:"the last call, however long ago"`
 }
 
 // MemberSpendQuery selects and orders MemberSpends. Zero fields: all members, by this month's spend, the highest first.
@@ -98,6 +101,10 @@ type Top struct {
 	Total  TopItem     `json:"total"`
 	Series []TopBucket `json:"series" nullable:"false" doc:"with bucket: the capability over time; buckets without usage are left out"`
 	Next   *string     `json:"next" nullable:"true" doc:"always null: there is one page"`
+
+	Overall   *TopItem  `json:"overall,omitempty" doc:"with entity_type and without entity: the total with the events that have no entity of the type"`
+	Remainder *TopItem  `json:"remainder,omitempty" doc:"what is in no group, such as calls without a member; negative where groups overlap. With all groups it adds up to overall, or else to total"`
+	Movers    []TopItem `json:"movers,omitempty" doc:"with before_from: of all groups, the 10 whose amount has changed most"`
 }
 
 // TopItem is a group with its sums.
@@ -105,6 +112,15 @@ type TopItem struct {
 	ID     *string          `json:"id" doc:"of the entity or key, the entity type, the member, the model or the value of the subject; null: events that name none, or several groups"`
 	Name   string           `json:"name" doc:"of an entity, if it has one"`
 	Owner  string           `json:"owner,omitempty" doc:"of a member's own key or login: the member's name, or else their email"`
+	Usage  map[string]int64 `json:"usage"`
+	Events int64            `json:"events"`
+
+	Kind   string      `json:"kind,omitempty" enum:"member,key" doc:"of a spender"`
+	Before *EarlierSum `json:"before,omitempty" doc:"with before_from: its sums in that time"`
+}
+
+// EarlierSum is what a TopItem is compared with.
+type EarlierSum struct {
 	Usage  map[string]int64 `json:"usage"`
 	Events int64            `json:"events"`
 }
@@ -115,6 +131,7 @@ type TopBucket struct {
 	Amounts []int64   `json:"amounts" nullable:"false" doc:"one for each item, in their order"`
 	Rest    int64     `json:"rest"`
 	Total   int64     `json:"total"`
+	Overall int64     `json:"overall,omitempty" doc:"with charted: as in the ranking"`
 }
 
 // UsageSum is the sum of the ledger lines of one group in one bucket of time.
@@ -125,10 +142,18 @@ type UsageSum struct {
 	Events int64              `json:"events"`
 }
 
+// UsagePage is a page of sums.
+type UsagePage struct {
+	Items []UsageSum `json:"items" nullable:"false"`
+	Next  *string    `json:"next" nullable:"true" doc:"cursor of the next page; null at the end"`
+
+	Remainder []UsageSum `json:"remainder,omitempty" doc:"what is in no group, such as calls without a member, in each bucket that begins on this page. Over all pages, items and remainder add up to the total"`
+}
+
 // UsageFilter selects what Usage sums. Zero fields match all.
 type UsageFilter struct {
 	Bucket     string    // minute, hour, day (if empty) or month, in the account's time zone
-	GroupBy    []string  // one of entity, entity_type, key, member, subject:NAME and metadata:KEY; model; capability
+	GroupBy    []string  // one of entity, entity_type, key, member, spender, provider, subject:NAME and metadata:KEY; model; capability
 	From, To   time.Time // start of the buckets; To is exclusive
 	Entity     string    // the entity; grouped by entity, also everything below it
 	EntityType string
@@ -156,4 +181,25 @@ func (f UsageFilter) query() url.Values {
 // Usage lists sums of an account's ledger lines by bucket, and by group within it.
 func (a *Admin) Usage(ctx context.Context, account string, f UsageFilter) iter.Seq2[UsageSum, error] {
 	return pages[UsageSum](ctx, a, accountPath(account)+"/usage", f.query())
+}
+
+// UsagePages is Usage by pages, which also have what is in no group.
+func (a *Admin) UsagePages(ctx context.Context, account string, f UsageFilter) iter.Seq2[UsagePage, error] {
+	return func(yield func(UsagePage, error) bool) {
+		q := f.query()
+		q.Set("limit", "1000")
+		for {
+			page, err := get[UsagePage](ctx, a, accountPath(account)+"/usage"+a.query(q))
+			if !yield(page, err) || err != nil || page.Next == nil {
+				return
+			}
+			q.Set("after", *page.Next)
+		}
+	}
+}
+
+// ExportUsage writes CSV with a row for each group and bucket, and for what is in no group. A first and a last bucket
+// have only their part of the time. The amounts are of f.Capability, or else dollars.
+func (a *Admin) ExportUsage(ctx context.Context, account string, f UsageFilter, w io.Writer) error {
+	return a.copy(ctx, accountPath(account)+"/usage/export"+a.query(f.query()), CSV, w)
 }

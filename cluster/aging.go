@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Besides lines, the leader moves or deletes everything else that would grow with time: event IDs, sums, audit
@@ -87,6 +88,28 @@ func (s *sealer) forget(x fsm.LedgerExtent) error {
 		}
 		return *due, nil
 	})
+}
+
+// breakDownFor lets sealing have its turn while a long history is summed.
+const breakDownFor = 5 * time.Second
+
+// breakDown adds lines of earlier releases to the sums by provider, by spender and of doubts.
+func (s *sealer) breakDown(x fsm.LedgerExtent) error {
+	until := time.Now().Add(breakDownFor)
+	err := s.proposeAll(func() (fsm.Body, error) {
+		if time.Now().After(until) {
+			return nil, nil
+		}
+		due, err := s.n.machine.NextBreakDown(pause.Paced(s.ctx), x.Account)
+		if due == nil {
+			return nil, err
+		}
+		return *due, nil
+	})
+	if errors.Is(err, fsm.ErrConflict) { // an earlier leader's piece has come first
+		return nil
+	}
+	return err
 }
 
 // recallPoll is shorter than the time after which a node sends an event again.

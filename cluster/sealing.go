@@ -120,7 +120,7 @@ func (s *sealer) round() (failures sealingFailures) {
 				err = s.evict(x.Account)
 			}
 		}
-		failures.sealing = cmp.Or(failures.sealing, err, s.forget(x))
+		failures.sealing = cmp.Or(failures.sealing, err, s.forget(x), s.breakDown(x))
 	}
 	if failures.archive == nil {
 		failures.sealing = cmp.Or(failures.sealing, s.sealRows())

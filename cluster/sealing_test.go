@@ -275,7 +275,7 @@ func TestSealingWaitsForTheArchiveAndOnlyArchivedCopiesAreDeleted(t *testing.T) 
 
 		apart.close()
 		shared.down.Store(true)
-		_, _, err := cached.machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, 1)
+		_, _, err := cached.machine.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, 1)
 		if _, named := errors.AsType[*segment.UnavailableError](err); !named {
 			t.Errorf("a page while no copy can be had: %v", err)
 		}

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -133,7 +134,7 @@ func TestUsageOfAKeyIsChargedToItWhateverBecameOfIt(t *testing.T) {
 			t.Errorf("%s: %s", wrong, a.text)
 		}
 	}
-	lines, _, err := n.m.ListLedger("acme", fsm.LedgerFilter{Key: "key_1"}, 0, 10)
+	lines, _, err := n.m.ListLedger(context.Background(), "acme", fsm.LedgerFilter{Key: "key_1"}, 0, 10)
 	if err != nil || len(lines) != 2 {
 		t.Fatalf("%d lines, %v", len(lines), err)
 	}

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,7 +55,7 @@ func TestAnEventChargesThePeriodOfItsReservation(t *testing.T) {
 		beforeEvent()
 		mustDo(t, s.node(3).ingest("e", 5, id.String()))
 		s.settle()
-		lines, _, err := s.node(3).m.ListLedger(simAccount, fsm.LedgerFilter{}, 0, 1)
+		lines, _, err := s.node(3).m.ListLedger(context.Background(), simAccount, fsm.LedgerFilter{}, 0, 1)
 		mustDo(t, err)
 		if ev := lines[0].Event; ev.Charges[0].Budget != period || ev.At >= period.Start+60_000 || !ev.Untimed() || s.budget(num).Used != 0 {
 			t.Errorf("reserved in %v; the line is at %d (untimed: %v) and charges %+v", period, ev.At, ev.Untimed(), ev.Charges)
@@ -73,7 +74,7 @@ func TestAGrowthAndAnEventKeepTheChainOfTheirReservation(t *testing.T) {
 		beforeEvent()
 		mustDo(t, s.node(3).ingest("e", 7, id.String()))
 		s.settle()
-		lines, _, err := s.node(3).m.ListLedger(simAccount, fsm.LedgerFilter{}, 0, 1)
+		lines, _, err := s.node(3).m.ListLedger(context.Background(), simAccount, fsm.LedgerFilter{}, 0, 1)
 		mustDo(t, err)
 		if chain := lines[0].Event.Chain; s.budget(from).Used != 7 || s.budget(to).Used != 0 || !slices.Equal(chain, []string{"alice", "team", simAccount}) {
 			t.Errorf("the old team has used %d and the new one %d, by the chain %v", s.budget(from).Used, s.budget(to).Used, chain)

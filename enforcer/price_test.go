@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -34,7 +35,7 @@ func prices(t testing.TB, data string, effectiveAt int64) fsm.PutPrices {
 // line returns the ledger line of an event.
 func (n *soloNode) line(id string) fsm.Line {
 	n.t.Helper()
-	lines, _, err := n.m.ListLedger("acme", fsm.LedgerFilter{EventID: id}, 0, 1)
+	lines, _, err := n.m.ListLedger(context.Background(), "acme", fsm.LedgerFilter{EventID: id}, 0, 1)
 	if err != nil || len(lines) != 1 {
 		n.t.Fatalf("line of %s: %v, %v", id, lines, err)
 	}

@@ -63,7 +63,7 @@ func TestWhatWasHeldIsRecordedWhenNobodyReports(t *testing.T) {
 			t.Error("the caller's event was recorded beside the node's")
 		}
 		_ = other
-		lines, _, err := s.node(1).m.ListLedger(simAccount, fsm.LedgerFilter{Basis: "held"}, 0, 10)
+		lines, _, err := s.node(1).m.ListLedger(context.Background(), simAccount, fsm.LedgerFilter{Basis: "held"}, 0, 10)
 		if err != nil || len(lines) != 1 || lines[0].Event.ID != "lost" || lines[0].Event.Reservation != lost.String() {
 			t.Errorf("held are %+v, %v", lines, err)
 		}

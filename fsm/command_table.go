@@ -66,6 +66,7 @@ var commands = [...]entryKind{
 	kindWriteOffSegment:     on((*txn).applyWriteOffSegment),
 	kindForgetEvents:        on((*txn).applyForgetEvents),
 	kindRecallEvents:        on((*txn).applyRecallEvents),
+	kindBreakDownLines:      on((*txn).applyBreakDownLines),
 	kindSealRows:            on((*txn).applySealRows),
 	kindPruneRows:           on((*txn).applyPruneRows),
 	kindGrantCredits:        on((*txn).applyGrantCredits),

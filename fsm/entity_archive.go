@@ -99,6 +99,7 @@ func (t *txn) remove(tn *tenant, id string) {
 		t.deleteAssignment(tn, r)
 	}
 	tn.removeEntity(id)
+	t.forgetLastCall(tn, id)
 	tn.moves++ // a reader of rows may stand on it
 	t.del(entityKey(tn.ID, id))
 	t.changes.tree(tn.ID, id)

@@ -116,7 +116,7 @@ func TestEachPartCountsUnderItsModelThroughCorrections(t *testing.T) {
 		return s
 	}
 	d.wantSums(sums(6, 6, 3, 30))
-	if lines, _, _ := d.m.ListLedger("acme", LedgerFilter{Model: "b"}, 0, 9); len(lines) != 1 {
+	if lines, _, _ := d.m.ListLedger(context.Background(), "acme", LedgerFilter{Model: "b"}, 0, 9); len(lines) != 1 {
 		t.Errorf("%d lines have model b, want 1", len(lines))
 	}
 	d.must(correct(Correction{ID: "less", Event: "e", Kind: KindAdjust, Usage: []Quantity{{CapInputTokens, 3}}}))
@@ -157,7 +157,7 @@ func TestDoubtsAreSummedUntilTheirEventsAreCorrected(t *testing.T) {
 	d.bill("plain", inputOf("new", 1), Billing{})
 	summary := func() string {
 		var x Doubts
-		if err := d.m.AddDoubts(&x, "acme", testNow); err != nil {
+		if err := d.m.AddDoubts(context.Background(), &x, "acme", "acme", testNow); err != nil {
 			t.Fatal(err)
 		}
 		s := fmt.Sprint(x.Events, x.USD)
@@ -181,8 +181,9 @@ func TestManyEstimatesHideNoMissingPrice(t *testing.T) {
 	d.must(lineup(t, 1, 0))
 	d.bill("unpriced", inputOf("new", 1), Billing{})
 	d.bill("both", inputOf("new", 1), Billing{Uncertain: []string{"usage.estimated"}})
-	x := Doubts{read: [2]int{maxDoubtfulLines, 0}} // as after an account with that many estimates
-	if err := d.m.AddDoubts(&x, "acme", testNow); err != nil {
+	// As after an account with that many estimates. The part of an hour is read from lines.
+	x := Doubts{read: [2]int{maxDoubtfulLines, 0}}
+	if err := d.m.AddDoubts(context.Background(), &x, "acme", "acme", testNow+1); err != nil {
 		t.Fatal(err)
 	}
 	if got := x.Unpriced(); len(got) != 1 || got[0].Model != "new" || got[0].Events != 2 || !x.Truncated {

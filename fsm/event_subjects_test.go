@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"encoding/hex"
 	"fmt"
 	"maps"
@@ -136,7 +137,7 @@ func TestLedgerFindsTheLinesOfASubject(t *testing.T) {
 				want = append(want, e.ID)
 			}
 		}
-		lines, next, err := d.m.ListLedger("acme", LedgerFilter{Subject: pair, OldestFirst: true}, 0, MaxPage)
+		lines, next, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{Subject: pair, OldestFirst: true}, 0, MaxPage)
 		for _, l := range lines {
 			got = append(got, l.Event.ID)
 		}

@@ -124,6 +124,10 @@ const (
 	SumByType    SumDimension = dimType
 	SumByMember  SumDimension = dimMember
 	SumBySubject SumDimension = dimSubject
+
+	SumByProvider     SumDimension = dimProvider // these three are within a place; see ledger_rollup_breakdown.go
+	SumByMemberWithin SumDimension = dimMemberIn
+	SumBySharedKey    SumDimension = dimSharedKey
 )
 
 // SumKey identifies a sum among those of one bucket length and dimension.
@@ -158,6 +162,21 @@ func (s *Sum) Add(e *Event, events int64) { s.r.addEvent(e, events) }
 // Merge adds another sum.
 func (s *Sum) Merge(o *Sum) { s.r.merge(&o.r) }
 
+// Subtract takes a part off the sum, and forgets each capability of which nothing is left.
+func (s *Sum) Subtract(part *Sum) {
+	s.r.events -= part.r.events
+	for _, x := range part.r.sums {
+		left := &s.r.sums[s.r.place(x.capability)]
+		left.events -= x.events
+		left.add(^x.hi, ^x.lo) // two's complement
+		left.add(0, 1)
+	}
+	s.r.sums = slices.DeleteFunc(s.r.sums, func(x rollupSum) bool { return x == rollupSum{capability: x.capability} })
+}
+
+// IsEmpty reports whether the sum has neither events nor amounts.
+func (s *Sum) IsEmpty() bool { return s.r.events == 0 && len(s.r.sums) == 0 }
+
 // Events returns the number of events.
 func (s *Sum) Events() int64 { return s.r.events }
 
@@ -190,15 +209,13 @@ type SumIterator struct {
 
 // Sums returns an iterator over the sums of hours, days or months that begin in [from, to).
 func (l *Ledger) Sums(bucket Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
-	for _, b := range buckets {
-		if b.bucket == bucket {
-			it := &SumIterator{prefix: rollupPrefix(nil, l.h.account, b.code, byte(dimension))}
-			var err error
-			it.rows, err = (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
-			return it, err
-		}
+	code, err := codeOf(bucket)
+	if err != nil {
+		return nil, err
 	}
-	return nil, invalid("bucket", "is %q; choose hour, day or month", bucket)
+	it := &SumIterator{prefix: rollupPrefix(nil, l.h.account, code, byte(dimension))}
+	it.rows, err = (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
+	return it, err
 }
 
 func (it *SumIterator) row(k SumKey) []byte {
@@ -251,8 +268,11 @@ const (
 	ByCapability Dimension = "capability"
 )
 
-// ByProvider is the dimension of MetadataProvider. It has no stored sums, and no place in statements.
-const ByProvider Dimension = "provider"
+// The dimensions that have no place in statements.
+const (
+	ByProvider Dimension = "provider" // MetadataProvider
+	BySpender  Dimension = "spender"  // the member, or else the key
+)
 
 // MetadataProvider is the name under which a gateway's event has the id of its provider.
 const MetadataProvider = "provider"
@@ -272,15 +292,22 @@ type UsageQuery struct {
 	Bucket     Bucket
 	From, To   int64 // buckets that begin in [From, To), Unix milliseconds
 	GroupBy    []Dimension
-	Provider   string // only with ByProvider
-	Entity     string // only events with this entity in their chain; grouped by entity: only the entity and what is below it now
-	EntityType string // grouped by entity: only entities of this type
+	Provider   string     // only with ByProvider
+	Spender    OneSpender // only with BySpender
+	Entity     string     // only events with this entity in their chain; grouped by entity: only the entity and what is below it now
+	EntityType string     // grouped by entity: only entities of this type
 	Member     string
 	Subject    string // name:value
 	Model      string
 	Capability string
 	After      string // next of the page before
 	Limit      int    // at most MaxPage; the page ends after the group that reaches it
+}
+
+// OneSpender names a group of BySpender: a member, or a key.
+type OneSpender struct {
+	ID    string
+	IsKey bool
 }
 
 // UsageRow is one group in one bucket. The fields that the query did not group by are empty.

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -32,7 +33,7 @@ func correct(items ...Correction) Correct { return Correct{Account: "acme", Item
 
 func (d *desk) lines() (all []Line) {
 	d.t.Helper()
-	all, _, err := d.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, 0, MaxPage)
+	all, _, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{OldestFirst: true}, 0, MaxPage)
 	if err != nil {
 		d.t.Fatalf("ledger: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -71,6 +72,9 @@ type ledgerMark struct {
 
 	Filtered uint64 `msgpack:"f,omitempty"` // the first line whose block has a filter; 0: none. See ledger_index.go
 
+	BrokenDown uint64 `msgpack:"b,omitempty"` // the first line that the breakdowns have; 0: none. See ledger_rollup_breakdown.go
+	Gap        int64  `msgpack:"n,omitempty"` // the latest time of an event that was gone before it could be broken down
+
 	Forgotten   uint64 `msgpack:"g,omitempty"` // the IDs of events up to this line may have left the store; see event_ids.go
 	ForgottenAt int64  `msgpack:"t,omitempty"` // the latest time of such an event, Unix milliseconds
 
@@ -78,6 +82,18 @@ type ledgerMark struct {
 
 	WriteOffs []WriteOff `msgpack:"w,omitempty"` // ascending, and no two adjacent; see ledger_write_off.go
 	Closed    []timeSpan `msgpack:"x,omitempty"` // the times of written-off events whose IDs had left the store; "c" is legacyMark's
+}
+
+// lostUntil returns the latest time of an event that was dropped or written off, or the earliest time there is.
+func (k *ledgerMark) lostUntil() int64 {
+	until := int64(period.MinTime)
+	if k.Dropped > 0 {
+		until = k.DroppedLast
+	}
+	for _, w := range k.WriteOffs {
+		until = max(until, w.LastAt)
+	}
+	return until
 }
 
 // ledgerChain is the present end of the chain of one account's lines.

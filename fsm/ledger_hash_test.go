@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"encoding/hex"
 	"fmt"
 	"reflect"
@@ -18,7 +19,7 @@ import (
 func (r *rig) ledgerOf(account string) (all []Line) {
 	r.t.Helper()
 	for after := uint64(0); ; {
-		items, next, err := r.m.ListLedger(account, LedgerFilter{OldestFirst: true}, after, MaxPage)
+		items, next, err := r.m.ListLedger(context.Background(), account, LedgerFilter{OldestFirst: true}, after, MaxPage)
 		if err != nil {
 			r.t.Fatal(err)
 		}

@@ -49,7 +49,7 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 		c.History, err = m.historyToCorrect(ctx, c.Account, c.Items)
 		return c, err
 	case ReplaceStandIns:
-		c.History, err = m.historyToCorrect(ctx, c.Account, c.Items)
+		c.History, err = m.historyToCorrect(ctx, c.Account, c.Items, c.Lines...)
 		return c, err
 	case MarkExported:
 		c.History, err = m.collect(ctx, c.Account, func(r *lineRecorder) error {
@@ -66,14 +66,16 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 	return body, nil
 }
 
-func (m *Machine) historyToCorrect(ctx context.Context, account string, items []Correction) (*History, error) {
+// historyToCorrect gathers the events of some corrections, and some further lines.
+func (m *Machine) historyToCorrect(ctx context.Context, account string, items []Correction, lines ...uint64) (*History, error) {
 	return m.collect(ctx, account, func(r *lineRecorder) error {
 		for _, x := range items[:min(len(items), MaxBulk)] {
 			if _, err := correctedEventOf(r, account, x.Event, x.Seq); err != nil {
 				return err
 			}
 		}
-		return nil
+		_, err := linesLeft(r, &r.mark, lines[:min(len(lines), MaxBulk)])
+		return err
 	})
 }
 

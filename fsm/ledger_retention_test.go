@@ -78,15 +78,15 @@ func TestRetentionDropsWhatIsOldAndStated(t *testing.T) {
 	}
 	for range 2 {
 		sound(t, d.m)
-		lines, next, err := d.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, 0, 3)
+		lines, next, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{OldestFirst: true}, 0, 3)
 		if err != nil || len(lines) != 3 || lines[0].Seq != 385 || next != 387 {
 			t.Errorf("oldest first: %d lines, next %d, %v", len(lines), next, err)
 		}
-		lines, next, err = d.m.ListLedger("acme", LedgerFilter{}, 387, 1000)
+		lines, next, err = d.m.ListLedger(context.Background(), "acme", LedgerFilter{}, 387, 1000)
 		if err != nil || len(lines) != 2 || next != 0 {
 			t.Errorf("newest first: %d lines, next %d, %v", len(lines), next, err)
 		}
-		lines, _, err = d.m.ListLedger("acme", LedgerFilter{Model: "model-0"}, 0, 1000)
+		lines, _, err = d.m.ListLedger(context.Background(), "acme", LedgerFilter{Model: "model-0"}, 0, 1000)
 		if err != nil || len(lines) != 0 {
 			t.Errorf("of the first month: %d lines, %v", len(lines), err)
 		}
@@ -189,7 +189,7 @@ func TestExportIsAcknowledgedByWhoHasIt(t *testing.T) {
 	d := aged(t, 200)
 	defer d.close()
 	d.must(SetRetention{Account: "acme", Retention: Retention{Days: 30, RequireExport: true}})
-	line, _, err := d.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, 199, 1)
+	line, _, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{OldestFirst: true}, 199, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,8 @@ import (
 //	member    the event's member, if it has one
 //	subject   each of its subjects, as name:value
 //
+// and the breakdowns of ledger_rollup_breakdown.go.
+//
 // An event in a tree of five levels adds to about a dozen rows for each length of bucket, but each
 // row is written once for a whole batch. Rows that are being added to are kept decoded (rollups).
 // They follow from the lines, so they are not part of the running checksum. That is what allows one
@@ -58,6 +60,16 @@ var buckets = [...]struct {
 	every  Every
 }{{BucketHour, 'h', EveryHour}, {BucketDay, 'd', EveryDay}, {BucketMonth, 'm', EveryMonth}}
 
+// codeOf returns a bucket's byte in a key.
+func codeOf(bucket Bucket) (byte, error) {
+	for _, b := range buckets {
+		if b.bucket == bucket {
+			return b.code, nil
+		}
+	}
+	return 0, invalid("bucket", "is %q; choose hour, day or month", bucket)
+}
+
 // The dimensions, as bytes in a key.
 const (
 	dimEntity  = 'e'
@@ -71,6 +83,7 @@ const (
 type rollup struct {
 	events int64 // number of events in it
 	sums   []rollupSum
+	last   int64 // time of the latest event, in rows of doubts and of last calls; otherwise 0
 }
 
 // rollupSum is the sum of one capability: hi·2⁶⁴ + lo in two's complement.
@@ -112,6 +125,7 @@ func (s *rollupSum) amount() (int64, bool) {
 // merge adds another row to r.
 func (r *rollup) merge(o *rollup) {
 	r.events += o.events
+	r.last = max(r.last, o.last)
 	for i, s := range o.sums {
 		if i >= len(r.sums) || r.sums[i].capability != s.capability { // usually both have the same ones
 			i = r.place(s.capability)
@@ -121,12 +135,19 @@ func (r *rollup) merge(o *rollup) {
 	}
 }
 
-// A stored row: version u8 | events varint | number of sums uvarint | per sum:
+// A stored row: version u8 | last varint, only with timedRollup | events varint | number of sums uvarint | per sum:
 // length of the capability uvarint, the capability, events varint, hi varint, lo u64.
-const rollupVersion = 1
+const (
+	rollupVersion = 1
+	timedRollup   = 2
+)
 
 func (r *rollup) append(dst []byte) []byte {
-	dst = append(dst, rollupVersion)
+	if r.last == 0 {
+		dst = append(dst, rollupVersion)
+	} else {
+		dst = binary.AppendVarint(append(dst, timedRollup), r.last)
+	}
 	dst = binary.AppendVarint(dst, r.events)
 	dst = binary.AppendUvarint(dst, uint64(len(r.sums)))
 	for _, s := range r.sums {
@@ -144,11 +165,7 @@ var errRollup = errors.New("a rollup is damaged")
 // decodeRollup decodes a stored row. The result does not refer to v.
 func decodeRollup(v []byte) (*rollup, error) {
 	r := &rollup{}
-	err := eachStoredSum(v, &r.events, func(capability []byte, s rollupSum) {
-		s.capability = string(capability)
-		r.sums = append(r.sums, s)
-	})
-	if err != nil {
+	if err := r.mergeStored(v); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -157,34 +174,41 @@ func decodeRollup(v []byte) (*rollup, error) {
 // mergeStored adds a stored row to r, without referring to it afterwards. It allocates only for a
 // capability that r does not have yet. After an error, r must be thrown away.
 func (r *rollup) mergeStored(v []byte) error {
-	events := int64(0)
-	err := eachStoredSum(v, &events, func(capability []byte, s rollupSum) {
-		i, found := slices.BinarySearchFunc(r.sums, capability, func(s rollupSum, c []byte) int {
-			switch {
-			case s.capability < string(c):
-				return -1
-			case s.capability == string(c):
-				return 0
-			}
-			return 1
-		})
-		if !found {
-			r.sums = slices.Insert(r.sums, i, rollupSum{capability: string(capability)})
+	events, i := int64(0), 0
+	last, err := eachStoredSum(v, &events, func(capability []byte, s rollupSum) {
+		if i >= len(r.sums) || r.sums[i].capability != string(capability) { // usually both have the same ones
+			i = r.place(view(capability))
 		}
 		r.sums[i].events += s.events
 		r.sums[i].add(s.hi, s.lo)
+		i++
 	})
 	r.events += events
+	r.last = max(r.last, last)
 	return err
+}
+
+// cutRollupHead returns a stored row's latest time, and what follows that.
+func cutRollupHead(v []byte) (last int64, rest []byte, err error) {
+	if len(v) > 0 && v[0] == rollupVersion {
+		return 0, v[1:], nil
+	}
+	if len(v) > 0 && v[0] == timedRollup {
+		if last, size := binary.Varint(v[1:]); size > 0 {
+			return last, v[1+size:], nil
+		}
+	}
+	return 0, nil, errRollup
 }
 
 // eachStoredSum reads a stored row: its number of events, and each of its sums. The capability's
 // name is valid during the call only.
-func eachStoredSum(v []byte, events *int64, f func(capability []byte, s rollupSum)) error {
-	if len(v) == 0 || v[0] != rollupVersion {
-		return errRollup
+func eachStoredSum(v []byte, events *int64, f func(capability []byte, s rollupSum)) (last int64, err error) {
+	last, rest, err := cutRollupHead(v)
+	if err != nil {
+		return 0, err
 	}
-	rest, bad := v[1:], false
+	bad := false
 	number := func() int64 {
 		n, size := binary.Varint(rest)
 		if size <= 0 {
@@ -211,15 +235,15 @@ func eachStoredSum(v []byte, events *int64, f func(capability []byte, s rollupSu
 		rest = rest[size:]
 		s.events, s.hi = number(), number()
 		if len(rest) < 8 {
-			return errRollup
+			return 0, errRollup
 		}
 		s.lo, rest = binary.BigEndian.Uint64(rest), rest[8:]
 		f(capability, s)
 	}
 	if bad || len(rest) > 0 {
-		return errRollup
+		return 0, errRollup
 	}
-	return nil
+	return last, nil
 }
 
 // rollupPrefix appends the start of the keys of one account, bucket length and dimension.
@@ -228,16 +252,42 @@ func rollupPrefix(dst []byte, account string, bucket, dimension byte) []byte {
 	return append(dst, bucket, dimension)
 }
 
-// appendRollupRow appends the rest of a key: the bucket's start, the value, the model. A value need
-// not be an id (a member is any text), so a NUL in it is escaped.
+// appendRollupRow appends the rest of a key: the bucket's start, the value, the model.
 func appendRollupRow(dst []byte, start int64, value, model string) []byte {
-	dst = binary.BigEndian.AppendUint64(dst, uint64(start)^(1<<63))
+	return rollupName{value: value, model: model}.appendRow(dst, start)
+}
+
+// rollupName is what the rows of one value and model have in common.
+type rollupName struct {
+	dimension           byte
+	place, value, model string // only a breakdown has a place
+}
+
+func (n rollupName) appendKey(dst []byte, account string, bucket byte, start int64) []byte {
+	return n.appendRow(rollupPrefix(dst, account, bucket, n.dimension), start)
+}
+
+func (n rollupName) appendRow(dst []byte, start int64) []byte {
+	dst = appendRollupValue(appendRollupStart(dst, start), n.place, n.value)
+	return append(append(dst, 0, 1), n.model...)
+}
+
+func appendRollupStart(dst []byte, start int64) []byte {
+	return binary.BigEndian.AppendUint64(dst, uint64(start)^(1<<63))
+}
+
+// appendRollupValue appends a value, after its place if it has one. It need not be an id (a member is any text), so a
+// NUL in it is escaped.
+func appendRollupValue(dst []byte, place, value string) []byte {
+	if place != "" {
+		dst = append(append(dst, place...), 0, 0xff)
+	}
 	for i := range len(value) {
 		if dst = append(dst, value[i]); value[i] == 0 {
 			dst = append(dst, 0xff)
 		}
 	}
-	return append(append(dst, 0, 1), model...)
+	return dst
 }
 
 // splitRollupRow reverses appendRollupRow. row is the key without its prefix.

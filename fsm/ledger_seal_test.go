@@ -229,7 +229,7 @@ func (w *twins) same(what string, ask func(m *Machine) (any, error)) {
 func allPages(m *Machine, f LedgerFilter, limit int) (all []byte, err error) {
 	var packer eventPacker
 	for after := uint64(0); ; {
-		lines, next, err := m.ListLedger("acme", f, after, limit)
+		lines, next, err := m.ListLedger(context.Background(), "acme", f, after, limit)
 		for i := range lines {
 			all = appendLedgerLine(all, &packer, &lines[i])
 		}
@@ -413,7 +413,7 @@ func TestSealingChangesNoAnswer(t *testing.T) {
 				w.sealed.close()
 				w.sealed.open()
 			case 10:
-				lines, _, _ := w.plain.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, w.dice.Uint64N(w.extent().Last), 1)
+				lines, _, _ := w.plain.m.ListLedger(context.Background(), "acme", LedgerFilter{OldestFirst: true}, w.dice.Uint64N(w.extent().Last), 1)
 				for _, l := range lines {
 					w.both(MarkExported{Account: "acme", Through: l.Seq, Hash: l.Hash})
 				}

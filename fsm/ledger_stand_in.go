@@ -89,6 +89,14 @@ func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 	if max(len(c.Lines), len(c.Items)) > MaxBulk {
 		return invalid("lines", "has more than %d items", MaxBulk)
 	}
+	tn, refusal := t.account(c.Account)
+	if refusal != nil {
+		return refusal
+	}
+	lines, err := linesLeft(t.linesOf(tn, c.History), &tn.mark, c.Lines)
+	if err != nil {
+		return rejection(err)
+	}
 	group := StandInGroup{c.Account, c.Group}
 	waiting := Correct{Account: c.Account, History: c.History}
 	for _, x := range c.Items {
@@ -105,10 +113,34 @@ func (t *txn) applyReplaceStandIns(c ReplaceStandIns) *Error {
 			return err
 		}
 	}
+	for i := range lines {
+		t.countOpenDoubts(tn, &lines[i], -1)
+	}
 	for _, seq := range c.Lines {
 		t.del(group.key(seq))
 	}
+	for i := range lines {
+		t.countOpenDoubts(tn, &lines[i], 1)
+	}
 	return nil
+}
+
+// linesLeft reads those of some lines that are neither dropped nor written off, each once.
+func linesLeft(r lineSource, mark *ledgerMark, seqs []uint64) (lines []Line, err error) {
+	for _, seq := range slices.Compact(slices.Sorted(slices.Values(seqs))) {
+		if mark.isWrittenOff(seq) {
+			continue
+		}
+		var l Line
+		ok, err := r.line(seq, &l)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			lines = append(lines, l)
+		}
+	}
+	return lines, nil
 }
 
 // NextStandInGroup returns the first group after another that has waiting lines. The zero value is before all.
@@ -157,17 +189,4 @@ func (m *Machine) PlanStandIns(g StandInGroup, job string) (plan ReplaceStandIns
 		plan.Lines = append(plan.Lines, seq)
 	}
 	return plan, false, nil
-}
-
-// openDoubts returns the reasons of an uncertain line, without a stand-in whose price has proved right.
-func (m *Machine) openDoubts(l *Line) ([]string, error) {
-	reasons := l.Event.Billing.Uncertain
-	key := standInKey(l)
-	if key == nil {
-		return reasons, nil
-	}
-	if waits, err := m.get(key, new(string)); waits || err != nil {
-		return reasons, err
-	}
-	return slices.DeleteFunc(slices.Clone(reasons), func(reason string) bool { return reason == price.MarkStandIn }), nil
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -96,7 +97,7 @@ func TestAStandInIsCorrectedOnceAndNeverAfterAPerson(t *testing.T) {
 		}
 	}
 	var d Doubts
-	if err := r.m.AddDoubts(&d, "acme", 0); err != nil || d.Events != 1 || d.Reasons()[0].Model != "newer" {
+	if err := r.m.AddDoubts(context.Background(), &d, "acme", "acme", 0); err != nil || d.Events != 1 || d.Reasons()[0].Model != "newer" {
 		t.Errorf("%d events are still uncertain (%v), want the one that waits", d.Events, err)
 	}
 }

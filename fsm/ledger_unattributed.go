@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 )
@@ -31,11 +32,11 @@ const (
 // Unattributed adds up an account's unattributed events of [from, to), oldest first, after a line.
 // from and to are Unix milliseconds; 0 means no bound. An event that named several entities counts
 // under each of them. Errors: *Error with CodeConflict for a sum beyond int64.
-func (m *Machine) Unattributed(account string, from, to int64, after uint64) (*UnattributedPage, error) {
+func (m *Machine) Unattributed(ctx context.Context, account string, from, to int64, after uint64) (*UnattributedPage, error) {
 	total, entities := &rollup{}, map[string]*rollup{}
 	f := LedgerFilter{Unattributed: true, From: from, To: to, OldestFirst: true}
 	for read := 0; read < maxUnattributedLines && len(entities) < maxUnattributedEntities; {
-		lines, next, err := m.ListLedger(account, f, after, MaxPage)
+		lines, next, err := m.ListLedger(ctx, account, f, after, MaxPage)
 		if err != nil {
 			return nil, err
 		}

@@ -2,18 +2,109 @@ package fsm
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
+
+// A line is doubtful if its cost needs a look: it is uncertain, or lacks a price. A correction is that look, and so is
+// a real price that confirms a stand-in's.
+//
+// Invariant: the breakdowns of doubts have the open doubts of each line that is broken down. Whatever closes a doubt
+// takes the line's doubts off first, and adds those that are left afterwards. Rows have events and dollars:
+//
+//	uncertain   under "" each event once, and under ":REASON" by model
+//	unpriced    by the model that lacks a price
 
 // maxDoubtfulLines bounds the uncertain lines that one Doubts reads, over all its accounts, and the unpriced ones apart
 // from them: abandoned streams are many and expected, and must not hide a missing price.
 const maxDoubtfulLines = 5 * MaxPage
 
-// Doubts adds up the events whose cost needs a look: uncertain ones, and those without a price. An
-// event that has been corrected has had its look, and is left out. The zero value is empty.
+const reasonPrefix = ":"
+
+// isDoubtful reports whether a line was doubtful when it was written.
+func isDoubtful(l *Line) bool {
+	unpriced := l.Event.Pricing != nil && l.Event.Pricing.Unpriced
+	return l.Kind == KindUsage && (unpriced || l.Event.Uncertain())
+}
+
+// doubtsOf returns the rows, without a place, under which a line counts that has not been corrected.
+func doubtsOf(e *Event, standInConfirmed bool) (rows []rollupName) {
+	if e.Uncertain() {
+		for _, reason := range e.Billing.Uncertain {
+			if reason != price.MarkStandIn || !standInConfirmed {
+				rows = append(rows, rollupName{dimension: dimUncertain, value: reasonPrefix + reason, model: e.Model})
+			}
+		}
+	}
+	if len(rows) > 0 {
+		rows = append(rows, rollupName{dimension: dimUncertain})
+	}
+	if e.Pricing == nil || !e.Pricing.Unpriced {
+		return rows
+	}
+	parts := e.Parts()
+	if len(parts) == 0 {
+		parts = []CallPart{e.whole()}
+	}
+	for _, p := range parts {
+		row := rollupName{dimension: dimUnpriced, model: p.Model}
+		if p.Pricing != nil && p.Pricing.Unpriced && !slices.Contains(rows, row) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+// openDoubtsOf is doubtsOf for a stored line, as things stand in r.
+func openDoubtsOf(r reader, l *Line) ([]rollupName, error) {
+	if !isDoubtful(l) {
+		return nil, nil
+	}
+	corrected := false
+	lower, upper := prefixRange(correctionPrefix(l.Event.Account, l.Seq))
+	err := r.scan(lower, upper, false, func(_, _ []byte) (bool, error) { corrected = true; return false, nil })
+	if err != nil || corrected {
+		return nil, err
+	}
+	waits := true
+	if key := standInKey(l); key != nil {
+		waits, err = r.get(key, new(string))
+	}
+	return doubtsOf(&l.Event, !waits), err
+}
+
+// countOpenDoubts adds a stored line's open doubts to the breakdowns, or with events of −1 takes them off.
+func (t *txn) countOpenDoubts(tn *tenant, l *Line, events int64) {
+	if tn.mark.isBrokenDown(l.Seq) {
+		rows, err := openDoubtsOf(t, l)
+		t.fail(err)
+		t.countDoubts(tn, &l.Event, rows, events)
+	}
+}
+
+func (t *txn) countDoubts(tn *tenant, e *Event, rows []rollupName, events int64) {
+	if len(rows) == 0 {
+		return
+	}
+	c := &t.s.rollups
+	s := &subtotal{tn: tn, starts: c.startsOf(tn, e.At)}
+	s.events, s.last = events, e.At
+	s.count(CapUSD, events*amountOf(e.Usage, CapUSD), events)
+	eachPlace(e.Chain, func(place string) {
+		for _, name := range rows {
+			name.place = place
+			t.fail(c.addTo(t.tail.reader(), c.latestOf(tn.ID), name, s))
+		}
+	})
+}
+
+// Doubts adds up the doubtful events. The zero value is empty.
 type Doubts struct {
 	Events, USD int64 // of the uncertain events, each once
 	Truncated   bool  // there are older events than those that were read
@@ -32,89 +123,113 @@ type Doubt struct {
 type DoubtSum struct {
 	Doubt
 	Events, USD int64
-	LastAt      int64  // of the latest event, Unix milliseconds
+	LastAt      int64  // of the latest event, Unix milliseconds; it may have been corrected since
 	Account     string // that has that event
 }
 
-// AddDoubts adds an account's events since a time (Unix milliseconds) to d, newest first. It reads only
-// the blocks of the ledger that have such events.
-func (m *Machine) AddDoubts(d *Doubts, account string, from int64) error {
-	for pass, f := range []LedgerFilter{{Uncertain: true, From: from}, {Unpriced: true, From: from}} {
-		f.SkipWrittenOff = true
-		m.View(func(v *View) { d.Truncated = d.Truncated || len(v.WriteOffs(account, &f)) > 0 })
-		for after := uint64(0); ; {
-			if d.read[pass] >= maxDoubtfulLines {
-				d.Truncated = true
-				break
-			}
-			lines, next, err := m.ListLedger(account, f, after, MaxPage)
-			if err != nil {
-				return err
-			}
-			for i := range lines {
-				if err := m.addDoubt(d, &lines[i], f.Uncertain); err != nil {
-					return err
-				}
-			}
-			if after = next; next == 0 {
-				d.read[pass] += len(lines)
-				break
-			}
-			d.read[pass] += MaxPage // a short page has cost as much as a full one
-		}
-	}
-	return nil
-}
-
-func (m *Machine) addDoubt(d *Doubts, l *Line, uncertain bool) error {
-	e := &l.Event
-	if l.Kind != KindUsage {
-		return nil
-	}
-	corrected := false
-	lower, upper := prefixRange(correctionPrefix(e.Account, l.Seq))
-	err := m.scan(lower, upper, false, func(_, _ []byte) (bool, error) { corrected = true; return false, nil })
-	if err != nil || corrected {
-		return err
-	}
-	if uncertain {
-		reasons, err := m.openDoubts(l)
-		if err != nil || len(reasons) == 0 {
+// AddDoubts adds the events of an entity since a time (Unix milliseconds) to d. It reads lines only for the part of an
+// hour with which that begins, and for times that the breakdowns lack.
+func (m *Machine) AddDoubts(ctx context.Context, d *Doubts, account, entity string, from int64) error {
+	return m.ReadLedger(ctx, account, func(l *Ledger) error {
+		// Nobody can look at a line that is gone, so its doubt does not count.
+		_, firstHour := BucketHour.Period(l.zone, max(from-1, l.h.mark.lostUntil(), period.MinTime))
+		summed, err := l.HasBrokenDown(firstHour)
+		if err != nil {
 			return err
 		}
-		d.Events, d.USD = d.Events+1, saturate.Add(d.USD, amountOf(e.Usage, CapUSD))
-		for _, reason := range reasons {
-			countDoubt(&d.reasons, Doubt{e.Model, reason}, e)
+		f := LedgerFilter{Entity: entity, From: from, SkipWrittenOff: true}
+		if summed && HasBreakdowns(entity) {
+			if err := d.addSums(l, entity, firstHour); err != nil || firstHour == from {
+				return err
+			}
+			f.To = firstHour
 		}
-		return nil
-	}
-	parts := e.Parts()
-	if len(parts) == 0 {
-		parts = []CallPart{e.whole()}
-	}
-	var seen []string
-	for _, p := range parts {
-		if p.Pricing != nil && p.Pricing.Unpriced && !slices.Contains(seen, p.Model) {
-			seen = append(seen, p.Model)
-			countDoubt(&d.unpriced, Doubt{Model: p.Model}, e)
+		touched := func(w WriteOff) bool { return f.touches(w.FirstAt, w.LastAt) }
+		d.Truncated = d.Truncated || slices.ContainsFunc(l.h.mark.WriteOffs, touched)
+		return cmp.Or(d.addLines(l.h, f, dimUncertain), d.addLines(l.h, f, dimUnpriced))
+	})
+}
+
+// addSums adds the breakdowns of a place, from the start of an hour on.
+func (d *Doubts) addSums(l *Ledger, place string, from int64) error {
+	_, midnight := BucketDay.Period(l.zone, from-1)
+	sums := map[rollupName]*Sum{}
+	for _, dimension := range []byte{dimUncertain, dimUnpriced} {
+		into := func(k SumKey) (*Sum, error) {
+			name := rollupName{dimension: dimension, value: k.Value, model: k.Model}
+			sums[name] = cmp.Or(sums[name], &Sum{})
+			return sums[name], nil
 		}
+		hours := SumRange{Bucket: BucketHour, From: from, To: midnight, Dimension: SumDimension(dimension), Place: place}
+		days := SumRange{Bucket: BucketDay, From: midnight, To: period.MaxTime, Dimension: SumDimension(dimension), Place: place}
+		if err := cmp.Or(l.AddSums(hours, into), l.AddSums(days, into)); err != nil {
+			return err
+		}
+	}
+	for name, s := range sums {
+		if s.Events() == 0 {
+			continue
+		}
+		usd := s.Amounts()[0]
+		if usd.TooLarge {
+			usd.Amount = MaxAmount
+		}
+		d.add(name, DoubtSum{Events: s.Events(), USD: usd.Amount, LastAt: s.r.last, Account: l.h.account})
 	}
 	return nil
 }
 
-func countDoubt(sums *map[Doubt]*DoubtSum, k Doubt, e *Event) {
+// addLines adds the doubts of one dimension that the lines of a filter have, the newest first.
+func (d *Doubts) addLines(h *history, f LedgerFilter, dimension byte) error {
+	f.Uncertain, f.Unpriced = dimension == dimUncertain, dimension == dimUnpriced
+	read := &d.read[0]
+	if f.Unpriced {
+		read = &d.read[1]
+	}
+	for after := uint64(0); *read < maxDoubtfulLines; *read += MaxPage { // a short page has cost as much as a full one
+		lines, next, err := h.page(&f, after, MaxPage)
+		for i := 0; i < len(lines) && err == nil; i++ {
+			err = d.addLine(h, &lines[i], dimension)
+		}
+		if after = next; err != nil || next == 0 {
+			*read += len(lines)
+			return err
+		}
+	}
+	d.Truncated = true
+	return nil
+}
+
+func (d *Doubts) addLine(h *history, l *Line, dimension byte) error {
+	rows, err := openDoubtsOf(h, l)
+	for _, name := range rows {
+		if e := &l.Event; name.dimension == dimension {
+			d.add(name, DoubtSum{Events: 1, USD: amountOf(e.Usage, CapUSD), LastAt: e.At, Account: e.Account})
+		}
+	}
+	return err
+}
+
+func (d *Doubts) add(name rollupName, x DoubtSum) {
+	reason, hasReason := strings.CutPrefix(name.value, reasonPrefix)
+	sums := &d.unpriced
+	switch {
+	case hasReason:
+		sums = &d.reasons
+	case name.dimension == dimUncertain:
+		d.Events, d.USD = d.Events+x.Events, saturate.Add(d.USD, x.USD)
+		return
+	}
 	if *sums == nil {
 		*sums = map[Doubt]*DoubtSum{}
 	}
-	s := (*sums)[k]
-	if s == nil {
-		s = &DoubtSum{Doubt: k}
-		(*sums)[k] = s
+	k := Doubt{name.model, reason}
+	s := cmp.Or((*sums)[k], &DoubtSum{Doubt: k})
+	s.Events, s.USD = s.Events+x.Events, saturate.Add(s.USD, x.USD)
+	if x.LastAt >= s.LastAt {
+		s.LastAt, s.Account = x.LastAt, x.Account
 	}
-	s.Events, s.USD = s.Events+1, saturate.Add(s.USD, amountOf(e.Usage, CapUSD))
-	if e.At >= s.LastAt {
-		s.LastAt, s.Account = e.At, e.Account
-	}
+	(*sums)[k] = s
 }
 
 // Reasons returns the uncertain events by model and reason, most events first.

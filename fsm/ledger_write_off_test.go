@@ -217,7 +217,7 @@ func TestADropWithinABlockKeepsTheRestOfItIndexed(t *testing.T) {
 		d.must(drop)
 		for _, last := range []int{20, 80} { // while the block is open, and once it is complete
 			record(20, last)
-			if lines, _, err := d.m.ListLedger("acme", LedgerFilter{Model: "m2"}, 0, 10); err != nil || len(lines) != 2 {
+			if lines, _, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{Model: "m2"}, 0, 10); err != nil || len(lines) != 2 {
 				t.Errorf("from version %d: %d lines of a model are left, want 2: %v", version, len(lines), err)
 			}
 			sound(t, d.m)

@@ -1,5 +1,7 @@
 package fsm
 
+import "context"
+
 // This file says what the rules of machine_model_test.go must never break, whatever the
 // order of commands. The driver compares a Machine's budgets before and after every
 // command; how the commands work plays no part in it.
@@ -81,7 +83,7 @@ func (d *driver) checkLedger() {
 	sums := map[BudgetKey]int64{}
 	var after uint64
 	for {
-		lines, next, err := d.m.ListLedger("acme", LedgerFilter{}, after, MaxPage)
+		lines, next, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{}, after, MaxPage)
 		if err != nil {
 			d.t.Fatal(err)
 		}

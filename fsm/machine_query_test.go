@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -187,7 +188,7 @@ func TestTheLedgerIsListedBothWaysAndFiltered(t *testing.T) {
 	list := func(f LedgerFilter) (out string) {
 		var after uint64
 		for {
-			items, next, err := d.m.ListLedger("acme", f, after, 1)
+			items, next, err := d.m.ListLedger(context.Background(), "acme", f, after, 1)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -225,13 +226,13 @@ func TestTheLedgerIsListedBothWaysAndFiltered(t *testing.T) {
 		}
 	}
 	for after, want := range map[uint64]int{1: 0, 2: 0, 3: 1} {
-		items, _, _ := d.m.ListLedger("acme", LedgerFilter{EventID: ids[1]}, after, 1)
+		items, _, _ := d.m.ListLedger(context.Background(), "acme", LedgerFilter{EventID: ids[1]}, after, 1)
 		if len(items) != want {
 			t.Errorf("the line of an event, newest first after %d: %d lines, want %d", after, len(items), want)
 		}
 	}
 	for after, want := range map[uint64]int{1: 1, 2: 0, 3: 0} {
-		items, _, _ := d.m.ListLedger("acme", LedgerFilter{EventID: ids[1], OldestFirst: true}, after, 1)
+		items, _, _ := d.m.ListLedger(context.Background(), "acme", LedgerFilter{EventID: ids[1], OldestFirst: true}, after, 1)
 		if len(items) != want {
 			t.Errorf("the line of an event, oldest first after %d: %d lines, want %d", after, len(items), want)
 		}
@@ -255,11 +256,11 @@ func TestAFilteredQueryReadsABoundedNumberOfValues(t *testing.T) {
 		d.must(Reconcile{Parts: []Part{part}})
 	}
 	both := LedgerFilter{Model: "m", Key: "k"}
-	items, next, err := d.m.ListLedger("acme", both, 0, 10)
+	items, next, err := d.m.ListLedger(context.Background(), "acme", both, 0, 10)
 	if err != nil || len(items) != 0 || next == 0 || next > lines-maxScan+1 || next < lines-maxScan-2*blockLines {
 		t.Fatalf("%d items, next %d, %v", len(items), next, err)
 	}
-	items, next, err = d.m.ListLedger("acme", both, next, 10)
+	items, next, err = d.m.ListLedger(context.Background(), "acme", both, next, 10)
 	if err != nil || len(items) != 0 || next != 0 {
 		t.Errorf("the rest: %d items, next %d, %v", len(items), next, err)
 	}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -25,7 +26,7 @@ func (r *rig) namedEvent(id, member, subjects string) Event {
 
 // storedNames returns the member and the subjects of each line, as it is stored.
 func (r *rig) storedNames() (all []string) {
-	lines, _, err := r.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, 0, 100)
+	lines, _, err := r.m.ListLedger(context.Background(), "acme", LedgerFilter{OldestFirst: true}, 0, 100)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -238,7 +238,7 @@ func TestARecomputationFindsWhatWasTouched(t *testing.T) {
 	d.costs(t, "7", "2026-10-10T00:00:00Z", 1000)
 	d.must(Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "7", Kind: KindVoid}}})
 	d.must(finalize(d.draft(t, StatementQuery{})))
-	lines, _, err := d.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, 0, 100)
+	lines, _, err := d.m.ListLedger(context.Background(), "acme", LedgerFilter{OldestFirst: true}, 0, 100)
 	if err != nil || len(lines) != 9 {
 		t.Fatalf("%d lines, %v", len(lines), err)
 	}

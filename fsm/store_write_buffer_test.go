@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -46,7 +47,7 @@ func TestReadersSeeWhatTheStoreDoesNotHaveYet(t *testing.T) {
 	if at := stored(t, r.m); at != before {
 		t.Fatalf("the store is at index %d: the tail of these events was committed, from index %d on", at, before)
 	}
-	lines, _, err := r.m.ListLedger("acme", LedgerFilter{}, 0, 10)
+	lines, _, err := r.m.ListLedger(context.Background(), "acme", LedgerFilter{}, 0, 10)
 	if err != nil || len(lines) != 1 || stored(t, r.m) != r.index {
 		t.Errorf("%d lines, %v, the store at index %d; want one line, and the store at %d", len(lines), err, stored(t, r.m), r.index)
 	}
@@ -95,7 +96,7 @@ func TestACrashTakesWhatTheLogGivesBack(t *testing.T) {
 	if at, again := crashed.Checksum(); at != r.index || again != sum {
 		t.Errorf("index %d, sum %x; want %d, %x", at, again, r.index, sum)
 	}
-	lines, _, err := crashed.ListLedger("acme", LedgerFilter{}, 0, 100)
+	lines, _, err := crashed.ListLedger(context.Background(), "acme", LedgerFilter{}, 0, 100)
 	if err != nil || len(lines) != 20 {
 		t.Errorf("%d lines, %v; want 20", len(lines), err)
 	}

@@ -85,7 +85,7 @@ func (d *printer) sum(capability string, amount print, events int64) print {
 // rollup returns the fingerprint of a stored row's content.
 func (d *printer) rollup(stored []byte) (p print, err error) {
 	events := int64(0)
-	err = eachStoredSum(stored, &events, func(capability []byte, s rollupSum) {
+	_, err = eachStoredSum(stored, &events, func(capability []byte, s rollupSum) {
 		p.add(d.sum(view(capability), wide(s.hi, s.lo), s.events))
 	})
 	p.add(d.sum("", factor(0), events)) // no capability has an empty name

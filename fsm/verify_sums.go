@@ -32,6 +32,8 @@ type sumCheck struct {
 	adds   print // fingerprint of the present line
 	key    []byte
 	typed  []string // types of a line's chain
+
+	brokenDown bool // the present line is in the breakdowns
 }
 
 // sumRange is a part of the rows: keys in [from, to), which sum lines with times in [first, last).
@@ -118,6 +120,7 @@ func (c *sumCheck) line(l *Line) error {
 	if err := c.types(l); err != nil {
 		return err
 	}
+	c.brokenDown = c.v.mark.isBrokenDown(l.Seq)
 	e.EachShare(l.Counts(), c.share)
 	if len(c.rows) > 2*c.v.limit+1000 {
 		c.over = true
@@ -136,31 +139,35 @@ func (c *sumCheck) share(e *Event, events int64) {
 		if e.At < span.start || e.At >= span.end {
 			span.start, span.end = Cadence{Every: buckets[i].every, Timezone: c.v.zone}.Period(e.At)
 		}
+		add := func(name rollupName) { c.add(buckets[i].code, span.start, name, e, events) }
+		if c.brokenDown {
+			originOf(e).eachBreakdown(c.v.account, e.Chain, e.Model, add)
+		}
 		for j, id := range e.Chain {
 			if slices.Index(e.Chain, id) < j {
 				continue
 			}
-			c.add(buckets[i].code, dimEntity, span.start, id, e, events)
+			add(rollupName{dimEntity, "", id, e.Model})
 			if kind := c.typed[j]; kind != "" && !slices.Contains(c.typed[:j], kind) {
-				c.add(buckets[i].code, dimType, span.start, kind, e, events)
+				add(rollupName{dimType, "", kind, e.Model})
 			}
 		}
 		if e.Member != "" {
-			c.add(buckets[i].code, dimMember, span.start, e.Member, e, events)
+			add(rollupName{dimMember, "", e.Member, e.Model})
 		}
 		for pair := range e.Subjects.Pairs() {
-			c.add(buckets[i].code, dimSubject, span.start, view(pair), e, events)
+			add(rollupName{dimSubject, "", view(pair), e.Model})
 		}
 	}
 }
 
-func (c *sumCheck) add(bucket, dimension byte, start int64, value string, e *Event, events int64) {
+func (c *sumCheck) add(bucket byte, start int64, name rollupName, e *Event, events int64) {
 	if c.prints != nil && start <= c.v.unsure {
 		return
 	}
-	c.key = appendRollupRow(rollupPrefix(c.key[:0], c.v.account, bucket, dimension), start, value, e.Model)
+	c.key = name.appendKey(c.key[:0], c.v.account, bucket, start)
 	if c.prints != nil {
-		part := &c.ranges[c.partOf(bucket^dimension<<3, c.key)]
+		part := &c.ranges[c.partOf(bucket^name.dimension<<3, c.key)]
 		part.lines.add(c.prints.row(c.key).times(c.adds))
 		return
 	}
@@ -239,6 +246,9 @@ func (c *sumCheck) comparePrints() (differ []sumRange, err error) {
 		var stored print
 		damaged := false
 		err := v.scan(part.from, part.to, false, func(key, value []byte) (bool, error) {
+			if !c.followsFromLines(key) {
+				return true, v.step()
+			}
 			if start, ok := rollupStart(key[min(n, len(key)):]); ok && start <= v.unsure {
 				v.out.UncheckedSums++
 				return true, v.step()
@@ -259,6 +269,12 @@ func (c *sumCheck) comparePrints() (differ []sumRange, err error) {
 	return differ, nil
 }
 
+// followsFromLines reports whether a row is a sum of amounts. Doubts and last calls only point to lines.
+func (c *sumCheck) followsFromLines(key []byte) bool {
+	kind := key[len(accountPrefix(tableRollup, c.v.account)):]
+	return len(kind) < 2 || kind[0] != bucketLastCall && kind[1] != dimUncertain && kind[1] != dimUnpriced
+}
+
 // rollupStart returns the start of a row's bucket. row is the key without its prefix.
 func rollupStart(row []byte) (int64, bool) {
 	if len(row) < 8 {
@@ -276,6 +292,9 @@ func (c *sumCheck) compare() error {
 	all := len(c.ranges) == 1 // comparePrints counts the rows in the other case
 	n := len(rollupPrefix(nil, v.account, 0, 0))
 	err := v.scan(c.now.from, c.now.to, false, func(key, value []byte) (bool, error) {
+		if !c.followsFromLines(key) {
+			return true, v.step()
+		}
 		want := c.rows[string(key)]
 		delete(c.rows, string(key))
 		start, ok := rollupStart(key[min(n, len(key)):])
@@ -326,7 +345,10 @@ func (c *sumCheck) name(key []byte) string {
 			bucket = b.bucket
 		}
 	}
-	dimension := map[byte]Dimension{dimEntity: ByEntity, dimType: ByEntityType, dimMember: ByMember, dimSubject: "subject"}[key[n-1]]
+	dimension := map[byte]Dimension{
+		dimEntity: ByEntity, dimType: ByEntityType, dimMember: ByMember, dimSubject: "subject",
+		dimProvider: ByProvider, dimMemberIn: ByMember, dimSharedKey: ByKey,
+	}[key[n-1]]
 	return fmt.Sprintf("the %s of %s by %s %q, model %q", bucket, timestamp(start), dimension, value, model)
 }
 

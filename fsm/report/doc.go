@@ -3,16 +3,19 @@
 //
 // It is not for: anything that is replicated (package fsm); ranking and the API's forms (package admin).
 //
-// A usage query takes the cheapest of four ways, and all give the same sums:
+// A usage query takes the cheapest of five ways, and all give the same sums:
 //
 //	stored sums   hours, days and months by one of entity, type, member and subject
-//	subtotals     cost centers, and entities combined with members: each segment has them
-//	lines         minutes, and subjects combined with anything else
+//	breakdowns    the same by provider, spender or member, within an entity
+//	subtotals     cost centers: each segment has them
+//	lines         minutes, subjects combined with anything else, and times that the breakdowns still lack
 //	an Engine     in place of lines, where the archive has very many of them
 //
 // Files:
 //
 //	reader.go   which way a query takes
+//	gather.go   several queries at one moment, from stored sums and breakdowns where they can tell
+//	groups.go   all groups of a span of time, and what they leave of the total
 //	plan.go     which sums answer a query, and whether it is valid
 //	page.go     from sums to a page of groups
 //	names.go    names in queries, and pseudonyms in stored sums

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -126,6 +127,10 @@ func (p *page) group() fsm.UsageRow {
 		row.Metadata = value
 	case p.dimension == byProvider:
 		row.Provider = value
+	case p.dimension == bySpender && strings.HasPrefix(value, keySpender):
+		row.Key = value[len(keySpender):]
+	case p.dimension == bySpender:
+		row.Member = value[len(memberSpender):]
 	case p.by(fsm.ByKey):
 		row.Key = value
 	default:

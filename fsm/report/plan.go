@@ -9,13 +9,23 @@ import (
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
-// The dimensions that have no stored sums. Lines without a value are a group of their own.
+// The dimensions that have no sums of the whole account. Providers and spenders have breakdowns.
 const (
 	byCenter   fsm.SumDimension = 'c' // cost centers
-	byProvider fsm.SumDimension = 'p'
+	byProvider                  = fsm.SumByProvider
+	bySpender  fsm.SumDimension = 'w'
 )
 
-func isStored(d fsm.SumDimension) bool { return d != byCenter && d != byProvider }
+// What the values of bySpender begin with.
+const (
+	keySpender    = "k"
+	memberSpender = "m"
+)
+
+func isStored(d fsm.SumDimension) bool { return d != byCenter && d != byProvider && d != bySpender }
+
+// groupsTheRest reports whether lines without a value are a group of their own.
+func groupsTheRest(d fsm.SumDimension) bool { return d == byCenter || d == byProvider }
 
 // plan is a query as a walk over sums: those of one dimension, with one value or all of them.
 type plan struct {
@@ -26,6 +36,7 @@ type plan struct {
 	forms     []string // the stored forms of value, ascending; see names.go
 	stem      string   // what the values begin with: the name of a subject and a colon
 	metadata  string   // the key of cost centers
+	place     string   // whose breakdowns it reads, if any; see storedPlan
 	byValue   bool     // each value is a group of its own
 }
 
@@ -65,10 +76,12 @@ func (p *plan) group() error {
 			p.dimension = fsm.SumByMember
 		case d == fsm.ByProvider:
 			p.dimension = byProvider
+		case d == fsm.BySpender:
+			p.dimension = bySpender
 		case name == fsm.SubjectMember && bySubject:
 			return invalid("group_by", "is %q, which is built in; choose member", d)
 		case !bySubject && !byMetadata:
-			return invalid("group_by", "is %q; choose entity, entity_type, key, member, provider, subject:NAME, metadata:KEY, model or capability", d)
+			return invalid("group_by", "is %q; choose entity, entity_type, key, member, spender, provider, subject:NAME, metadata:KEY, model or capability", d)
 		case d.GroupFault() != "":
 			return invalid("group_by", "%s", d.GroupFault())
 		case bySubject:
@@ -77,7 +90,7 @@ func (p *plan) group() error {
 			p.dimension, p.metadata = byCenter, key
 		}
 		if p.byValue {
-			return invalid("group_by", "can have only one of entity, entity_type, key, member, provider, subject:NAME and metadata:KEY; drill down with the ledger")
+			return invalid("group_by", "can have only one of entity, entity_type, key, member, spender, provider, subject:NAME and metadata:KEY; drill down with the ledger")
 		}
 		p.value, p.byValue = "", true
 	}
@@ -96,6 +109,12 @@ func (p *plan) filter() error {
 		return invalid("entity_type", "does not go with sums by provider")
 	case p.dimension == byProvider && q.Provider != "":
 		p.value = q.Provider
+	case p.dimension == bySpender && q.EntityType != "":
+		return invalid("entity_type", "does not go with sums by spender")
+	case p.dimension == bySpender && q.Spender.IsKey:
+		p.value = keySpender + q.Spender.ID
+	case p.dimension == bySpender && q.Spender.ID != "":
+		p.value = memberSpender + modelname.Fold(q.Spender.ID)
 	case p.dimension == fsm.SumBySubject || q.Subject != "":
 		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
 			return invalid("subject", "does not go with an entity type in sums; drill down with the ledger")

@@ -48,7 +48,7 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 			return nil, "", err
 		}
 		if !isStored(p.dimension) {
-			return nil, "", invalid("group_by", "is metadata or provider, which has no stored sums")
+			return nil, "", invalid("group_by", "is metadata, provider or spender, which has no sums of the whole account")
 		}
 		from, err := start(&q)
 		if err != nil {
@@ -75,14 +75,52 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 // Source returns the source for q, for other queries with the same filters, and for narrower ones, each with any bucket
 // and time. Where it adds up lines, an entity counts under the type that it has now. It is for one goroutine.
 func (r *Reader) Source(ctx context.Context, account string, q fsm.UsageQuery, others ...fsm.UsageQuery) Source {
-	if p, err := newPlan(account, &q); err == nil && isStored(p.dimension) && q.Bucket != fsm.BucketMinute {
-		return Stored(ctx, r.m, account)
+	fromLines := r.linesSource(ctx, account, q, others)
+	if storedPlan(account, q) == nil || q.Bucket == fsm.BucketMinute {
+		return fromLines
 	}
-	type span struct {
-		bucket   fsm.Bucket
-		from, to int64
+	var gathered *table // of the latest query
+	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+		if p := storedPlan(account, asked); p != nil && p.place == "" {
+			return Stored(ctx, r.m, account)(asked)
+		}
+		from, err := start(&asked)
+		if err = cmp.Or(err, check(&asked)); err != nil {
+			return nil, "", err
+		}
+		if asked.After == "" || gathered == nil {
+			gathered, err = r.storedTable(ctx, account, asked, from.Start)
+		}
+		if errors.Is(err, errNotStored) || asked.From >= asked.To {
+			return fromLines(asked)
+		}
+		if err != nil {
+			return nil, "", err
+		}
+		p := &page{m: r.m, plan: gathered.plans[0]}
+		p.q.After, p.q.Limit, p.q.To = asked.After, asked.Limit, asked.To
+		next, err = p.read(gathered.sums(p.dimension), from)
+		return p.rows, next, err
 	}
-	tables := map[span]*table{}
+}
+
+// storedTable gathers the stored sums of a query from a time on. Errors: errNotStored, too.
+func (r *Reader) storedTable(ctx context.Context, account string, q fsm.UsageQuery, from int64) (*table, error) {
+	p := storedPlan(account, q)
+	if p == nil {
+		return nil, errNotStored
+	}
+	sums := sumsByKey{}
+	if err := r.gatherStored(ctx, account, []Span{{q.Bucket, from, q.To}}, want{q: q, perBucket: true, into: sums.of}); err != nil {
+		return nil, err
+	}
+	p.q.Bucket = q.Bucket
+	return &table{plans: []*plan{p}, rows: map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum{p.dimension: sums}, order: map[fsm.SumDimension][]fsm.SumKey{}}, nil
+}
+
+// linesSource is Source for queries that are added up from lines.
+func (r *Reader) linesSource(ctx context.Context, account string, q fsm.UsageQuery, others []fsm.UsageQuery) Source {
+	tables := map[Span]*table{}
 	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
 		p := &page{m: r.m}
 		if p.plan, err = newPlan(account, withoutFilters(asked, &q)); err != nil {
@@ -92,7 +130,7 @@ func (r *Reader) Source(ctx context.Context, account string, q fsm.UsageQuery, o
 		if err = cmp.Or(err, check(&asked)); err != nil {
 			return nil, "", err
 		}
-		key := span{asked.Bucket, asked.From, asked.To}
+		key := Span{asked.Bucket, asked.From, asked.To}
 		if t := tables[key]; t == nil || t.q.From > from.Start {
 			whole := q
 			whole.Bucket, whole.From, whole.To = asked.Bucket, from.Start, asked.To
@@ -143,7 +181,7 @@ func (r *Reader) addUp(ctx context.Context, account string, q fsm.UsageQuery, ot
 	if errors.Is(err, fsm.ErrTooManyLines) {
 		advice := "or have the nodes run such queries in ClickHouse, with --archive and --clickhouse-url"
 		if t.has(byProvider) {
-			advice = "such as one month or one week"
+			advice = "such as one month or one week; after an upgrade, wait until earlier lines have been summed"
 		} else if r.engine != nil {
 			advice = "or wait until the archive has them"
 		}

@@ -78,10 +78,10 @@ func (t *table) fitsSubtotals() bool {
 }
 
 func (t *table) request(f fsm.LedgerFilter, segments []fsm.Segment) *Request {
-	r := &Request{Account: t.account, Filter: f, Bucket: t.q.Bucket, Zone: t.zone, ByMember: t.has(fsm.SumByMember), Subject: strings.TrimSuffix(t.plans[0].stem, ":")}
+	r := &Request{Account: t.account, Filter: f, Bucket: t.q.Bucket, Zone: t.zone, ByMember: t.has(fsm.SumByMember) || t.has(bySpender), Subject: strings.TrimSuffix(t.plans[0].stem, ":")}
 	r.Filter.Model = "" // a page leaves out other models
 	r.ByChain = slices.ContainsFunc(t.plans, func(p *plan) bool {
-		return p.dimension == fsm.SumByType || p.dimension == byCenter || p.dimension == fsm.SumByEntity && p.value != t.account
+		return p.dimension == fsm.SumByType || p.dimension == byCenter || p.dimension == bySpender || p.dimension == fsm.SumByEntity && p.value != t.account
 	})
 	for i := range segments {
 		r.Files = append(r.Files, segments[i].File)
@@ -98,7 +98,7 @@ func (t *table) add(e *fsm.Event, events int64) error {
 		values := t.valuesOf(e, p.dimension)
 		for j, value := range values {
 			counted := func(o *plan) bool { return o.dimension == p.dimension && o.reads(value) }
-			if value == "" && isStored(p.dimension) || !p.reads(value) || slices.Index(values, value) < j || slices.ContainsFunc(t.plans[:i], counted) {
+			if value == "" && !groupsTheRest(p.dimension) || !p.reads(value) || slices.Index(values, value) < j || slices.ContainsFunc(t.plans[:i], counted) {
 				continue
 			}
 			rows, k := t.rows[p.dimension], fsm.SumKey{Start: t.start, Value: value, Model: e.Model}
@@ -141,8 +141,20 @@ func (t *table) valuesOf(e *fsm.Event, d fsm.SumDimension) []string {
 		t.values = append(t.values, t.centerOf(e))
 	case byProvider:
 		t.values = append(t.values, e.Metadata[fsm.MetadataProvider])
+	case bySpender:
+		t.values = append(t.values, t.spenderOf(e))
 	}
 	return t.values
+}
+
+func (t *table) spenderOf(e *fsm.Event) string {
+	if e.Member != "" {
+		return memberSpender + modelname.Fold(t.names.Name(fsm.SubjectMember, e.Member))
+	}
+	if key := e.SharedKey(); key != "" {
+		return keySpender + key
+	}
+	return ""
 }
 
 func (t *table) sums(d fsm.SumDimension) sums {

@@ -60,7 +60,7 @@ func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 	filter.From = from.UnixMilli()
 	index := h.Applied()
 	for first, after := true, uint64(0); first || after != 0; first = false {
-		lines, next, err := h.Machine().ListLedger(in.Account, filter, after, api.PageMax)
+		lines, next, err := h.Machine().ListLedger(context.Background(), in.Account, filter, after, api.PageMax)
 		if err == nil {
 			err = ctx.Err()
 		}

@@ -3,19 +3,16 @@ package keys
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
-	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 func (h *Handlers) keyRoutes() {
@@ -80,7 +77,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 	if err := h.Propose(ctx, access.Body(make)); err != nil {
 		return nil, err
 	}
-	out, err := h.readKey(in.Account, make.Key.ID)
+	out, err := h.readKey(ctx, in.Account, make.Key.ID)
 	if err == nil {
 		out.Body.Secret = secret
 	}
@@ -107,19 +104,12 @@ func (h *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	var failed error
-	page := api.ListOf(keys, next, func(k *access.Key) client.Key {
-		x, err := h.WireKey(k)
-		if failed == nil {
-			failed = err
-		}
-		return x
-	})
-	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, failed
+	page := api.ListOf(keys, next, h.wireKey)
+	return &api.Response[client.List[client.Key]]{Index: index, Body: page}, h.addLastUses(ctx, in.Account, page.Items)
 }
 
-func (h *Handlers) getKey(_ context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
-	return h.readKey(in.Account, in.ID)
+func (h *Handlers) getKey(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Key], error) {
+	return h.readKey(ctx, in.Account, in.ID)
 }
 
 type putKeyInput struct {
@@ -141,7 +131,7 @@ func (h *Handlers) keyBudgets(account, id string, given []client.Budget) []fsm.A
 }
 
 func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[client.Key], error) {
-	now, err := h.readKey(in.Account, in.ID)
+	now, err := h.readKey(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -229,10 +219,10 @@ func (h *Handlers) writeKey(ctx context.Context, account, id string, c access.Co
 	if err := h.Propose(ctx, access.Body(c)); err != nil {
 		return nil, err
 	}
-	return h.readKey(account, id)
+	return h.readKey(ctx, account, id)
 }
 
-func (h *Handlers) readKey(account, id string) (*api.Response[client.Key], error) {
+func (h *Handlers) readKey(ctx context.Context, account, id string) (*api.Response[client.Key], error) {
 	var key *access.Key
 	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, account); err != nil {
@@ -246,12 +236,18 @@ func (h *Handlers) readKey(account, id string) (*api.Response[client.Key], error
 	if err != nil {
 		return nil, err
 	}
-	x, err := h.WireKey(key)
+	x, err := h.WireKey(ctx, key)
 	return &api.Response[client.Key]{Index: index, Body: x}, err
 }
 
-// WireKey converts a key for the wire, with its budgets. The ledger knows when it was last used.
-func (h *Handlers) WireKey(k *access.Key) (client.Key, error) {
+// WireKey converts a key for the wire, with its budgets and its last use.
+func (h *Handlers) WireKey(ctx context.Context, k *access.Key) (client.Key, error) {
+	keys := []client.Key{h.wireKey(k)}
+	err := h.addLastUses(ctx, k.Account, keys)
+	return keys[0], err
+}
+
+func (h *Handlers) wireKey(k *access.Key) client.Key {
 	x := client.Key{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: api.OrNull(k.Member), ExpiresAt: api.MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
 		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: api.MomentOrNull(k.RotatedAt),
@@ -272,20 +268,5 @@ func (h *Handlers) WireKey(k *access.Key) (client.Key, error) {
 			}
 		}
 	})
-	lines := fsm.LedgerFilter{Entity: k.ID}
-	if k.Parent != "" { // which is in no line's chain
-		lines = fsm.LedgerFilter{Key: k.ID}
-	}
-	lines.SkipWrittenOff = true
-	last, next, err := h.Machine().ListLedger(k.Account, lines, 0, 1)
-	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < ledger.MaxLedgerReads; reads++ {
-		last, next, err = h.Machine().ListLedger(k.Account, lines, next, 1)
-	}
-	if _, sealed := errors.AsType[*segment.UnavailableError](err); sealed {
-		return x, nil // a key can be managed while the archive is down
-	}
-	if len(last) > 0 {
-		x.LastUsedAt = api.MomentOrNull(last[0].Event.At)
-	}
-	return x, err
+	return x
 }

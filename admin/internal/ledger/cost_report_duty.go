@@ -141,7 +141,7 @@ func (c CostReports) addLedger(ctx context.Context, account string, s *costrepor
 	const usdDecimals = 9
 	filter := fsm.LedgerFilter{From: sheet.From, To: sheet.To, OldestFirst: true}
 	for after := uint64(0); ctx.Err() == nil; {
-		lines, next, err := c.Machine.ListLedger(account, filter, after, fsm.MaxPage)
+		lines, next, err := c.Machine.ListLedger(ctx, account, filter, after, fsm.MaxPage)
 		for i := range lines {
 			e := &lines[i].Event
 			e.CostByModel(func(model string, cost int64) {

@@ -22,7 +22,7 @@ type sumUnattributedInput struct {
 	After   string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
 }
 
-func (h *Handlers) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*api.Response[client.Unattributed], error) {
+func (h *Handlers) sumUnattributed(ctx context.Context, in *sumUnattributedInput) (*api.Response[client.Unattributed], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (h *Handlers) sumUnattributed(_ context.Context, in *sumUnattributedInput) 
 	if err != nil {
 		return nil, err
 	}
-	page, err := h.Machine().Unattributed(in.Account, from, to, after)
+	page, err := h.Machine().Unattributed(ctx, in.Account, from, to, after)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -18,13 +19,14 @@ const (
 
 func (h *Handlers) uncertainRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/uncertain", ID: "sum-uncertain", Tag: "ledger",
-		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: api.OfAccount, Needs: "ledger:read"}, h.sumUncertain)
+		Summary: "Recent events whose cost may be wrong, by model and reason, and the models that were called without a price", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity"}, h.sumUncertain)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/uncertain", ID: "sum-all-uncertain", Tag: "ledger",
 		Summary: "Recent events of all accounts whose cost may be wrong, and the models that were called without a price", Reach: api.OfAll}, h.sumAllUncertain)
 }
 
 type sumUncertainInput struct {
 	Account string    `path:"account"`
+	Entity  string    `query:"entity" doc:"only events charged to this entity"`
 	From    time.Time `query:"from" doc:"only events at or after this time; default: 7 days ago"`
 }
 
@@ -32,14 +34,14 @@ type sumAllUncertainInput struct {
 	From time.Time `query:"from" doc:"only events at or after this time; default: 7 days ago"`
 }
 
-func (h *Handlers) sumUncertain(_ context.Context, in *sumUncertainInput) (*api.Response[client.Uncertain], error) {
+func (h *Handlers) sumUncertain(ctx context.Context, in *sumUncertainInput) (*api.Response[client.Uncertain], error) {
 	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	var d fsm.Doubts
 	from := uncertainSince(in.From)
-	if err := h.Machine().AddDoubts(&d, in.Account, from); err != nil {
+	if err := h.Machine().AddDoubts(ctx, &d, in.Account, cmp.Or(in.Entity, in.Account), from); err != nil {
 		return nil, err
 	}
 	return &api.Response[client.Uncertain]{Index: index, Body: wireDoubts(&d, from)}, nil
@@ -52,7 +54,7 @@ func (h *Handlers) sumAllUncertain(ctx context.Context, in *sumAllUncertainInput
 		accounts, next, err := h.Machine().ListAccounts(after, fsm.MaxPage)
 		for i := 0; i < len(accounts) && err == nil; i++ {
 			if err = ctx.Err(); err == nil {
-				err = h.Machine().AddDoubts(&d, accounts[i].ID, from)
+				err = h.Machine().AddDoubts(ctx, &d, accounts[i].ID, accounts[i].ID, from)
 			}
 		}
 		if after = next; err != nil {

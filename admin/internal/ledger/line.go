@@ -100,13 +100,13 @@ func (h *Handlers) listLedger(ctx context.Context, in *listLedgerInput) (*api.St
 		if err := h.NoteExport(ctx, "ledger.export", in.Account, contentType); err != nil {
 			return nil, err
 		}
-		export, err := h.streamLedger(in, filter, after, names, contentType, index)
+		export, err := h.streamLedger(ctx, in, filter, after, names, contentType, index)
 		return statingWriteOffs(export, writtenOff), err
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
 	for range MaxLedgerReads {
 		var lines []fsm.Line
-		lines, after, err = h.Machine().ListLedger(in.Account, filter, after, in.Limit-len(list.Items))
+		lines, after, err = h.Machine().ListLedger(ctx, in.Account, filter, after, in.Limit-len(list.Items))
 		if err != nil {
 			return nil, err
 		}

@@ -170,7 +170,7 @@ func (h *Handlers) repriceEvents(ctx context.Context, in *repriceInput) (*api.Re
 	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	lines, next, err := h.Machine().ListLedger(in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
+	lines, next, err := h.Machine().ListLedger(ctx, in.Account, filter, after, cmp.Or(q.Limit, repriceDefault))
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"context"
 	"encoding/csv"
 	"encoding/json"
 	"io"
@@ -21,7 +22,7 @@ type lineWriter interface {
 }
 
 // streamLedger answers with every matching line.
-func (h *Handlers) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
+func (h *Handlers) streamLedger(ctx context.Context, in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*api.Stream, error) {
 	return h.StreamPages(contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
 		if contentType == api.TypeCSV {
@@ -29,7 +30,7 @@ func (h *Handlers) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, af
 			c.inert, out = in.Spreadsheet, c
 		}
 		return func() (bool, error) {
-			lines, next, err := h.Machine().ListLedger(in.Account, filter, after, api.StreamPage)
+			lines, next, err := h.Machine().ListLedger(ctx, in.Account, filter, after, api.StreamPage)
 			names.nameCharged(h.Machine(), lines)
 			for i := range lines {
 				if err == nil {

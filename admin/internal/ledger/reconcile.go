@@ -135,7 +135,7 @@ func (h *Handlers) addLedger(ctx context.Context, c *billComparison, account, zo
 	from, _ = hours.Period(from)
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
 	split, splits := int64(0), 0 // start of the hour that was split last, and how many were
-	return UsageSource(report.Stored(ctx, h.Machine(), account)).Each(ctx, []UsageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
+	return UsageSource(report.Stored(ctx, h.Machine(), account)).Each(ctx, []UsageSpan{{Bucket: fsm.BucketHour, From: from, To: to}}, q, func(row *fsm.UsageRow) error {
 		start, end := hours.Period(row.Bucket)
 		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
 			return c.add(row)
@@ -147,7 +147,7 @@ func (h *Handlers) addLedger(ctx context.Context, c *billComparison, account, zo
 			return api.InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
 		}
 		minutes := UsageSource(h.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
-		return minutes.Each(ctx, []UsageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
+		return minutes.Each(ctx, []UsageSpan{{Bucket: fsm.BucketMinute, From: start, To: end}}, q, c.add)
 	})
 }
 

@@ -38,6 +38,7 @@ func (h *Handlers) Register() {
 	h.retentionRoutes()
 	h.usageRoutes()
 	h.usageTopRoutes()
+	h.usageExportRoutes()
 	h.rejectedRoutes()
 	h.unattributedRoutes()
 	h.uncertainRoutes()

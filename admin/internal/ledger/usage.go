@@ -23,7 +23,7 @@ func (h *Handlers) usageRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
 		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.sumUsage)
 	h.Describe(func() {
-		h.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "provider", "model", "capability")
+		h.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "spender", "provider", "model", "capability")
 	})
 }
 
@@ -41,7 +41,7 @@ func (h *Handlers) describeGroups(path string, names ...any) {
 
 type sumUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member, provider (added up from at most 5 million sealed lines; null for events that no gateway sent), subject:NAME and metadata:KEY (a cost center; null for events without one), with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
+	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member, spender (the member, or else the key), provider (null for events that no gateway sent), subject:NAME and metadata:KEY (a cost center; null for events without one), with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in the remainder. Entities that were never provisioned are in no group by type"`
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from the lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
@@ -55,7 +55,7 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
-func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.List[client.UsageSum]], error) {
+func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.UsagePage], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -80,8 +80,14 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
+	remainder, err := h.reports.Remainder(ctx, in.Account, q, next)
+	if err != nil {
+		return nil, err
+	}
 	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, q.GroupBy) }
-	return &api.Response[client.List[client.UsageSum]]{Index: index, Body: api.ListOf(rows, next, wire)}, nil
+	list := api.ListOf(rows, next, wire)
+	page := client.UsagePage{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
+	return &api.Response[client.UsagePage]{Index: index, Body: page}, nil
 }
 
 // UsageSource is a report.Source.
@@ -116,6 +122,28 @@ func (h *Handlers) SourceWithin(ctx context.Context, account string, places []st
 	}
 }
 
+// GroupsWithin is report.Reader.Groups for the events of some places; see SourceWithin.
+func (h *Handlers) GroupsWithin(ctx context.Context, account string, places []string, spans []UsageSpan, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
+	if places == nil {
+		return h.reports.Groups(ctx, account, spans, queries...)
+	}
+	all := make([][]fsm.UsageRow, len(queries))
+	for _, place := range places {
+		narrowed := slices.Clone(queries)
+		for i := range narrowed {
+			narrowed[i].Entity = place
+		}
+		rows, err := h.reports.Groups(ctx, account, spans, narrowed...)
+		if err != nil {
+			return nil, err
+		}
+		for i := range rows {
+			all[i] = append(all[i], rows[i]...)
+		}
+	}
+	return all, nil
+}
+
 // minuteSpan fills in the ends that a request has left out. The span then ends with the present
 // minute and lasts an hour.
 func minuteSpan(from, to int64) (int64, int64) {
@@ -128,7 +156,7 @@ func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
 	out := client.UsageSum{Group: map[string]*string{}, Bucket: api.Moment(r.Bucket), Usage: map[string]int64{}, Events: r.Events}
 	values := map[fsm.Dimension]string{
 		fsm.ByEntity: r.Entity, fsm.ByEntityType: r.EntityType, fsm.ByKey: r.Key, fsm.ByMember: r.Member,
-		fsm.ByModel: r.Model, fsm.ByCapability: r.Capability, fsm.ByProvider: r.Provider,
+		fsm.ByModel: r.Model, fsm.ByCapability: r.Capability, fsm.ByProvider: r.Provider, fsm.BySpender: cmp.Or(r.Member, r.Key),
 	}
 	for _, d := range by {
 		if _, ok := d.Subject(); ok {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -20,7 +19,7 @@ func TestSubjectsAreRankedExactlyInBoundedMemory(t *testing.T) {
 		return rows, "", nil
 	}
 	for _, held := range []int{values, values / 2, values / 5, values / 20} {
-		r := &ranking{source: source, capability: "usd", by: fsm.BySubject("end_user"), spans: make([]UsageSpan, 1), groups: map[string]*client.TopItem{}}
+		r := &ranking{source: source, in: &TopUsageInput{Capability: "usd"}, by: fsm.BySubject("end_user"), spans: make([]UsageSpan, 1), groups: groupSums{}}
 		n, err := r.sumLeadingSubjects(context.Background(), 2, held)
 		if held*maxSubjectsParts < values {
 			if err == nil {
@@ -28,7 +27,7 @@ func TestSubjectsAreRankedExactlyInBoundedMemory(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || n != values || len(r.groups) != 2 || r.groups["u-999"].Usage["usd"] != 999+1999 || r.groups["u-998"].Events != 2 {
+		if err != nil || n != values || len(r.groups) != 2 || r.groups[groupID{id: "u-999"}].Usage["usd"] != 999+1999 || r.groups[groupID{id: "u-998"}].Events != 2 {
 			t.Errorf("with room for %d: %d values, %v, %v", held, n, r.groups, err)
 		}
 	}

@@ -3,6 +3,8 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -12,23 +14,26 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
-// maxTopGroups bounds the groups that one ranking adds up in memory.
-const maxTopGroups = 1 << 20
+const (
+	maxCharted = 50 // items in a series
+	maxMovers  = 10
+)
 
 func (h *Handlers) usageTopRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
 		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.TopUsage)
 	h.Describe(func() {
-		h.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "provider", "model", byTool)
+		h.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "spender", "provider", "model", byTool)
 	})
 }
 
 // TopUsageInput is the input of TopUsage. A caller in Go gets none of the defaults.
 type TopUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, provider, model, tool or subject:NAME. With tool, only MCP tools count, also in the total"`
+	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, spender (the member, or else the key), provider, model, tool or subject:NAME. With tool, only MCP tools count, also in the total"`
 	Capability string    `query:"capability" default:"usd" doc:"by which groups are ranked, and of which the series is"`
 	Bucket     string    `query:"bucket" enum:"none,minute,hour,day,month" default:"none" doc:"of the series, in the account's time zone. With minute, from and to select whole minutes, within the bounds of …/usage"`
 	From       time.Time `query:"from" doc:"whole hours that begin at or after this time"`
@@ -38,7 +43,10 @@ type TopUsageInput struct {
 	Member     string    `query:"member"`
 	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
-	Limit      int       `query:"limit" minimum:"1" maximum:"50" default:"10"`
+	Limit      int       `query:"limit" minimum:"1" maximum:"5000" default:"10" doc:"of items; 50 where a subject has more than 65,536 values"`
+	Charted    int       `query:"charted" minimum:"1" maximum:"50" doc:"how many of the first items the series has; default: all, up to 50"`
+	BeforeFrom time.Time `query:"before_from" doc:"with before_to: an earlier time, with which each group is compared"`
+	BeforeTo   time.Time `query:"before_to"`
 }
 
 // TopUsage ranks the groups of an account's usage. The caller's right to read them must have been judged.
@@ -48,39 +56,34 @@ func (h *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Respon
 
 // TopUsageWithin is TopUsage over some places; see SourceWithin.
 func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places []string) (*api.Response[client.Top], error) {
-	from, to, err := api.TimeRange(in.From, in.To)
-	if err != nil {
-		return nil, err
-	}
 	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
-		return nil, api.InvalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, provider, model, tool or subject:NAME", in.GroupBy)
+		return nil, api.InvalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, spender, provider, model, tool or subject:NAME", in.GroupBy)
 	}
-	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
+	if in.BeforeFrom.IsZero() != in.BeforeTo.IsZero() || in.BeforeTo.Before(in.BeforeFrom) {
+		return nil, api.InvalidField("before_to", "must be given with before_from, and not be earlier")
+	}
+	r := &ranking{h: h, in: in, places: places, by: fsm.Dimension(in.GroupBy), groups: groupSums{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
 	if in.GroupBy == byTool {
 		r.by = fsm.ByModel
 	}
+	var err error
 	out := &api.Response[client.Top]{}
 	if r.zone, out.Index, err = h.AccountZone(in.Account); err != nil {
 		return nil, err
 	}
-	q := r.grouped()
-	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
-		q.Bucket = fsm.BucketMinute
-		q.From, q.To = minuteSpan(from, to)
-		r.spans = []UsageSpan{{fsm.BucketMinute, q.From, q.To}}
-	} else {
-		if to == 0 {
-			_, to = fsm.Cadence{Every: fsm.EveryMonth, Timezone: r.zone}.Period(time.Now().Add(24 * time.Hour).UnixMilli())
-		}
-		q.Bucket, q.From, q.To = fsm.BucketHour, from, to
-		r.spans = usageSpans(from, to, r.zone)
+	if r.spans, err = spansOf(in.From, in.To, fsm.Bucket(in.Bucket), r.zone); err != nil {
+		return nil, err
 	}
-	r.source = h.SourceWithin(ctx, in.Account, places, q, r.whole())
+	q := r.grouped()
+	if q.Bucket = fsm.BucketHour; in.Bucket == string(fsm.BucketMinute) {
+		q.Bucket = fsm.BucketMinute
+	}
+	r.source = h.SourceWithin(ctx, in.Account, places, q, r.whole(), r.overall())
 	if in.GroupBy == byTool {
 		r.source = r.source.onlyTools()
 	}
-	if err := r.rank(ctx, in.Limit); err != nil {
+	if err := r.rank(ctx); err != nil {
 		return nil, err
 	}
 	if in.Bucket != "none" {
@@ -89,9 +92,9 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 		}
 	}
 	h.Machine().View(func(v *fsm.View) {
-		for i := range r.top.Items {
-			if e := v.Entity(in.Account, api.OrEmpty(r.top.Items[i].ID)); e != nil && (r.by == fsm.ByEntity || r.by == fsm.ByKey) {
-				r.top.Items[i].Name, r.top.Items[i].Owner = e.Name, api.KeyOwnerName(ctx, v, in.Account, e.ID)
+		for _, items := range [][]client.TopItem{r.top.Items, r.top.Movers} {
+			for i := range items {
+				nameGroup(ctx, v, in.Account, r.by, &items[i])
 			}
 		}
 	})
@@ -110,123 +113,109 @@ func (h *Handlers) AccountZone(account string) (zone string, index uint64, err e
 	return zone, index, err
 }
 
-// UsageSpan is a span of time in whole buckets of one length: those that begin in [from, to).
-type UsageSpan struct {
-	Bucket   fsm.Bucket
-	From, To int64
-}
-
-// usageSpans covers [from, to) with the longest buckets that fit. So a month is one row for each
-// group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
-// hours.
-func usageSpans(from, to int64, zone string) (spans []UsageSpan) {
-	day, month := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}, fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}
-	next := func(c fsm.Cadence, at int64) int64 {
-		start, end := c.Period(at)
-		if start == at {
-			return at
-		}
-		return end
-	}
-	last := func(c fsm.Cadence, at int64) int64 { start, _ := c.Period(at); return start }
-	add := func(b fsm.Bucket, from, to int64) {
-		if from < to {
-			spans = append(spans, UsageSpan{b, from, to})
-		}
-	}
-	firstDay, lastDay := next(day, from), last(day, to)
-	firstMonth, lastMonth := next(month, from), last(month, to)
-	if firstDay > lastDay { // within one day
-		add(fsm.BucketHour, from, to)
-		return spans
-	}
-	add(fsm.BucketHour, from, firstDay)
-	if firstMonth <= lastMonth {
-		add(fsm.BucketDay, firstDay, firstMonth)
-		add(fsm.BucketMonth, firstMonth, lastMonth)
-		add(fsm.BucketDay, lastMonth, lastDay)
-	} else {
-		add(fsm.BucketDay, firstDay, lastDay)
-	}
-	add(fsm.BucketHour, lastDay, to)
-	return spans
-}
-
 // ranking finds the groups that have used most.
 type ranking struct {
-	source     UsageSource
-	zone       string
-	capability string
-	by         fsm.Dimension
-	query      fsm.UsageQuery // its filters
-	spans      []UsageSpan
-	groups     map[string]*client.TopItem
-	top        client.Top
+	h      *Handlers
+	in     *TopUsageInput
+	places []string
+	source UsageSource
+	zone   string
+	by     fsm.Dimension
+	query  fsm.UsageQuery // its filters
+	spans  []UsageSpan
+	groups groupSums
+	top    client.Top
 }
 
-// Each calls f for every row of a query over the spans.
-func (source UsageSource) Each(ctx context.Context, spans []UsageSpan, q fsm.UsageQuery, f func(*fsm.UsageRow) error) error {
-	for _, s := range spans {
-		q.Bucket, q.From, q.To, q.After = s.Bucket, s.From, s.To, ""
-		for {
-			rows, next, err := source(q)
-			if err != nil {
-				return err
-			}
-			for i := range rows {
-				if err := f(&rows[i]); err != nil {
-					return err
-				}
-			}
-			if q.After = next; next == "" {
-				break
-			}
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-		}
+// groupID tells groups apart. Only a spender has a kind.
+type groupID struct{ id, kind string }
+
+func groupOf(row *fsm.UsageRow, by fsm.Dimension) groupID {
+	switch {
+	case by == fsm.ByModel:
+		return groupID{id: row.Model}
+	case by == fsm.BySpender && row.Key != "":
+		return groupID{row.Key, string(fsm.ByKey)}
+	case by == fsm.BySpender:
+		return groupID{row.Member, string(fsm.ByMember)}
 	}
-	return nil
+	return groupID{id: cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Provider, row.Subject, row.Metadata)}
 }
 
-// sumGroups adds up at least the groups that rank first, and returns how many there are in all.
-func (r *ranking) sumGroups(ctx context.Context, limit int) (groups int, err error) {
-	if _, ok := r.by.Subject(); ok {
-		return r.sumLeadingSubjects(ctx, limit, maxSubjectsHeld)
+func newItem(g groupID) *client.TopItem {
+	return &client.TopItem{ID: api.OrNull(g.id), Kind: g.kind, Usage: map[string]int64{}}
+}
+
+// groupSums are the sums of some groups.
+type groupSums map[groupID]*client.TopItem
+
+func (s groupSums) add(row *fsm.UsageRow, by fsm.Dimension) error {
+	id := groupOf(row, by)
+	if s[id] == nil {
+		s[id] = newItem(id)
 	}
-	err = r.source.Each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
-		id := cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Provider, row.Model)
-		g := r.groups[id]
-		if g == nil {
-			if len(r.groups) == maxTopGroups {
-				return api.Conflict("there are more than %d groups: ask for one entity, or for an entity type with fewer", maxTopGroups)
-			}
-			g = &client.TopItem{ID: api.OrNull(id), Usage: map[string]int64{}}
-			r.groups[id] = g
-		}
-		return addUsage(g, row)
-	})
-	return len(r.groups), err
+	return addUsage(s[id], row)
+}
+
+// sums are the groups of a ranking in one time, and what they are part of.
+type sums struct {
+	groups         groupSums
+	total, overall client.TopItem
+}
+
+// sum adds up all groups. Errors: report.ErrTooManyGroups, too.
+func (r *ranking) sum(ctx context.Context, spans []UsageSpan) (*sums, error) {
+	s := &sums{groups: groupSums{}, total: *newItem(groupID{}), overall: *newItem(groupID{})}
+	rows, err := r.h.GroupsWithin(ctx, r.in.Account, r.places, spans, r.grouped(), r.whole(), r.overall())
+	if err != nil {
+		return nil, err
+	}
+	if r.in.GroupBy == byTool {
+		tools := slices.DeleteFunc(rows[0], isNoTool)
+		rows = [][]fsm.UsageRow{tools, tools, tools}
+	}
+	for i := range rows[0] {
+		err = cmp.Or(err, s.groups.add(&rows[0][i], r.by))
+	}
+	return s, cmp.Or(err, addRows(&s.total, rows[1]), addRows(&s.overall, rows[2]))
+}
+
+func addRows(g *client.TopItem, rows []fsm.UsageRow) (err error) {
+	for i := range rows {
+		err = cmp.Or(err, addUsage(g, &rows[i]))
+	}
+	return err
 }
 
 // rank adds up the groups and the total, and keeps the first of them.
-func (r *ranking) rank(ctx context.Context, limit int) error {
-	groups, err := r.sumGroups(ctx, limit)
+func (r *ranking) rank(ctx context.Context) error {
+	now, err := r.sum(ctx, r.spans)
+	if _, bySubject := r.by.Subject(); bySubject && errors.Is(err, report.ErrTooManyGroups) {
+		return r.rankManySubjects(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	r.top.Total.Usage = map[string]int64{}
-	if err := r.source.Each(ctx, r.spans, r.whole(), func(row *fsm.UsageRow) error { return addUsage(&r.top.Total, row) }); err != nil {
-		return err
+	r.groups, r.top.Groups = now.groups, len(now.groups)
+	if report.HasRemainder(r.grouped()) {
+		r.top.Remainder = remainderOf(&now.overall, maps.Values(now.groups))
 	}
-	items := make([]client.TopItem, 0, len(r.groups))
-	for _, g := range r.groups {
-		items = append(items, *g)
+	if !r.in.BeforeFrom.IsZero() {
+		if err := r.compare(ctx, now); err != nil {
+			return err
+		}
 	}
-	slices.SortFunc(items, func(a, b client.TopItem) int {
-		return cmp.Or(cmp.Compare(b.Usage[r.capability], a.Usage[r.capability]), cmp.Compare(b.Events, a.Events), cmp.Compare(api.OrEmpty(a.ID), api.OrEmpty(b.ID)))
-	})
-	r.top.Groups, r.top.Items = groups, items[:min(limit, len(items)):min(limit, len(items))]
+	if r.top.Total = now.total; r.hasOverall() {
+		r.top.Overall = &now.overall
+	}
+	r.keepFirst(r.in.Limit)
+	return nil
+}
+
+// keepFirst puts the groups that have used most into the result, and what they leave of its total.
+func (r *ranking) keepFirst(limit int) {
+	capability := r.in.Capability
+	r.top.Items = firstItems(r.groups, limit, func(g *client.TopItem) int64 { return g.Usage[capability] })
 	r.top.Rest = client.TopItem{Usage: map[string]int64{}, Events: r.top.Total.Events}
 	for _, g := range r.top.Items {
 		r.top.Rest.Events = max(0, r.top.Rest.Events-g.Events)
@@ -239,32 +228,51 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 			r.top.Rest.Usage[capability] = amount
 		}
 	}
-	return nil
 }
 
-// course adds what the items, and all groups together, have used of the capability in each bucket.
+// firstItems returns the groups with the highest scores, in that order.
+func firstItems(groups groupSums, limit int, score func(*client.TopItem) int64) []client.TopItem {
+	type scored struct {
+		*client.TopItem
+		score int64
+	}
+	all := make([]scored, 0, len(groups))
+	for _, g := range groups {
+		all = append(all, scored{g, score(g)})
+	}
+	slices.SortFunc(all, func(a, b scored) int {
+		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(b.Events, a.Events), cmp.Compare(api.OrEmpty(a.ID), api.OrEmpty(b.ID)))
+	})
+	items := make([]client.TopItem, min(limit, len(all)))
+	for i := range items {
+		items[i] = *all[i].TopItem
+	}
+	return items
+}
+
+// nameGroup gives an entity or a key its name.
+func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimension, g *client.TopItem) {
+	isEntity := by == fsm.ByEntity || by == fsm.ByKey || g.Kind == string(fsm.ByKey)
+	if e := v.Entity(account, api.OrEmpty(g.ID)); e != nil && isEntity {
+		g.Name, g.Owner = e.Name, api.KeyOwnerName(ctx, v, account, e.ID)
+	}
+}
+
+// course adds what the first items, and all groups together, have used of the capability in each bucket.
 // The first and the last bucket have only their part of the span, so the series adds up to the total.
 func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
-	spans := slices.Clone(r.spans)
-	for i := range spans {
-		if bucket == fsm.BucketHour || spans[i].Bucket == fsm.BucketMonth { // no row may be longer than a bucket
-			spans[i].Bucket = bucket
-		}
-	}
-	every := map[fsm.Bucket]fsm.Every{fsm.BucketDay: fsm.EveryDay, fsm.BucketMonth: fsm.EveryMonth}
+	charted := r.top.Items[:min(len(r.top.Items), cmp.Or(r.in.Charted, maxCharted))]
 	at := map[int64]*client.TopBucket{}
 	read := func(q fsm.UsageQuery, into func(*client.TopBucket) *int64) error {
-		return r.source.Each(ctx, spans, q, func(row *fsm.UsageRow) error {
-			if length, ok := every[bucket]; ok {
-				row.Bucket, _ = fsm.Cadence{Every: length, Timezone: r.zone}.Period(row.Bucket)
-			}
-			b := at[row.Bucket]
+		return r.source.Each(ctx, inBuckets(r.spans, bucket), q, func(row *fsm.UsageRow) error {
+			start, _ := bucket.Period(r.zone, row.Bucket)
+			b := at[start]
 			if b == nil {
-				b = &client.TopBucket{Bucket: api.Moment(row.Bucket), Amounts: make([]int64, len(r.top.Items))}
-				at[row.Bucket] = b
+				b = &client.TopBucket{Bucket: api.Moment(start), Amounts: make([]int64, len(charted))}
+				at[start] = b
 			}
 			for _, u := range row.Usage {
-				if u.Capability == r.capability {
+				if u.Capability == r.in.Capability {
 					*into(b) += u.Amount
 				}
 			}
@@ -274,11 +282,16 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
 	if err := read(r.whole(), func(b *client.TopBucket) *int64 { return &b.Total }); err != nil {
 		return err
 	}
-	for i := range r.top.Items {
-		if r.top.Items[i].ID == nil {
+	if r.hasOverall() && r.in.Charted != 0 { // it may add buckets, which released programs do not expect
+		if err := read(r.overall(), func(b *client.TopBucket) *int64 { return &b.Overall }); err != nil {
+			return err
+		}
+	}
+	for i := range charted {
+		if charted[i].ID == nil {
 			continue // no filter finds events without a model, so they stay in the rest
 		}
-		if err := read(r.only(*r.top.Items[i].ID), func(b *client.TopBucket) *int64 { return &b.Amounts[i] }); err != nil {
+		if err := read(r.only(groupID{*charted[i].ID, charted[i].Kind}), func(b *client.TopBucket) *int64 { return &b.Amounts[i] }); err != nil {
 			return err
 		}
 	}
@@ -310,24 +323,37 @@ func (r *ranking) whole() fsm.UsageQuery {
 	return q
 }
 
+// overall is whole with the events that have no entity of the groups' type.
+func (r *ranking) overall() fsm.UsageQuery {
+	q := r.whole()
+	if r.by == fsm.ByEntity {
+		q.EntityType = ""
+	}
+	return q
+}
+
+func (r *ranking) hasOverall() bool { return r.whole().EntityType != r.overall().EntityType }
+
 // only narrows the query to one group.
-func (r *ranking) only(id string) fsm.UsageQuery {
+func (r *ranking) only(g groupID) fsm.UsageQuery {
 	q := r.query
 	if name, ok := r.by.Subject(); ok {
-		q.Subject = name + ":" + id
+		q.Subject = name + ":" + g.id
 		return q
 	}
-	switch r.by {
-	case fsm.ByEntityType:
-		q.EntityType = id
-	case fsm.ByMember:
-		q.Member = id
-	case fsm.ByProvider:
-		q.GroupBy, q.Provider = []fsm.Dimension{fsm.ByProvider}, id
-	case fsm.ByModel:
-		q.Model = id
+	switch {
+	case r.by == fsm.ByEntityType:
+		q.EntityType = g.id
+	case r.by == fsm.ByMember:
+		q.Member = g.id
+	case r.by == fsm.ByProvider:
+		q.GroupBy, q.Provider = []fsm.Dimension{r.by}, g.id
+	case r.by == fsm.BySpender:
+		q.GroupBy, q.Spender = []fsm.Dimension{r.by}, fsm.OneSpender{ID: g.id, IsKey: g.kind == string(fsm.ByKey)}
+	case r.by == fsm.ByModel:
+		q.Model = g.id
 	default:
-		q.Entity, q.EntityType = id, ""
+		q.Entity, q.EntityType = g.id, ""
 	}
 	return q
 }

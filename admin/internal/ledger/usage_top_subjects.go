@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -35,6 +34,18 @@ func (a scoredSubject) compare(b scoredSubject) int {
 	return cmp.Or(cmp.Compare(b.amount, a.amount), cmp.Compare(b.events, a.events), cmp.Compare(a.value, b.value))
 }
 
+// rankManySubjects is rank for more values than can be held with all their sums. It compares none.
+func (r *ranking) rankManySubjects(ctx context.Context) (err error) {
+	limit := min(r.in.Limit, maxCharted)
+	if r.top.Groups, err = r.sumLeadingSubjects(ctx, limit, maxSubjectsHeld); err != nil {
+		return err
+	}
+	r.top.Total = *newItem(groupID{})
+	err = r.source.Each(ctx, r.spans, r.whole(), func(row *fsm.UsageRow) error { return addUsage(&r.top.Total, row) })
+	r.keepFirst(limit)
+	return err
+}
+
 // sumLeadingSubjects adds up the groups of the values that rank first, holding at most held values at a
 // time. It returns how many values there are.
 func (r *ranking) sumLeadingSubjects(ctx context.Context, limit, held int) (values int, err error) {
@@ -48,9 +59,10 @@ func (r *ranking) sumLeadingSubjects(ctx context.Context, limit, held int) (valu
 		}
 	}
 	for i := 0; err == nil && i < len(leaders); i++ {
-		g := &client.TopItem{ID: &leaders[i].value, Usage: map[string]int64{}}
-		r.groups[*g.ID] = g
-		err = r.source.Each(ctx, r.spans, r.only(*g.ID), func(row *fsm.UsageRow) error { return addUsage(g, row) })
+		id := groupID{id: leaders[i].value}
+		g := newItem(id)
+		r.groups[id] = g
+		err = r.source.Each(ctx, r.spans, r.only(id), func(row *fsm.UsageRow) error { return addUsage(g, row) })
 	}
 	return values, err
 }
@@ -70,7 +82,7 @@ func (r *ranking) leadingSubjects(ctx context.Context, limit, held int, parts ui
 			}
 			score.events += row.Events
 			for _, u := range row.Usage {
-				if u.Capability == r.capability {
+				if u.Capability == r.in.Capability {
 					if !AddExactly(&score.amount, u.Amount) {
 						return ErrSumTooLarge(u.Capability)
 					}

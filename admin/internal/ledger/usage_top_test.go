@@ -19,16 +19,16 @@ func TestSpansCoverATimeWithTheLongestBuckets(t *testing.T) {
 		from, to, zone string
 		want           []UsageSpan
 	}{
-		{"2026-12-03T09", "2026-12-03T17", "UTC", []UsageSpan{{"hour", at("2026-12-03T09"), at("2026-12-03T17")}}},
-		{"2026-12-03T00", "2026-12-05T00", "UTC", []UsageSpan{{"day", at("2026-12-03T00"), at("2026-12-05T00")}}},
-		{"2026-12-01T00", "2027-01-01T00", "UTC", []UsageSpan{{"month", at("2026-12-01T00"), at("2027-01-01T00")}}},
+		{"2026-12-03T09", "2026-12-03T17", "UTC", []UsageSpan{{Bucket: "hour", From: at("2026-12-03T09"), To: at("2026-12-03T17")}}},
+		{"2026-12-03T00", "2026-12-05T00", "UTC", []UsageSpan{{Bucket: "day", From: at("2026-12-03T00"), To: at("2026-12-05T00")}}},
+		{"2026-12-01T00", "2027-01-01T00", "UTC", []UsageSpan{{Bucket: "month", From: at("2026-12-01T00"), To: at("2027-01-01T00")}}},
 		{"2026-10-30T22", "2027-01-02T03", "UTC", []UsageSpan{
-			{"hour", at("2026-10-30T22"), at("2026-10-31T00")}, {"day", at("2026-10-31T00"), at("2026-11-01T00")},
-			{"month", at("2026-11-01T00"), at("2027-01-01T00")}, {"day", at("2027-01-01T00"), at("2027-01-02T00")},
-			{"hour", at("2027-01-02T00"), at("2027-01-02T03")}}},
-		{"2026-11-30T23", "2026-12-31T23", "Europe/Berlin", []UsageSpan{{"month", at("2026-11-30T23"), at("2026-12-31T23")}}},
+			{Bucket: "hour", From: at("2026-10-30T22"), To: at("2026-10-31T00")}, {Bucket: "day", From: at("2026-10-31T00"), To: at("2026-11-01T00")},
+			{Bucket: "month", From: at("2026-11-01T00"), To: at("2027-01-01T00")}, {Bucket: "day", From: at("2027-01-01T00"), To: at("2027-01-02T00")},
+			{Bucket: "hour", From: at("2027-01-02T00"), To: at("2027-01-02T03")}}},
+		{"2026-11-30T23", "2026-12-31T23", "Europe/Berlin", []UsageSpan{{Bucket: "month", From: at("2026-11-30T23"), To: at("2026-12-31T23")}}},
 	} {
-		if diff := cmp.Diff(c.want, usageSpans(at(c.from), at(c.to), c.zone), cmp.AllowUnexported(UsageSpan{})); diff != "" {
+		if diff := cmp.Diff(c.want, usageSpans(at(c.from), at(c.to), c.zone)); diff != "" {
 			t.Errorf("%s to %s in %s (-want +got)\n%s", c.from, c.to, c.zone, diff)
 		}
 	}

@@ -114,7 +114,7 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 	}
 	for i, k := range found.keys {
 		x := client.HomeKey{Budgets: lists[i]}
-		if x.Key, err = h.keys.WireKey(k); err != nil {
+		if x.Key, err = h.keys.WireKey(ctx, k); err != nil {
 			return 0, nil, out, err
 		}
 		if x.Spend, err = h.spendOf(ctx, account, nil, fsm.UsageQuery{Entity: k.ID}); err != nil {

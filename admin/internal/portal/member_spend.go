@@ -3,14 +3,12 @@ package portal
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/admin/internal/members"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
@@ -20,7 +18,7 @@ import (
 )
 
 const (
-	// lastCallDays is how far back a member's last call is looked for. It covers every calendar month.
+	// lastCallDays is how far back MemberSpend.LastCall goes. It covers every calendar month.
 	lastCallDays = 31
 	// membersPerView bounds how long a list of all members keeps the state locked at a time.
 	membersPerView = 256
@@ -35,16 +33,10 @@ func (h *Handlers) memberSpendRoutes() {
 type listMemberSpendInput struct {
 	Account string `path:"account"`
 	Search  string `query:"search" maxLength:"256" doc:"part of a name or an email, in any case"`
-	SortBy  string `query:"sort_by" enum:"name,today,month,limit,last_call" default:"month" doc:"members without the value come last; ties go by name"`
+	SortBy  string `query:"sort_by" enum:"name,today,month,limit,last_call,last_used_at" default:"month" doc:"members without the value come last; ties go by name"`
 	Order   string `query:"order" enum:"asc,desc" doc:"default: desc, and asc by name"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"200" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page. Spend moves members between pages meanwhile"`
-}
-
-// memberSums are a member's stored sums of the last lastCallDays.
-type memberSums struct {
-	today, month int64
-	last         int64 // the start of the latest hour of today with a call, or else of the latest day; 0: none
 }
 
 // spendRow is a member of the list.
@@ -52,9 +44,8 @@ type spendRow struct {
 	client.MemberSpend
 	stored *people.Member
 	name   string // in lower case
-	last   int64  // as in memberSums
+	last   int64  // the time of the last call; 0: none
 
-	places     []string // over which its sums are; nil: the whole account
 	showsLimit bool
 }
 
@@ -88,10 +79,6 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	if in.SortBy != "limit" {
 		h.addLimits(rows)
 	}
-	if err := h.addLastCalls(in.Account, rows); err != nil {
-		return nil, err
-	}
-	slices.SortFunc(rows, in.compare) // the times are exact now
 	who := api.Caller(ctx)
 	h.Machine().View(func(v *fsm.View) {
 		for _, r := range rows {
@@ -101,40 +88,6 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 		}
 	})
 	return &api.Response[client.List[client.MemberSpend]]{Index: index, Body: page}, nil
-}
-
-// addOwnSums gives a caller who reads only some places their own sums over the whole account.
-func (h *Handlers) addOwnSums(ctx context.Context, account, zone string, sums map[string]memberSums) error {
-	who := api.Caller(ctx)
-	if who.Person() == nil || mayReadHome(&who) != nil {
-		return nil
-	}
-	own, err := h.sumsOfMembers(ctx, account, zone, nil, who.Person().Email)
-	maps.Copy(sums, own)
-	return err
-}
-
-// sumsOfMembers returns the sums by email, of one member or of all. For the whole account it reads a row for each member
-// and day with calls. For some places it adds up their lines.
-func (h *Handlers) sumsOfMembers(ctx context.Context, account, zone string, places []string, member string) (map[string]memberSums, error) {
-	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal()
-	today, tomorrow := day.Period(api.Now())
-	first, _ := day.Period(today - (lastCallDays-1)*api.DayMS + api.DayMS/2)
-	month, _ := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Normal().Period(api.Now())
-	sums := map[string]memberSums{}
-	spans := []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: today}, {Bucket: fsm.BucketHour, From: today, To: tomorrow}}
-	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Member: member, Bucket: fsm.BucketDay, From: first, To: tomorrow, Limit: fsm.MaxPage}
-	return sums, h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
-		s, usd := sums[row.Member], api.AmountsOf(row.Usage)[fsm.CapUSD]
-		if row.Bucket >= month && !ledger.AddExactly(&s.month, usd) || row.Bucket >= today && !ledger.AddExactly(&s.today, usd) {
-			return ledger.ErrSumTooLarge(fsm.CapUSD)
-		}
-		if row.Events > 0 {
-			s.last = max(s.last, row.Bucket)
-		}
-		sums[row.Member] = s
-		return nil
-	})
 }
 
 // spendRows returns the members that the caller may see and that match the search.
@@ -157,8 +110,9 @@ func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 				if seesActivity(ctx, v, m) || who.Is(id) && mayReadHome(&who) == nil {
 					s := sums[strings.ToLower(x.Email)]
 					r.Today, r.Month, r.last = &s.today, &s.month, s.last
-					if r.showsLimit = showsLimits(v, places, m); !who.Is(id) {
-						r.places = places
+					r.showsLimit = showsLimits(v, places, m)
+					if r.LastUsedAt = api.MomentOrNull(s.last); s.isRecent {
+						r.LastCall = r.LastUsedAt
 					}
 				}
 				rows = append(rows, r)
@@ -196,29 +150,6 @@ func (r *spendRow) addLimit(v *fsm.View) {
 	}
 }
 
-// addLastCalls finds the exact time within the hour or day that the sums have named.
-func (h *Handlers) addLastCalls(account string, rows []spendRow) error {
-	const linesRead = 4 // the latest may be corrections, or out of order
-	for i := range rows {
-		r := &rows[i]
-		if r.last == 0 {
-			continue
-		}
-		lines, _, err := h.Machine().ListLedger(account, fsm.LedgerFilter{Member: strings.ToLower(r.Member.Email), From: r.last, To: r.last + api.DayMS, SkipWrittenOff: true}, 0, linesRead)
-		if err != nil {
-			return err
-		}
-		for j := range lines {
-			readable := func(id string) bool { return slices.Contains(r.places, id) }
-			if e := &lines[j].Event; r.places == nil || slices.ContainsFunc(e.Chain, readable) {
-				r.last = max(r.last, e.At)
-			}
-		}
-		r.LastCall = api.MomentOrNull(r.last)
-	}
-	return nil
-}
-
 func (in *listMemberSpendInput) compare(a, b spendRow) int {
 	byName := cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.Member.ID, b.Member.ID))
 	if in.SortBy == "name" {
@@ -251,7 +182,7 @@ func (r *spendRow) value(sortBy string) *int64 {
 	case "limit":
 		return r.Limit
 	}
-	if r.last == 0 {
+	if r.last == 0 || sortBy == "last_call" && r.LastCall == nil {
 		return nil
 	}
 	return &r.last

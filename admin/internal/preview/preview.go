@@ -189,7 +189,7 @@ func (p *run) try(ctx context.Context) error {
 		if before[w.id] != nil || after[w.id] != nil {
 			result, changed := p.compare(w.id, before[w.id], after[w.id])
 			p.warnOfLosses(result, governed, before[w.id], after[w.id], w.given, changed)
-			p.warnOfTerms(before[w.id], after[w.id], w.given)
+			p.warnOfTerms(ctx, before[w.id], after[w.id], w.given)
 			p.warnOfNames(ctx, after[w.id])
 			p.warnOfSelfHosted(after[w.id])
 		}

@@ -71,7 +71,7 @@ func (p *run) warnOfBudgets(ctx context.Context, was, is []fsm.BudgetState) {
 	groups := map[string]*group{}
 	for spender, all := range after {
 		for _, b := range all {
-			for _, w := range p.effects(b, before, after) {
+			for _, w := range p.effects(ctx, b, before, after) {
 				if groups[w.Detail] == nil {
 					groups[w.Detail] = &group{WriteWarning: w}
 				}
@@ -86,7 +86,7 @@ func (p *run) warnOfBudgets(ctx context.Context, was, is []fsm.BudgetState) {
 }
 
 // effects returns what the write means for the spender of one budget.
-func (p *run) effects(b *fsm.BudgetState, before, after budgets) (all []client.WriteWarning) {
+func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after budgets) (all []client.WriteWarning) {
 	old := before.same(b)
 	add := func(code string, expected bool, detail string) {
 		all = append(all, client.WriteWarning{Code: code, Detail: detail, Expected: expected})
@@ -108,7 +108,7 @@ func (p *run) effects(b *fsm.BudgetState, before, after budgets) (all []client.W
 	case replaced != nil && old == nil:
 		add("second_budget", false, "The "+name+" is a new budget in place of the "+p.shortName(replaced)+", so the usage of "+whoMark+" starts at zero. To keep it, give the same time zone and anchor.")
 	}
-	if old == nil && twin == nil && replaced == nil && b.Default == "" && p.startsAtZero(b) {
+	if old == nil && twin == nil && replaced == nil && b.Default == "" && p.startsAtZero(ctx, b) {
 		add("starts_at_zero", false, "The new "+name+" of "+whoMark+" starts at zero, so earlier calls of this period do not count."+p.backfillAdvice(b))
 	}
 	prepaid := b.Cadence.Every == fsm.EveryNever && b.Limit == 0 && old == nil // credits are still to be granted
@@ -158,15 +158,15 @@ func (p *run) lowerLimit(b, twin *fsm.BudgetState, all budgets) (lower *fsm.Budg
 }
 
 // startsAtZero reports whether a new budget leaves out calls of its period.
-func (p *run) startsAtZero(b *fsm.BudgetState) bool {
+func (p *run) startsAtZero(ctx context.Context, b *fsm.BudgetState) bool {
 	if b.Backfill || b.Current.Used > 0 || b.Cadence.Every == fsm.EveryNever {
 		return false
 	}
-	return p.hasCallsSince(b.Current.Key.Start, b.Spender(), b.Capability)
+	return p.hasCallsSince(ctx, b.Current.Key.Start, b.Spender(), b.Capability)
 }
 
 // hasCallsSince looks into the ledger, which the sandbox lacks.
-func (p *run) hasCallsSince(start int64, of fsm.Spender, capability string) bool {
+func (p *run) hasCallsSince(ctx context.Context, start int64, of fsm.Spender, capability string) bool {
 	if p.ledgerReads++; p.ledgerReads > maxLedgerReads {
 		p.out.Sample = true
 		return false
@@ -175,7 +175,7 @@ func (p *run) hasCallsSince(start int64, of fsm.Spender, capability string) bool
 	if member, ok := strings.CutPrefix(of.Subject, fsm.SubjectMember+":"); ok {
 		filter.Subject, filter.Member = "", member
 	}
-	lines, _, err := p.real.Machine().ListLedger(p.account, filter, 0, 1)
+	lines, _, err := p.real.Machine().ListLedger(ctx, p.account, filter, 0, 1)
 	return err == nil && len(lines) > 0
 }
 
@@ -222,7 +222,7 @@ func (p *run) limit(b *fsm.BudgetState) string {
 }
 
 // warnOfTerms warns of a tiny limit, and of a new budget whose day is not the account's although nobody chose that.
-func (p *run) warnOfTerms(before, after, given object) {
+func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 	all := func(resource object) []object {
 		if p.kind == kindBudget && resource != nil && !p.part {
 			return []object{resource}
@@ -245,7 +245,7 @@ func (p *run) warnOfTerms(before, after, given object) {
 			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. %s", name, b.Cadence.Timezone, p.scope.Zone, p.zoneAdvice())
 		}
 		if isNew && p.kind == kindDefault && b.Cadence.Every != string(fsm.EveryNever) {
-			p.warnOfDefaultsStart(name, b, after)
+			p.warnOfDefaultsStart(ctx, name, b, after)
 		}
 		if n, err := strconv.ParseInt(string(change.Encode(sent["limit"])), 10, 64); err == nil && b.Capability == fsm.CapUSD && n > 0 && n < smallestLikelyUSD {
 			p.warn(client.WriteWarning{Code: "small_amount"}, "The limit of the %s is %s. The API takes nano-dollars: $%d is %d000000000.", name, p.scope.Amount(fsm.CapUSD, n), n, n)
@@ -264,9 +264,9 @@ func (p *run) zoneAdvice() string {
 }
 
 // warnOfDefaultsStart is the warning starts_at_zero for a new budget of a default, whose spenders may not be known yet.
-func (p *run) warnOfDefaultsStart(name string, b change.Budget, resource object) {
+func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Budget, resource object) {
 	start, _ := api.DomainCadence(b.Cadence).Period(api.Now())
-	if p.hasCallsSince(start, fsm.Spender{Entity: change.Text(resource["under"])}, b.Capability) {
+	if p.hasCallsSince(ctx, start, fsm.Spender{Entity: change.Text(resource["under"])}, b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
 		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, so earlier calls of this period do not count.", name, each)
 	}

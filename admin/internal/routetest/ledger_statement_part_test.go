@@ -2,6 +2,7 @@ package routetest
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -107,7 +108,7 @@ func TestAStatementKeepsTheOrgsPartsAndVerifiesThem(t *testing.T) {
 	if sum != whole.Payable.Due || sum != 161e9 {
 		t.Errorf("the parts come to %d, and the whole to %d", sum, whole.Payable.Due)
 	}
-	lines, _, err := w.Machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, 100)
+	lines, _, err := w.Machine.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, 100)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package routetest
 
 import (
 	"bytes"
+	"context"
 	"encoding/csv"
 	"fmt"
 	"math/big"
@@ -81,7 +82,7 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines, _, err := p.Machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
+	lines, _, err := p.Machine.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
 	sum := report.RecomputeStatement(stored)
 	for i := 0; err == nil && i < len(lines); i++ {
 		err = sum.Add(&lines[i])

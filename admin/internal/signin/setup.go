@@ -100,7 +100,7 @@ func (h *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Resp
 		}
 		first.Token, actor = who.Token().ID, who.Actor()
 	}
-	steps, err := h.beforeFirstOwner(&first, x)
+	steps, err := h.beforeFirstOwner(ctx, &first, x)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (h *Handlers) completeSetup(ctx context.Context, in *setupInput) (*api.Resp
 
 // beforeFirstOwner checks a setup, and returns the commands that apply its fields and create what is
 // missing.
-func (h *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
+func (h *Handlers) beforeFirstOwner(ctx context.Context, first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
 	heir, err := h.otherHeir(x)
 	if err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (h *Handlers) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (
 	if err != nil {
 		return nil, err
 	}
-	hasLines, err := h.hasLedgerLines(x.Account)
+	hasLines, err := h.hasLedgerLines(ctx, x.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -216,13 +216,13 @@ func accountOfSetup(x *client.Setup, old *fsm.Account, hasLines bool) (fsm.PutAc
 }
 
 // hasLedgerLines reports whether an account exists and has recorded a call.
-func (h *Handlers) hasLedgerLines(account string) (bool, error) {
+func (h *Handlers) hasLedgerLines(ctx context.Context, account string) (bool, error) {
 	exists := false
 	h.Machine().View(func(v *fsm.View) { exists = v.Account(account) != nil })
 	if !exists {
 		return false, nil
 	}
-	lines, _, err := h.Machine().ListLedger(account, fsm.LedgerFilter{SkipWrittenOff: true}, 0, 1)
+	lines, _, err := h.Machine().ListLedger(ctx, account, fsm.LedgerFilter{SkipWrittenOff: true}, 0, 1)
 	return len(lines) > 0, err
 }
 

@@ -2,6 +2,7 @@ package clickhouse
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -154,7 +155,7 @@ func TestTheEnginesAddUpAsANodeDoes(t *testing.T) {
 // compareViews compares the views of `bursar ledger sql` with the lines up to one.
 func compareViews(t *testing.T, server, archive string, m *fsm.Machine, through uint64) {
 	var events, usd, judged int64
-	for _, l := range must2(m.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, int(through))) {
+	for _, l := range must2(m.ListLedger(context.Background(), "acme", fsm.LedgerFilter{OldestFirst: true}, 0, int(through))) {
 		events, usd = events+map[string]int64{fsm.KindUsage: 1, fsm.KindVoid: -1}[l.Kind], usd+l.Event.Usage[1].Amount
 		for _, p := range l.Event.Parts() {
 			if p.Model == "judge" {

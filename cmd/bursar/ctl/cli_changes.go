@@ -180,7 +180,9 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // isOfEarlierRelease reports whether a preview of the change of a default is by a node of release 0.6.0, which gives no titles.
 func isOfEarlierRelease(p client.Preview) bool {
-	return slices.ContainsFunc(p.Resources, func(x client.WriteResult) bool { return x.Resource == "default" && x.Action != "create" && x.Title == "" })
+	return slices.ContainsFunc(p.Resources, func(x client.WriteResult) bool {
+		return x.Resource == "default" && x.Action != "create" && x.Title == ""
+	})
 }
 
 func writeOf(r *http.Request, body []byte) client.Write {

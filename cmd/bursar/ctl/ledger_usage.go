@@ -16,7 +16,7 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string      `arg:"" help:"ID of the account."`
-	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member, provider, subject:NAME and metadata:KEY, and model and capability." enum:"entity,entity_type,key,member,provider,subject:NAME,metadata:KEY,model,capability" placeholder:"DIMENSION"`
+	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member, spender (the member, or else the key), provider, subject:NAME and metadata:KEY, and model and capability." enum:"entity,entity_type,key,member,spender,provider,subject:NAME,metadata:KEY,model,capability" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only usage charged to this entity; with --by entity, it and its descendants." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
@@ -27,7 +27,10 @@ type usageCmd struct {
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
-	AdminFlags
+
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Output string   `short:"o" help:"table, json, or csv: all rows, in dollars or of --capability." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	TokenFlags
 }
 
 // dimension is what usage is grouped by.
@@ -61,17 +64,57 @@ func (c *usageCmd) columns() []column[usageRow] {
 
 // Run implements kong's command.
 func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
-	slices.Sort(c.By)
+	if c.Output != outputCSV { // there the first grouping is divided by the second
+		slices.Sort(c.By)
+	}
 	c.By = slices.Compact(c.By)
-	return c.With(k, func(s *Conn) error {
+	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		f := client.UsageFilter{
 			Bucket: c.Every, GroupBy: mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
 			Member: c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability,
 		}
+		if c.Output == outputCSV {
+			return s.ExportUsage(ctx, c.Account, f, s.Out)
+		}
 		c.warnOfPartialSums(ctx, s)
-		row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
-		return tableOf(s, c.columns(), row).upTo(s.Usage(ctx, c.Account, f), c.Limit)
+		return c.print(ctx, s, f)
 	})
+}
+
+// print writes the sums, and what is in no group: in a table as rows without one, and in JSON as a field.
+func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (err error) {
+	var out struct {
+		client.UsagePage
+		Truncated bool `json:"truncated,omitempty"`
+	}
+	sums := func(yield func(client.UsageSum, error) bool) {
+		for page, err := range s.UsagePages(ctx, c.Account, f) {
+			if err != nil {
+				yield(client.UsageSum{}, err)
+				return
+			}
+			out.Remainder = append(out.Remainder, page.Remainder...)
+			for _, sum := range page.Items {
+				if !yield(sum, nil) {
+					return
+				}
+			}
+		}
+	}
+	if out.Items, out.Truncated, err = firstOf(s, sums, c.Limit); err != nil {
+		return err
+	}
+	if out.Truncated {
+		out.Remainder = nil // it would look like all that is not shown
+	}
+	if s.Format == OutputJSON {
+		out.Items = append([]client.UsageSum{}, out.Items...)
+		return WriteJSON(s.Out, out)
+	}
+	rows := slices.Concat(out.Items, out.Remainder)
+	slices.SortStableFunc(rows, func(a, b client.UsageSum) int { return a.Bucket.Compare(b.Bucket) })
+	row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
+	return tableOf(s, c.columns(), row).list(rows, nil)
 }
 
 // warnOfPartialSums warns of a range that begins or ends within a day or a month. A sum is shown whole or not at all.

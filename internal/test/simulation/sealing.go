@@ -170,7 +170,7 @@ func (w *World) judgeBulk(p *process) {
 // linesOf reads a ledger. It may fetch segments, which takes time, so the caller must hold no lock.
 func (w *World) linesOf(p *process, account string) (all []fsm.Line, ok bool) {
 	for after := uint64(0); ; {
-		lines, next, err := p.machine.ListLedger(account, fsm.LedgerFilter{OldestFirst: true}, after, fsm.MaxPage)
+		lines, next, err := p.machine.ListLedger(context.Background(), account, fsm.LedgerFilter{OldestFirst: true}, after, fsm.MaxPage)
 		if err != nil {
 			w.oracle.fail("%s cannot read its ledger: %v", p.h.name, err)
 			return nil, false

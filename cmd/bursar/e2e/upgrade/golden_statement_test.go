@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -61,7 +62,7 @@ func TestStatementsOfGoldenDataDirectories(t *testing.T) {
 				t.Fatal(err)
 			}
 			sum := report.RecomputeStatement(stored)
-			lines, _, err := m.ListLedger(e2e.Account, fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
+			lines, _, err := m.ListLedger(context.Background(), e2e.Account, fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
 			for i := range lines {
 				if err == nil {
 					err = sum.Add(&lines[i])

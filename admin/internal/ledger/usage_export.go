@@ -1,0 +1,296 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"io"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/statement"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/amount"
+)
+
+// noGroup names the row of what is in no group.
+const noGroup = "None"
+
+func (h *Handlers) usageExportRoutes() {
+	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/export", ID: "export-usage", Tag: "ledger",
+		Summary: "CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total",
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}
+	op := h.Operation(&rt)
+	op.Responses["200"] = &huma.Response{
+		Description: http.StatusText(http.StatusOK),
+		Content:     map[string]*huma.MediaType{api.TypeCSV: {Schema: &huma.Schema{Type: huma.TypeString}}},
+	}
+	api.Register(h.API, &rt, op, h.exportUsage)
+}
+
+type exportUsageInput struct {
+	Account    string    `path:"account"`
+	GroupBy    []string  `query:"group_by" maxItems:"2" doc:"as in …/usage, or tool, or entity:TYPE. A second one divides the first: a model or a tool with any other, or a level of the tree below another"`
+	Capability string    `query:"capability" default:"usd" doc:"whose amounts the rows have, as decimals"`
+	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"the first and the last one have only their part of the time"`
+	From       time.Time `query:"from" doc:"as in …/usage/top"`
+	To         time.Time `query:"to"`
+	Entity     string    `query:"entity" doc:"as in …/usage"`
+	EntityType string    `query:"entity_type" doc:"as in …/usage"`
+	Member     string    `query:"member"`
+	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
+	Model      string    `query:"model"`
+}
+
+// level is one of an export's groupings.
+type level struct {
+	title      string
+	by         fsm.Dimension
+	entityType string
+	tools      bool
+}
+
+func levelOf(text, entityType string) level {
+	if id, ok := strings.CutPrefix(text, "entity:"); ok {
+		text, entityType = string(fsm.ByEntity), id
+	}
+	switch {
+	case text == byTool:
+		return level{title: text, by: fsm.ByModel, tools: true}
+	case text == string(fsm.ByEntity):
+		return level{title: cmp.Or(entityType, text), by: fsm.ByEntity, entityType: entityType}
+	}
+	return level{title: text, by: fsm.Dimension(text)}
+}
+
+func (l level) isOfTree() bool { return l.by == fsm.ByKey || l.entityType != "" }
+
+func (l level) add(groups groupSums, row *fsm.UsageRow) error {
+	if l.tools && isNoTool(*row) {
+		return nil
+	}
+	return groups.add(row, l.by)
+}
+
+// usageExport writes the CSV of usage, one period at a time.
+type usageExport struct {
+	h        *Handlers
+	in       *exportUsageInput
+	levels   []level
+	zone     *time.Location
+	decimals int
+	csv      *csv.Writer
+}
+
+func (h *Handlers) exportUsage(ctx context.Context, in *exportUsageInput) (*api.Stream, error) {
+	x := &usageExport{h: h, in: in}
+	for _, text := range in.GroupBy {
+		x.levels = append(x.levels, levelOf(text, in.EntityType))
+	}
+	zone, index, err := h.AccountZone(in.Account)
+	if err = cmp.Or(err, x.check(ctx)); err != nil {
+		return nil, err
+	}
+	if x.zone, err = period.Location(zone); err != nil {
+		return nil, err
+	}
+	periods, err := x.periods(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return h.StreamPages(api.TypeCSV, index, func(w io.Writer) func() (bool, error) {
+		x.csv = csv.NewWriter(w)
+		x.write(x.header())
+		return func() (bool, error) {
+			if len(periods) > 0 {
+				if err := x.writePeriod(ctx, periods[0]); err != nil {
+					return false, err
+				}
+				periods = periods[1:]
+			}
+			x.csv.Flush()
+			return len(periods) > 0, x.csv.Error()
+		}
+	})
+}
+
+func (x *usageExport) check(ctx context.Context) error {
+	var capability *fsm.Capability
+	x.h.Machine().View(func(v *fsm.View) { capability = v.Capability(x.in.Capability) })
+	if capability == nil || api.Caller(ctx).Screen().Hides(x.in.Capability) {
+		return api.InvalidField("capability", "is %q, which is not defined; choose one such as usd or tokens", api.Shown(x.in.Capability))
+	}
+	x.decimals = int(capability.Decimals)
+	if slices.ContainsFunc(x.levels, func(l level) bool { return l.by == fsm.ByCapability }) {
+		return api.InvalidField("group_by", "has capability, but an export has the amounts of one; choose it with capability")
+	}
+	if len(x.levels) < 2 {
+		return nil
+	}
+	first, second := x.levels[0], x.levels[1]
+	oneIsOfModels := (first.by == fsm.ByModel) != (second.by == fsm.ByModel)
+	if !oneIsOfModels && (first.entityType == "" || !second.isOfTree()) {
+		return api.InvalidField("group_by", "has %s and %s; divide a group by model or tool, or a level of the tree by one below it", first.title, second.title)
+	}
+	return nil
+}
+
+// query returns the query of the groups of some levels, or of the total.
+func (x *usageExport) query(levels ...level) fsm.UsageQuery {
+	q := fsm.UsageQuery{Entity: x.in.Entity, Member: x.in.Member, Subject: x.in.Subject, Model: x.in.Model, Limit: fsm.MaxPage}
+	if !slices.ContainsFunc(x.levels, func(l level) bool { return l.by == fsm.ByEntity }) {
+		q.EntityType = x.in.EntityType
+	}
+	for _, l := range levels {
+		q.GroupBy = append(q.GroupBy, l.by)
+		q.EntityType = cmp.Or(l.entityType, q.EntityType)
+	}
+	return q
+}
+
+// exportPeriod is a bucket, and the part of it that is in the export's time.
+type exportPeriod struct {
+	start int64
+	spans []UsageSpan
+}
+
+// periods returns those that have usage, in order.
+func (x *usageExport) periods(ctx context.Context) (all []exportPeriod, err error) {
+	bucket, zone := fsm.Bucket(x.in.Bucket), x.zone.String()
+	spans, err := spansOf(x.in.From, x.in.To, bucket, zone)
+	if err != nil || len(spans) == 0 {
+		return nil, err
+	}
+	q := x.query()
+	q.Bucket = spans[0].Bucket
+	err = x.h.SourceWithin(ctx, x.in.Account, nil, q).Each(ctx, inBuckets(spans, bucket), q, func(row *fsm.UsageRow) error {
+		start, end := bucket.Period(zone, row.Bucket)
+		if len(all) > 0 && all[len(all)-1].start == start {
+			return nil
+		}
+		part := []UsageSpan{{Bucket: bucket, From: start, To: end}}
+		if bucket == fsm.BucketDay || bucket == fsm.BucketMonth {
+			part = usageSpans(max(start, spans[0].From), min(end, spans[len(spans)-1].To), zone)
+		}
+		all = append(all, exportPeriod{start, part})
+		return nil
+	})
+	return all, err
+}
+
+func (x *usageExport) header() (titles []string) {
+	for i, l := range x.levels {
+		if titles = append(titles, statement.Inert(l.title)); i == 0 {
+			titles = append(titles, "name")
+		}
+	}
+	return append(titles, statement.Inert(x.in.Capability), "calls", "period")
+}
+
+func (x *usageExport) write(cells []string) { _ = x.csv.Write(cells) } // the writer keeps an error until it is flushed
+
+func (x *usageExport) writePeriod(ctx context.Context, p exportPeriod) error {
+	groups, parts, total, err := x.sum(ctx, p.spans)
+	if err != nil {
+		return err
+	}
+	layout := map[string]string{"month": "2006-01", "day": time.DateOnly}[x.in.Bucket]
+	start := time.UnixMilli(p.start).In(x.zone).Format(cmp.Or(layout, time.RFC3339))
+	if len(x.levels) == 0 {
+		x.write(x.row(total, total, start))
+		return nil
+	}
+	for _, g := range x.ranked(groups) {
+		own := parts[groupID{api.OrEmpty(g.ID), g.Kind}]
+		x.name(ctx, &g)
+		for _, part := range x.ranked(own) {
+			x.write(x.row(&g, &part, start))
+		}
+		if left := remainderOf(&g, maps.Values(own)); len(own) == 0 {
+			x.write(x.row(&g, &client.TopItem{Usage: g.Usage, Events: g.Events}, start))
+		} else if left != nil && x.levels[1].by != fsm.ByEntityType { // levels contain one another
+			x.write(x.row(&g, left, start))
+		}
+	}
+	if left := remainderOf(total, maps.Values(groups)); left != nil && report.HasRemainder(x.query(x.levels[0])) {
+		x.write(x.row(left, left, start))
+	}
+	return nil
+}
+
+// sum returns the groups of the first level, those of the second by the first, and the total, all of one moment.
+func (x *usageExport) sum(ctx context.Context, spans []UsageSpan) (groups groupSums, parts map[groupID]groupSums, total *client.TopItem, err error) {
+	finest := x.levels
+	inTree := len(x.levels) == 2 && x.levels[0].isOfTree() && x.levels[1].isOfTree()
+	if inTree {
+		finest = x.levels[1:]
+	}
+	first := x.levels[:min(1, len(x.levels))]
+	rows, err := x.h.reports.Groups(ctx, x.in.Account, spans, x.query(finest...), x.query(first...), x.query())
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	groups, parts, total = groupSums{}, map[groupID]groupSums{}, newItem(groupID{})
+	for i := 0; i < len(rows[1]) && len(first) > 0; i++ {
+		err = cmp.Or(err, first[0].add(groups, &rows[1][i]))
+	}
+	for i := 0; i < len(rows[0]) && len(x.levels) == 2; i++ {
+		row := &rows[0][i]
+		parent := groupOf(row, first[0].by)
+		if inTree {
+			parent.id = x.ancestor(parent.id, first[0].entityType)
+		}
+		if parts[parent] == nil {
+			parts[parent] = groupSums{}
+		}
+		err = cmp.Or(err, x.levels[1].add(parts[parent], row))
+	}
+	return groups, parts, total, cmp.Or(err, addRows(total, rows[2]))
+}
+
+// ancestor returns the nearest entity of a type that is above another now, or "".
+func (x *usageExport) ancestor(id, entityType string) (found string) {
+	x.h.Machine().View(func(v *fsm.View) {
+		for e := v.Entity(x.in.Account, id); e != nil && found == ""; e = v.Entity(x.in.Account, e.Parent) {
+			if e.Type == entityType && e.ID != id {
+				found = e.ID
+			}
+		}
+	})
+	return found
+}
+
+func (x *usageExport) ranked(groups groupSums) []client.TopItem {
+	return firstItems(groups, math.MaxInt, func(g *client.TopItem) int64 { return g.Usage[x.in.Capability] })
+}
+
+func (x *usageExport) name(ctx context.Context, g *client.TopItem) {
+	x.h.Machine().View(func(v *fsm.View) { nameGroup(ctx, v, x.in.Account, x.levels[0].by, g) })
+}
+
+// row returns the cells of a part of a group. Users' texts stay texts in a spreadsheet.
+func (x *usageExport) row(group, part *client.TopItem, start string) (cells []string) {
+	if len(x.levels) > 0 {
+		name := group.Name
+		if group.ID == nil {
+			name = noGroup
+		}
+		cells = append(cells, statement.Inert(api.OrEmpty(group.ID)), statement.Inert(name))
+	}
+	if len(x.levels) > 1 {
+		cells = append(cells, statement.Inert(api.OrEmpty(part.ID)))
+	}
+	return append(cells, amount.Decimal(part.Usage[x.in.Capability], x.decimals), strconv.FormatInt(part.Events, 10), start)
+}

@@ -1,0 +1,94 @@
+package portal
+
+import (
+	"cmp"
+	"context"
+	"maps"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// memberSums are what a list shows of a member's usage.
+type memberSums struct {
+	today, month int64
+	last         int64 // the time of the last call; 0: none
+	isRecent     bool  // that is within lastCallDays
+}
+
+// addOwnSums gives a caller who reads only some places their own sums over the whole account.
+func (h *Handlers) addOwnSums(ctx context.Context, account, zone string, sums map[string]memberSums) error {
+	who := api.Caller(ctx)
+	if who.Person() == nil || mayReadHome(&who) != nil {
+		return nil
+	}
+	own, err := h.sumsOfMembers(ctx, account, zone, nil, who.Person().Email)
+	maps.Copy(sums, own)
+	return err
+}
+
+// sumsOfMembers returns the sums by email, of one member or of all, over some places; see ledger.Handlers.SourceWithin.
+func (h *Handlers) sumsOfMembers(ctx context.Context, account, zone string, places []string, member string) (map[string]memberSums, error) {
+	sums := map[string]memberSums{}
+	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Member: member, Limit: fsm.MaxPage}
+	for _, bucket := range []fsm.Bucket{fsm.BucketDay, fsm.BucketMonth} {
+		span := ledger.UsageSpan{Bucket: bucket}
+		span.From, span.To = bucket.Period(zone, api.Now())
+		rows, err := h.ledger.GroupsWithin(ctx, account, places, []ledger.UsageSpan{span}, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows[0] {
+			s := sums[row.Member]
+			into := &s.month
+			if bucket == fsm.BucketDay {
+				into = &s.today
+			}
+			if !ledger.AddExactly(into, api.AmountsOf(row.Usage)[fsm.CapUSD]) {
+				return nil, ledger.ErrSumTooLarge(fsm.CapUSD)
+			}
+			sums[row.Member] = s
+		}
+	}
+	today, tomorrow := fsm.BucketDay.Period(zone, api.Now())
+	first, _ := fsm.BucketDay.Period(zone, today-(lastCallDays-1)*api.DayMS+api.DayMS/2)
+	note := func(name string, at int64) {
+		if s := sums[name]; at > s.last && (member == "" || name == modelname.Fold(member)) {
+			s.last, s.isRecent = at, at >= first
+			sums[name] = s
+		}
+	}
+	complete, err := h.eachLastCall(ctx, account, places, note)
+	if err != nil || complete {
+		return sums, err
+	}
+	// Until the lines from before an upgrade have been summed, a call is known by its day, or today by its hour.
+	spans := []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: first, To: today}, {Bucket: fsm.BucketHour, From: today, To: tomorrow}}
+	return sums, h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		if row.Events > 0 {
+			note(row.Member, row.Bucket)
+		}
+		return nil
+	})
+}
+
+// eachLastCall visits the last calls of members in some places, and reports whether it knows of all.
+func (h *Handlers) eachLastCall(ctx context.Context, account string, places []string, visit func(member string, at int64)) (complete bool, err error) {
+	if places == nil {
+		places = []string{account}
+	}
+	names := h.Machine().Names(account)
+	named := func(stored string, at int64) { visit(modelname.Fold(names.Name(fsm.SubjectMember, stored)), at) }
+	err = h.Machine().ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+		complete = l.KnowsAllLastCalls()
+		for _, place := range places {
+			if err := l.LastCallsOfMembers(place, named); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return complete, cmp.Or(err, names.Err())
+}

@@ -1,0 +1,212 @@
+package fsm
+
+import (
+	"context"
+	"maps"
+	"slices"
+)
+
+// Lines from before Version8 are in no breakdown. The leader adds them up, the newest first, and proposes the sums
+// piece by piece. Each piece ends where the mark stands, so none counts twice, however many leaders propose it.
+// Until a report's time is covered, the report reads the lines.
+
+// Bounds of one BreakDownLines.
+const (
+	rebuildLines = 32 * MaxPage
+	rebuildBytes = 128 << 10
+)
+
+// BreakDownLines adds the lines From to Through to the breakdowns.
+type BreakDownLines struct {
+	Account  string      `msgpack:"a"`
+	From     uint64      `msgpack:"f"`
+	Through  uint64      `msgpack:"t"`
+	Sums     []SumOfHour `msgpack:"s,omitempty"`
+	Doubtful [][]byte    `msgpack:"d,omitempty"` // the lines that are uncertain or unpriced, as they are stored
+}
+
+// SumOfHour is the sum of those lines of one hour that go into the same breakdowns.
+type SumOfHour struct {
+	At        int64    `msgpack:"a"` // of one of them
+	LastCall  int64    `msgpack:"l,omitempty"`
+	Chain     []string `msgpack:"c"`
+	Member    string   `msgpack:"b,omitempty"`
+	Provider  string   `msgpack:"p,omitempty"`
+	SharedKey string   `msgpack:"k,omitempty"`
+	ChildKey  string   `msgpack:"h,omitempty"`
+	Model     string   `msgpack:"m,omitempty"`
+	Rollup    []byte   `msgpack:"r"`
+}
+
+func (BreakDownLines) kind() kind { return kindBreakDownLines }
+
+// Needs implements Versioned.
+func (BreakDownLines) Needs() Version { return Version8 }
+
+// notBrokenDown returns the last line that the breakdowns lack, or 0.
+func (k *ledgerMark) notBrokenDown(last uint64) uint64 {
+	if k.BrokenDown == 0 {
+		return last
+	}
+	return k.BrokenDown - 1
+}
+
+func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
+	tn, refusal := t.account(c.Account)
+	if refusal != nil {
+		return refusal
+	}
+	if c.Through != tn.mark.notBrokenDown(tn.ledgerSeq) || c.From == 0 || c.From > c.Through {
+		return conflict("lines %d to %d are not the next to be summed", c.From, c.Through)
+	}
+	sums, doubtful, err := c.decode(tn)
+	if err != nil {
+		return invalid("sums", "cannot be read: %v", err)
+	}
+	tn.mark.BrokenDown = c.From
+	tn.mark.noteGap(c.From, c.Through)
+	t.putMark(tn)
+	rollups := &t.s.rollups
+	for i := range sums {
+		sums[i].starts = rollups.startsOf(tn, c.Sums[i].At)
+		t.fail(rollups.breakDown(t.tail.reader(), rollups.latestOf(tn.ID), &sums[i]))
+	}
+	for i := range doubtful {
+		t.countOpenDoubts(tn, &doubtful[i], 1)
+	}
+	return nil
+}
+
+func (c *BreakDownLines) decode(tn *tenant) (sums []subtotal, doubtful []Line, err error) {
+	sums, doubtful = make([]subtotal, len(c.Sums)), make([]Line, len(c.Doubtful))
+	for i, x := range c.Sums {
+		sums[i] = subtotal{tn: tn, chain: x.Chain, model: x.Model, origin: origin{x.Member, x.Provider, x.SharedKey, x.ChildKey}, lastCall: x.LastCall}
+		if err := sums[i].mergeStored(x.Rollup); err != nil {
+			return nil, nil, err
+		}
+	}
+	for i, value := range c.Doubtful {
+		if err := decodeValue(value, &doubtful[i]); err != nil {
+			return nil, nil, err
+		}
+	}
+	return sums, doubtful, nil
+}
+
+// noteGap widens the gap by those of some lines that were dropped or written off, and so could not be summed.
+func (k *ledgerMark) noteGap(from, through uint64) {
+	if from <= k.Dropped {
+		k.Gap = max(k.Gap, k.DroppedLast)
+	}
+	for _, w := range k.WriteOffs {
+		if w.From <= through && w.Through >= from {
+			k.Gap = max(k.Gap, w.LastAt)
+		}
+	}
+}
+
+// NotBrokenDown returns how many of an account's lines the breakdowns still lack.
+func (v *View) NotBrokenDown(account string) uint64 {
+	tn := v.s.liveAccount(account)
+	if tn == nil {
+		return 0
+	}
+	return tn.mark.notBrokenDown(tn.ledgerSeq)
+}
+
+// NextBreakDown sums the newest of an account's lines that the breakdowns lack. It returns nil if there are none.
+func (m *Machine) NextBreakDown(ctx context.Context, account string) (*BreakDownLines, error) {
+	return m.nextBreakDown(ctx, account, rebuildLines)
+}
+
+func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines uint64) (_ *BreakDownLines, err error) {
+	var through uint64
+	m.View(func(v *View) { through = v.NotBrokenDown(account) })
+	if through == 0 || m.Version() < Version8 {
+		return nil, nil
+	}
+	p := &rebuildPiece{BreakDownLines: BreakDownLines{Account: account, From: through + 1, Through: through}, maxLines: maxLines, open: map[string]*openSum{}}
+	err = m.ReadLedger(ctx, account, func(l *Ledger) error {
+		p.zone = l.zone
+		return p.read(l.h)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(p.open)) {
+		s := p.open[key]
+		s.Rollup = s.sum.append(nil)
+		p.Sums = append(p.Sums, s.SumOfHour)
+	}
+	return &p.BreakDownLines, nil
+}
+
+// rebuildPiece is a BreakDownLines that is being added up.
+type rebuildPiece struct {
+	BreakDownLines
+	maxLines uint64
+	zone     string
+	open     map[string]*openSum
+	bytes    int // about those of the command
+	packer   eventPacker
+}
+
+type openSum struct {
+	SumOfHour
+	sum rollup
+}
+
+func (p *rebuildPiece) isFull() bool {
+	return p.bytes >= rebuildBytes || p.Through+1-p.From >= p.maxLines
+}
+
+// read goes back through the lines until the piece is full.
+func (p *rebuildPiece) read(h *history) error {
+	for p.From > 1 && !p.isFull() {
+		lines, next, err := h.page(&LedgerFilter{SkipWrittenOff: true}, p.From, MaxPage)
+		if err != nil {
+			return err
+		}
+		for i := range lines {
+			if p.isFull() {
+				return nil
+			}
+			p.add(&lines[i])
+			p.From = lines[i].Seq
+		}
+		p.From = max(next, 1)
+	}
+	return h.ctx.Err()
+}
+
+func (p *rebuildPiece) add(l *Line) {
+	l.Event.EachShare(l.Counts(), p.addShare)
+	if isDoubtful(l) {
+		l.Event.Charges, l.Event.Metadata = nil, nil // doubts need neither
+		value := appendLedgerLine(nil, &p.packer, l)
+		p.Doubtful = append(p.Doubtful, value)
+		p.bytes += len(value)
+	}
+}
+
+func (p *rebuildPiece) addShare(e *Event, events int64) {
+	const bytesOfAnAmount = 32
+	hour, _ := BucketHour.Period(p.zone, e.At)
+	day, _ := BucketDay.Period(p.zone, e.At)
+	o := originOf(e)
+	key := appendNumber(nil, uint64(max(hour, day)))
+	key = appendTexts(key, e.Chain)
+	key = appendTexts(key, []string{o.member, o.provider, o.sharedKey, o.childKey, e.Model})
+	s := p.open[string(key)]
+	if s == nil {
+		s = &openSum{SumOfHour: SumOfHour{At: e.At, Chain: e.Chain, Member: o.member, Provider: o.provider, SharedKey: o.sharedKey, ChildKey: o.childKey, Model: e.Model}}
+		p.open[string(key)] = s
+		p.bytes += len(key)
+	}
+	known := len(s.sum.sums)
+	s.sum.addEvent(e, events)
+	p.bytes += (len(s.sum.sums) - known) * bytesOfAnAmount
+	if events > 0 {
+		s.LastCall = max(s.LastCall, e.At)
+	}
+}

@@ -1,0 +1,228 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// Span is a span of time in whole buckets of one length: those that begin in [From, To).
+type Span struct {
+	Bucket   fsm.Bucket
+	From, To int64
+}
+
+// want is a query, without its time, and where its sums go.
+type want struct {
+	q         fsm.UsageQuery
+	perBucket bool                               // otherwise a key has no start
+	into      func(fsm.SumKey) (*fsm.Sum, error) // gets names, not pseudonyms
+}
+
+// errNotStored says that only the lines can answer a query.
+var errNotStored = errors.New("no stored sums answer the query")
+
+// gather adds up some queries with the same filters. Within a span their sums are of one moment, so that the groups
+// of one add up to the total of another while calls go on.
+func (r *Reader) gather(ctx context.Context, account string, spans []Span, wants ...want) error {
+	if err := r.gatherStored(ctx, account, spans, wants...); !errors.Is(err, errNotStored) {
+		return err
+	}
+	var others []fsm.UsageQuery
+	for _, w := range wants[1:] {
+		others = append(others, w.q)
+	}
+	for _, span := range spans {
+		q := wants[0].q
+		q.Bucket, q.From, q.To = span.Bucket, span.From, span.To
+		if err := check(&q); err != nil {
+			return err
+		}
+		t, err := r.addUp(ctx, account, q, others)
+		for i := 0; i < len(wants) && err == nil; i++ {
+			err = t.addTo(t.plans[i], &wants[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addTo hands over the sums that a plan reads.
+func (t *table) addTo(p *plan, w *want) error {
+	filter := &page{plan: p, m: t.m}
+	for k, sum := range t.rows[p.dimension] {
+		if !p.reads(k.Value) || !filter.wants(k) {
+			continue
+		}
+		if !w.perBucket {
+			k.Start = 0
+		}
+		into, err := w.into(k)
+		if err != nil {
+			return err
+		}
+		into.Merge(sum)
+	}
+	return nil
+}
+
+// gatherStored is gather from the stored sums. If those cannot tell, it adds nothing and returns errNotStored.
+func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span, wants ...want) error {
+	names := r.m.Names(account)
+	readers := make([]*storedReader, len(wants))
+	needsBreakdowns := false
+	for i := range wants {
+		p := storedPlan(account, wants[i].q)
+		if p == nil || len(spans) > 0 && spans[0].Bucket == fsm.BucketMinute {
+			return errNotStored
+		}
+		p.translate(names)
+		readers[i] = &storedReader{page: page{plan: p, m: r.m}, want: &wants[i], names: names}
+		needsBreakdowns = needsBreakdowns || p.place != ""
+	}
+	err := r.m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+		if needsBreakdowns && len(spans) > 0 {
+			if has, err := l.HasBrokenDown(spans[0].From); err != nil || !has {
+				return cmp.Or(err, errNotStored)
+			}
+		}
+		for _, s := range readers {
+			for _, span := range spans {
+				if err := s.read(l, span); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+	return cmp.Or(err, names.Err())
+}
+
+// storedPlan returns the plan by which stored sums answer a query, or nil.
+func storedPlan(account string, q fsm.UsageQuery) *plan {
+	q.From, q.To = 0, 1 // a plan does not depend on the time
+	if p, err := newPlan(account, &q); err == nil && isStored(p.dimension) {
+		return p
+	}
+	place := cmp.Or(q.Entity, account)
+	q.Entity = ""
+	p, err := newPlan(account, &q)
+	if err != nil || q.Subject != "" || !fsm.HasBreakdowns(place) {
+		return nil
+	}
+	byOrigin := p.dimension == byProvider || p.dimension == bySpender
+	if p.dimension != fsm.SumByMember && (!byOrigin || q.Member != "") {
+		return nil
+	}
+	p.place = place
+	return p
+}
+
+// storedReader reads the stored sums of one want.
+type storedReader struct {
+	page
+	want  *want
+	names *fsm.Names
+}
+
+func (s *storedReader) read(l *fsm.Ledger, span Span) error {
+	all := fsm.SumRange{Bucket: span.Bucket, From: span.From, To: span.To, Dimension: s.dimension, PerBucket: s.want.perBucket}
+	switch s.dimension {
+	case byProvider:
+		return s.readProviders(l, all)
+	case bySpender:
+		return s.readSpenders(l, all)
+	case fsm.SumByMember:
+		all = s.membersOf(all)
+	}
+	if s.value == "" {
+		all.Value, all.IsPrefix = s.stem, true
+		return l.AddSums(all, s.named)
+	}
+	for _, all.Value = range s.forms {
+		if err := l.AddSums(all, s.named); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// membersOf turns a range into that of the members of the plan's place.
+func (s *storedReader) membersOf(r fsm.SumRange) fsm.SumRange {
+	if r.Dimension = fsm.SumByMember; s.place != "" && s.place != s.account {
+		r.Dimension, r.Place = fsm.SumByMemberWithin, s.place
+	}
+	return r
+}
+
+// named returns where a stored sum goes, or nil if the query does not want it.
+func (s *storedReader) named(k fsm.SumKey) (*fsm.Sum, error) {
+	if !s.wants(k) {
+		return nil, nil
+	}
+	switch subject, prefix, stored := s.subjectOf(k.Value); subject {
+	case "":
+	case fsm.SubjectMember:
+		k.Value = s.memberName(stored)
+	default:
+		k.Value = prefix + s.names.Name(subject, stored)
+	}
+	return s.want.into(k)
+}
+
+func (s *storedReader) memberName(stored string) string {
+	return modelname.Fold(s.names.Name(fsm.SubjectMember, stored))
+}
+
+func (s *storedReader) readSpenders(l *fsm.Ledger, all fsm.SumRange) (err error) {
+	only := s.q.Spender
+	if only.ID == "" || only.IsKey {
+		keys := all
+		keys.Dimension, keys.Place, keys.Value = fsm.SumBySharedKey, s.place, only.ID
+		err = l.AddSums(keys, func(k fsm.SumKey) (*fsm.Sum, error) {
+			k.Value = keySpender + k.Value
+			return s.named(k)
+		})
+	}
+	if only.IsKey {
+		return err
+	}
+	members := s.membersOf(all)
+	for _, members.Value = range s.names.Stored(fsm.SubjectMember, only.ID) {
+		err = cmp.Or(err, l.AddSums(members, func(k fsm.SumKey) (*fsm.Sum, error) {
+			k.Value = memberSpender + s.memberName(k.Value)
+			return s.named(k)
+		}))
+	}
+	return err
+}
+
+// readProviders gives the events that no gateway sent what the providers leave of the place's total.
+func (s *storedReader) readProviders(l *fsm.Ledger, all fsm.SumRange) error {
+	providers, total := all, all
+	providers.Place, providers.Value = s.place, s.value
+	if err := l.AddSums(providers, s.named); err != nil || s.value != "" {
+		return err
+	}
+	total.Dimension, total.Value = fsm.SumByEntity, s.place
+	left, sent := sumsByKey{}, sumsByKey{}
+	if err := cmp.Or(l.AddSums(total, left.ofAllValues), l.AddSums(providers, sent.ofAllValues)); err != nil {
+		return err
+	}
+	left.subtract(sent)
+	for k, sum := range left {
+		into, err := s.named(k)
+		if err != nil {
+			return err
+		}
+		if into != nil {
+			into.Merge(sum)
+		}
+	}
+	return nil
+}

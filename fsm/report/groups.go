@@ -1,0 +1,149 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The groups that one query may hold in memory. Callers choose the values of a subject, so there may be millions.
+const (
+	maxGroups   = 1 << 20
+	maxSubjects = 1 << 16
+)
+
+// ErrTooManyGroups is the error of a query with more groups than that.
+var ErrTooManyGroups = conflict("there are too many groups: ask for a shorter time, one entity, or an entity type with fewer")
+
+// sumsByKey are sums that are being added up.
+type sumsByKey map[fsm.SumKey]*fsm.Sum
+
+func (s sumsByKey) of(k fsm.SumKey) (*fsm.Sum, error) {
+	if s[k] == nil {
+		if len(s) == maxGroups {
+			return nil, ErrTooManyGroups
+		}
+		s[k] = &fsm.Sum{}
+	}
+	return s[k], nil
+}
+
+// ofAllValues is of for one sum that stands for all values.
+func (s sumsByKey) ofAllValues(k fsm.SumKey) (*fsm.Sum, error) {
+	k.Value = ""
+	return s.of(k)
+}
+
+// subtract takes parts off the sums, and deletes those of which nothing is left.
+func (s sumsByKey) subtract(parts sumsByKey) {
+	for k, part := range parts {
+		s[k] = cmp.Or(s[k], &fsm.Sum{})
+		s[k].Subtract(part)
+	}
+	maps.DeleteFunc(s, func(_ fsm.SumKey, sum *fsm.Sum) bool { return sum.IsEmpty() })
+}
+
+// wantedBy returns the want of a query whose groups are to be added up here. of is one of the methods above.
+func wantedBy(q fsm.UsageQuery, perBucket bool, of func(fsm.SumKey) (*fsm.Sum, error)) want {
+	byModel := slices.Contains(q.GroupBy, fsm.ByModel)
+	byValue := slices.ContainsFunc(q.GroupBy, hasValues)
+	return want{q: q, perBucket: perBucket, into: func(k fsm.SumKey) (*fsm.Sum, error) {
+		if !byModel {
+			k.Model = ""
+		}
+		if !byValue {
+			k.Value = ""
+		}
+		return of(k)
+	}}
+}
+
+func hasValues(d fsm.Dimension) bool { return d != fsm.ByModel && d != fsm.ByCapability }
+
+func isSubject(d fsm.Dimension) bool {
+	_, ok := d.Subject()
+	return ok
+}
+
+// rows turns the sums of a query into rows, ordered as those of a Source.
+func (s sumsByKey) rows(account string, q fsm.UsageQuery) ([]fsm.UsageRow, error) {
+	q.From, q.To = 0, 1
+	p := &page{plan: &plan{q: &q, account: account}}
+	if err := p.plan.group(); err != nil {
+		return nil, err
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(s), fsm.SumKey.Compare) {
+		p.at, p.sum = k, s[k]
+		if err := p.endGroup(); err != nil {
+			return nil, err
+		}
+	}
+	return p.rows, nil
+}
+
+// Groups returns, for each of some queries with the same filters, one row for each of its groups over all spans. Those
+// are ascending, and the queries' own times do not count. Errors: as of a Source.
+func (r *Reader) Groups(ctx context.Context, account string, spans []Span, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
+	sums, wants := make([]sumsByKey, len(queries)), make([]want, len(queries))
+	for i, q := range queries {
+		sums[i] = sumsByKey{}
+		wants[i] = wantedBy(q, false, func(k fsm.SumKey) (*fsm.Sum, error) {
+			if len(sums[i]) == maxSubjects && sums[i][k] == nil && slices.ContainsFunc(q.GroupBy, isSubject) {
+				return nil, ErrTooManyGroups
+			}
+			return sums[i].of(k)
+		})
+	}
+	err := r.gather(ctx, account, spans, wants...)
+	rows := make([][]fsm.UsageRow, len(queries))
+	for i := 0; i < len(queries) && err == nil; i++ {
+		queries[i].Bucket = "span"
+		rows[i], err = sums[i].rows(account, queries[i])
+	}
+	return rows, err
+}
+
+// Overall returns the query of all that the groups of another are part of.
+func Overall(q fsm.UsageQuery) fsm.UsageQuery {
+	if slices.ContainsFunc(q.GroupBy, hasValues) {
+		q.EntityType = "" // it selects groups, not events
+	}
+	q.GroupBy = slices.DeleteFunc(slices.Clone(q.GroupBy), hasValues)
+	return q
+}
+
+// HasRemainder reports whether a query's groups may leave events out, and are not made to contain one another.
+func HasRemainder(q fsm.UsageQuery) bool {
+	return slices.ContainsFunc(q.GroupBy, func(d fsm.Dimension) bool {
+		return isSubject(d) || d == fsm.ByMember || d == fsm.ByKey || d == fsm.BySpender || d == fsm.ByEntity && q.EntityType != ""
+	})
+}
+
+// Remainder returns what the groups of a page leave of the total, in each bucket that begins on that page. next is the
+// page's. It is negative where groups overlap.
+func (r *Reader) Remainder(ctx context.Context, account string, q fsm.UsageQuery, next string) ([]fsm.UsageRow, error) {
+	first, err := start(&q)
+	if err != nil || !HasRemainder(q) {
+		return nil, err
+	}
+	span := Span{q.Bucket, first.Start, q.To}
+	if q.After != "" {
+		span.From++
+	}
+	if last, ok := fsm.ParseSumCursor(next); ok {
+		span.To = last.Start + 1
+	}
+	if span.From >= span.To {
+		return nil, nil
+	}
+	left, grouped := sumsByKey{}, sumsByKey{}
+	overall := Overall(q)
+	if err := r.gather(ctx, account, []Span{span}, wantedBy(q, true, grouped.ofAllValues), wantedBy(overall, true, left.of)); err != nil {
+		return nil, err
+	}
+	left.subtract(grouped)
+	return left.rows(account, overall)
+}
