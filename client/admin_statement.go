@@ -121,6 +121,8 @@ type Invoice struct {
 	Derived []string `json:"derived,omitempty" doc:"capabilities that follow from the cost, which the HTML and the PDF leave out"`
 
 	UnitPrices bool `json:"unit_prices,omitempty" doc:"the HTML and the PDF show each row's average price; left out of statements that were finalized before cluster version 6"`
+
+	ExchangeRate string `json:"exchange_rate,omitempty" doc:"how much of currency one unit of capability is billed at. Costs and markups stay in capability; what is billed is in currency. If omitted: nothing is converted"`
 }
 
 // Party is one side of an invoice.
@@ -146,6 +148,9 @@ type InvoiceSettings struct {
 	Markups       []Markup         `json:"markups,omitempty" maxItems:"1000"`
 	Tax           *Tax             `json:"tax,omitempty"`
 	ShowCost      bool             `json:"show_cost,omitempty" doc:"the HTML and the PDF show the cost and the markup; otherwise only what is charged"`
+
+	ExchangeRate string   `json:"exchange_rate,omitempty" since:"8" doc:"how much of currency one US dollar, or one unit of another capability, is billed at: a decimal as text, such as 1.52, with at most six decimal places. If omitted: nothing is converted"`
+	Warnings     []string `json:"warnings,omitempty" readOnly:"true" doc:"such as a currency without an exchange rate"`
 }
 
 // InvoiceNumbers is a sequence of invoice numbers: the prefix, and 1, 2, 3 … with leading zeros.
@@ -177,12 +182,12 @@ type Tax struct {
 }
 
 // Payable is what an invoice comes to. Amounts are in the smallest unit of the invoice's capability.
-// All but Markup are whole cents, or whatever the currency's minor unit is.
+// All but Markup are converted at the invoice's exchange rate, and are whole cents, or whatever the currency's minor unit is.
 type Payable struct {
 	Markup   int64 `json:"markup" doc:"exact; markups less discounts"`
 	Lines    int64 `json:"lines" doc:"sum of the rows' amounts"`
 	Rounding int64 `json:"rounding" doc:"net - lines"`
-	Net      int64 `json:"net" doc:"the invoice's total + markup, rounded once"`
+	Net      int64 `json:"net" doc:"the invoice's total + markup, at its exchange rate, rounded once"`
 	TaxRule  *Tax  `json:"tax_rule,omitempty"`
 	Tax      int64 `json:"tax"`
 	Due      int64 `json:"due" doc:"net + tax"`
@@ -192,7 +197,7 @@ type Payable struct {
 type RowCharge struct {
 	Percent string `json:"percent" doc:"of the markup"`
 	Markup  int64  `json:"markup" doc:"exact"`
-	Amount  int64  `json:"amount" doc:"cost + markup, in whole cents"`
+	Amount  int64  `json:"amount" doc:"cost + markup, at the invoice's exchange rate, in whole cents"`
 }
 
 // StatementSubtotal is the usage and the adjustments of one group, or of one entity if the layout has no groups.

@@ -89,6 +89,9 @@ func (t *txn) checkStatement(tn *tenant, c *FinalizeStatement, previous *Stateme
 	if h.Payable != nil && (h.Invoice.Currency != settings.Currency || h.Invoice.Capability != settings.Capability) {
 		return conflict("the invoice's currency or capability changed while the month was added up; try again")
 	}
+	if h.Payable != nil && h.Payable.ExchangeRate != settings.ExchangeRate {
+		return conflict("the exchange rate changed while the month was added up; try again")
+	}
 	if err := h.MayFinalize(previous, settings.CloseLagMS, t.s.now); err != nil {
 		return err
 	}

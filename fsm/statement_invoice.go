@@ -31,7 +31,7 @@ type InvoiceSettings struct {
 	Buyer      Party           `msgpack:"b"`
 	TaxNote    string          `msgpack:"t,omitempty"`
 	Currency   string          `msgpack:"c"`           // ISO 4217, such as USD
-	Capability string          `msgpack:"m"`           // the capability that is money; 10^Decimals of it are 1 Currency
+	Capability string          `msgpack:"m"`           // the capability that is money; 10^Decimals of it are one unit
 	DueDays    int             `msgpack:"d,omitempty"` // calendar days after the date; 0: the invoice has no due date
 	Numbers    NumberSequence  `msgpack:"n"`
 	CloseLagMS int64           `msgpack:"g"` // how long after its end a month can be finalized, milliseconds
@@ -41,6 +41,10 @@ type InvoiceSettings struct {
 	Tax        *Tax            `msgpack:"x,omitempty"` // from Version3 on
 	ShowCost   bool            `msgpack:"w,omitempty"` // invoices show the cost and the markup; from Version5 on
 	Buyers     Buyers          `msgpack:"e,omitempty"` // of entities; only PutBuyer changes them. From Version6 on
+
+	// ExchangeRate is how much of Currency one unit of Capability is billed at. Zero: nothing is converted.
+	// From Version8 on.
+	ExchangeRate Rate `msgpack:"r,omitempty"`
 }
 
 // NumberSequence makes invoice numbers: the prefix, followed by 1, 2, 3 … with leading zeros.
@@ -235,13 +239,14 @@ type invoiceDocument struct {
 	Markups       []Markup       `json:"markups,omitempty"`
 	Tax           *Tax           `json:"tax,omitempty"`
 	ShowCost      bool           `json:"show_cost,omitempty"`
+	ExchangeRate  string         `json:"exchange_rate,omitempty"`
 }
 
 func (s *InvoiceSettings) document() any {
 	return invoiceDocument{
 		Seller: s.Seller, Buyer: s.Buyer, TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability, DueDays: s.DueDays,
 		Numbers: s.Numbers, CloseLagHours: s.CloseLagMS / hourMS, Layout: s.Layout.document(), Markups: s.Markups, Tax: s.Tax,
-		ShowCost: s.ShowCost,
+		ShowCost: s.ShowCost, ExchangeRate: s.ExchangeRate.Factor(),
 	}
 }
 

@@ -1,18 +1,31 @@
 package fsm
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
+	"strings"
 )
 
 // Rate is a share in millionths: 150,000 is 15%.
 type Rate int64
 
-// The limits of markups and tax.
+// Factor writes a rate as a decimal: 1,520,000 is "1.52". Zero is "".
+func (r Rate) Factor() string {
+	if r == 0 {
+		return ""
+	}
+	text := big.NewRat(int64(r), int64(WholeRate)).FloatString(6)
+	return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+}
+
+// The limits of markups, tax and exchange rates.
 const (
 	WholeRate  Rate = 1_000_000 // 100%
 	MaxMarkup       = 100 * WholeRate
 	MaxMarkups      = 1_000 // of an account
+
+	MaxExchangeRate = 1_000_000 * WholeRate
 )
 
 // Markup adds a share to the cost of some lines. A negative rate is a discount. Of the rules of a
@@ -31,14 +44,16 @@ type Tax struct {
 
 // Payable turns a statement's exact cost into an amount that can be paid. Statements have it from
 // Version3 on. Amounts are in the smallest unit of the invoice's capability. All but Markup are
-// multiples of Step, and
+// in the invoice's currency and multiples of Step, and
 //
-//	Net = Lines + Rounding = cost + Markup, rounded once
+//	Net = Lines + Rounding = (cost + Markup) × ExchangeRate, rounded once
 //	Due = Net + Tax
 type Payable struct {
 	Markups []Markup `msgpack:"k,omitempty" json:"markups,omitempty"`
 	TaxRule *Tax     `msgpack:"x,omitempty" json:"tax_rule,omitempty"`
 	Step    int64    `msgpack:"s" json:"step"` // one cent, or whatever the currency's minor unit is
+
+	ExchangeRate Rate `msgpack:"e,omitempty" json:"exchange_rate_millionths,omitempty"` // as in InvoiceSettings
 
 	Markup   int64 `msgpack:"m" json:"markup"`
 	Lines    int64 `msgpack:"l" json:"lines"` // sum of the rows, each rounded
@@ -50,6 +65,9 @@ type Payable struct {
 
 // Needs implements Versioned.
 func (c PutInvoice) Needs() Version {
+	if c.Settings.ExchangeRate != 0 {
+		return Version8
+	}
 	if c.Settings.ShowCost {
 		return Version5
 	}
@@ -61,6 +79,9 @@ func (c PutInvoice) Needs() Version {
 
 // Needs implements Versioned.
 func (c FinalizeStatement) Needs() Version {
+	if p := c.Head.Payable; p != nil && p.ExchangeRate != 0 {
+		return Version8
+	}
 	if len(c.Head.WrittenOff) > 0 || len(c.Rows.Parts) > 0 || c.Head.Invoice.UnitPrices {
 		return Version6
 	}
@@ -71,6 +92,9 @@ func (c FinalizeStatement) Needs() Version {
 }
 
 func checkRates(f *faults, s *InvoiceSettings) {
+	if s.ExchangeRate < 0 || s.ExchangeRate > MaxExchangeRate {
+		f.add("exchange_rate", "is out of range; use at most %d", MaxExchangeRate/WholeRate)
+	}
 	if t := s.Tax; t != nil {
 		f.name("tax.name", t.Name)
 		if t.Rate < 0 || t.Rate > WholeRate {
@@ -109,14 +133,19 @@ func scaled(n *big.Int, rate Rate, step int64) *big.Int {
 	return x.Mul(x.Quo(x.Add(x, half), unit), big.NewInt(step))
 }
 
-// charge returns the exact cost and markup of a row, and their rounded sum.
+// billed converts an exact amount of the capability to the invoice's currency, and rounds it once.
+func (p *Payable) billed(n *big.Int) *big.Int {
+	return scaled(n, cmp.Or(p.ExchangeRate, WholeRate), p.Step)
+}
+
+// charge returns the exact cost and markup of a row, and what is billed for their sum.
 func (h *StatementHead) charge(r *StatementRow) (cost, markup, amount *big.Int) {
 	cost = new(big.Int)
 	if i := slices.IndexFunc(r.Usage, func(q Quantity) bool { return q.Capability == h.Invoice.Capability }); i >= 0 {
 		cost.SetInt64(r.Usage[i].Amount)
 	}
 	markup = scaled(cost, r.Markup, 1)
-	return cost, markup, scaled(new(big.Int).Add(cost, markup), WholeRate, h.Payable.Step)
+	return cost, markup, h.Payable.billed(new(big.Int).Add(cost, markup))
 }
 
 // Charge returns the exact markup of a row, and its amount in whole cents. The statement must have Payable.
@@ -158,7 +187,7 @@ func (s *Statement) Price() error {
 			}
 		}
 	}
-	net, tax := scaled(cost.Add(&cost, &markup), WholeRate, p.Step), new(big.Int)
+	net, tax := p.billed(cost.Add(&cost, &markup)), new(big.Int)
 	if p.TaxRule != nil {
 		tax = scaled(net, p.TaxRule.Rate, p.Step)
 	}
@@ -166,6 +195,9 @@ func (s *Statement) Price() error {
 		fits = fits && t[0].IsInt64() && t[1].IsInt64() && t[2].IsInt64()
 	}
 	if !fits || !markup.IsInt64() || !lines.IsInt64() || !new(big.Int).Add(net, tax).IsInt64() {
+		if p.ExchangeRate > WholeRate {
+			return conflict("the amount in %s is beyond the largest integer; check the exchange rate, or invoice in another currency", s.Invoice.Currency)
+		}
 		return SumTooLarge(s.Invoice.Capability)
 	}
 	p.Markup, p.Lines, p.Net, p.Tax = markup.Int64(), lines.Int64(), net.Int64(), tax.Int64()

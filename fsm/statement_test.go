@@ -395,6 +395,23 @@ func TestInvoiceNumbersAreUsedOnce(t *testing.T) {
 	d.refuse(CodeNotFound, PutInvoice{Account: "globex", Settings: settings})
 }
 
+func TestAnExchangeRateNeedsVersion8AndMustHoldUntilItsMonthIsFinalized(t *testing.T) {
+	d := newAcme(t)
+	defer d.close()
+	d.costs(t, "1", "2026-07-10T00:00:00Z", 10e9)
+	put := PutInvoice{Account: "acme", Settings: InvoiceSettings{Currency: "AUD", Capability: CapUSD}}
+	d.must(put)
+	unconverted := finalize(d.draft(t, StatementQuery{}))
+	put.Settings.ExchangeRate = 1_520_000
+	d.must(put)
+	converted := finalize(d.draft(t, StatementQuery{}))
+	if Version7.Admits(put) == nil || Version7.Admits(converted) == nil || Version7.Admits(unconverted) != nil {
+		t.Errorf("with a rate they need versions %d and %d, and without one %d", put.Needs(), converted.Needs(), unconverted.Needs())
+	}
+	d.refuse(CodeConflict, unconverted)
+	d.must(converted)
+}
+
 func TestADraftOfAnyRangeIsJustItsLines(t *testing.T) {
 	d := newAcme(t)
 	defer d.close()

@@ -48,8 +48,10 @@ func amount(n *big.Int, decimals, digits int) string {
 }
 
 // Plain writes n of a smallest unit exactly and without groups of digits, for programs.
-func Plain(n int64, decimals int) string {
-	return strings.ReplaceAll(amount(big.NewInt(n), decimals, 0), ",", "")
+func Plain(n int64, decimals int) string { return ungrouped(big.NewInt(n), decimals) }
+
+func ungrouped(n *big.Int, decimals int) string {
+	return strings.ReplaceAll(amount(n, decimals, 0), ",", "")
 }
 
 func date(t time.Time, in *time.Location) string { return t.In(in).Format(time.DateOnly) }

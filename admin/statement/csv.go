@@ -33,6 +33,9 @@ func CSV(w io.Writer, s *client.Statement, in *time.Location) error {
 	if s.Invoice.Payable != nil {
 		header = slices.Concat(header, csvPayableHeader)
 	}
+	if s.Invoice.ExchangeRate != "" {
+		header = append(header, "billed_currency", "exchange_rate")
+	}
 	if err := c.csv.Write(header); err != nil {
 		return err
 	}
@@ -88,11 +91,15 @@ func (c *csvTable) rows(section string, k csvKey, usage map[string]int64, events
 // row writes one amount. The writer keeps an error until it is flushed.
 func (c *csvTable) row(section string, k csvKey, capability string, n int64, events, lines string) {
 	s, decimals := c.p.s, c.p.decimals[capability]
-	_ = c.csv.Write(append([]string{
+	cells := append([]string{
 		Inert(s.Account), text(s.ID, ""), s.From.Format(time.RFC3339), s.To.Format(time.RFC3339), section, k.kind, k.period,
 		Inert(text(k.entity, "")), Inert(k.name), Inert(text(k.model, "")), Inert(k.reason),
 		Inert(capability), Inert(c.units[capability]), strconv.Itoa(decimals), Plain(n, decimals), strconv.FormatInt(n, 10), events, lines,
-	}, c.charged(k, capability)...))
+	}, c.charged(k, capability)...)
+	if i := &s.Invoice; i.ExchangeRate != "" {
+		cells = append(cells, i.Currency, i.ExchangeRate)
+	}
+	_ = c.csv.Write(cells)
 }
 
 // Inert makes a text safe for a CSV file that a spreadsheet may open. If it begins like a formula,

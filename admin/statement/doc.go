@@ -7,6 +7,7 @@
 //	csv.go     a row for each amount
 //	focus.go   daily rows by the FinOps Open Cost and Usage Specification
 //	payable.go subtotals, markup, rounding and tax
+//	exchange.go  costs in another currency
 //	write_off.go  what a statement says of lost lines
 //	html.go    page.html, with its style sheet inside; nothing is loaded from elsewhere
 //	invoice.go, invoice_pdf.go  the page for a customer, which statements have from cluster version 5 on

@@ -59,7 +59,11 @@ type focusRow struct {
 // BilledCost adds up to the amount due.
 func (days Days) FOCUS(w io.Writer, s *client.Statement, in *time.Location) error {
 	f := focusTable{csv: csv.NewWriter(w), s: s, names: map[string]string{}}
-	_ = f.csv.Write(slices.Concat(focusHeader, focusEmpty)) // the writer keeps an error until it is flushed
+	header := slices.Concat(focusHeader, focusEmpty)
+	if s.Invoice.ExchangeRate != "" {
+		header = append(header, "x_ExchangeRate")
+	}
+	_ = f.csv.Write(header) // the writer keeps an error until it is flushed
 	for i := range s.Usage {
 		f.names[text(s.Usage[i].Entity, "")] = s.Usage[i].Name
 	}
@@ -87,11 +91,12 @@ func (days Days) FOCUS(w io.Writer, s *client.Statement, in *time.Location) erro
 		f.write(focusRow{category: "Adjustment", description: note})
 	}
 	if x := s.Invoice.Payable; x != nil {
-		if rest := x.Net - s.Invoice.Total - x.Markup; rest != 0 {
-			f.write(focusRow{category: "Adjustment", description: "Rounding", cost: rest})
+		rest := big.NewInt(x.Net - s.Invoice.Total - x.Markup)
+		if rest.Sub(rest, &f.addedByExchange); rest.Sign() != 0 {
+			f.writeBilled(focusRow{category: "Adjustment", description: "Rounding"}, rest)
 		}
 		if x.TaxRule != nil {
-			f.write(focusRow{category: "Tax", description: taxName(x.TaxRule), cost: x.Tax})
+			f.writeBilled(focusRow{category: "Tax", description: taxName(x.TaxRule)}, big.NewInt(x.Tax))
 		}
 	}
 	f.csv.Flush()
@@ -102,6 +107,8 @@ type focusTable struct {
 	csv   *csv.Writer
 	s     *client.Statement
 	names map[string]string // by entity
+
+	addedByExchange big.Int // to the costs of the rows so far
 }
 
 func (f *focusTable) markup(r focusRow, c *client.RowCharge) {
@@ -111,14 +118,23 @@ func (f *focusTable) markup(r focusRow, c *client.RowCharge) {
 	}
 }
 
+// write converts a row's cost to the invoice's currency, and writes the row.
 func (f *focusTable) write(r focusRow) {
+	cost := big.NewInt(r.cost)
+	billed := exchanged(&f.s.Invoice, cost)
+	f.addedByExchange.Add(&f.addedByExchange, new(big.Int).Sub(billed, cost))
+	f.writeBilled(r, billed)
+}
+
+// writeBilled writes a row with an amount that is in the invoice's currency.
+func (f *focusTable) writeBilled(r focusRow, billed *big.Int) {
 	s := f.s
 	utc := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	frequency, quantity, unit, tags := "One-Time", "", "", ""
 	var sku, pricing, unitPrice string
 	if r.category == "Usage" {
-		sku, pricing, unitPrice = Inert(r.description), "Standard", averageCost(r.cost, r.events, s.Invoice.Decimals)
-		frequency, quantity, unit = "Usage-Based", focusDecimal(r.events, 0), "Requests"
+		sku, pricing, unitPrice = Inert(r.description), "Standard", averageCost(billed, r.events, s.Invoice.Decimals)
+		frequency, quantity, unit = "Usage-Based", focusDecimal(big.NewInt(r.events), 0), "Requests"
 	} else {
 		r.from, r.to = s.From, s.To
 	}
@@ -126,9 +142,9 @@ func (f *focusTable) write(r focusRow) {
 		b, _ := json.Marshal(map[string]string{groupKey(s): r.group}) // texts cannot fail
 		tags = string(b)
 	}
-	seller, cost := Inert(cmp.Or(s.Invoice.Seller.Name, "Bursar")), focusDecimal(r.cost, s.Invoice.Decimals)
+	seller, cost := Inert(cmp.Or(s.Invoice.Seller.Name, "Bursar")), focusDecimal(billed, s.Invoice.Decimals)
 	number := Inert(text(s.Invoice.Number, ""))
-	_ = f.csv.Write(append([]string{
+	cells := append([]string{
 		Inert(s.Account), Inert(cmp.Or(s.Invoice.Buyer.Name, s.Account)), s.Invoice.Currency, utc(s.From), utc(s.To),
 		seller, seller, seller, "AI and Machine Learning", "AI models",
 		utc(r.from), utc(r.to), r.category, r.class, Inert(r.description),
@@ -136,14 +152,18 @@ func (f *focusTable) write(r focusRow) {
 		frequency, quantity, unit, Inert(r.entity), Inert(cmp.Or(f.names[r.entity], r.entity)), tags, number,
 		sku, sku, pricing, unitPrice, unitPrice,
 		seller, seller, seller, r.category, "Generative AI", cmp.Or(number, text(s.ID, "")),
-	}, make([]string, len(focusEmpty))...))
+	}, make([]string, len(focusEmpty))...)
+	if rate := s.Invoice.ExchangeRate; rate != "" {
+		cells = append(cells, rate)
+	}
+	_ = f.csv.Write(cells)
 }
 
 // averageCost returns the cost of one request, to nine more decimals than a cost has.
-func averageCost(cost, events int64, decimals int) string {
+func averageCost(cost *big.Int, events int64, decimals int) string {
 	const moreDecimals = 9
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)
-	average := new(big.Rat).SetFrac(big.NewInt(cost), unit.Mul(unit, big.NewInt(cmp.Or(events, 1))))
+	average := new(big.Rat).SetFrac(cost, unit.Mul(unit, big.NewInt(cmp.Or(events, 1))))
 	s := strings.TrimRight(average.Abs(average).FloatString(decimals+moreDecimals), "0")
 	if strings.HasSuffix(s, ".") {
 		s += "0"
@@ -152,8 +172,8 @@ func averageCost(cost, events int64, decimals int) string {
 }
 
 // focusDecimal is Plain with a decimal point. Without one, a loader takes the column for integers.
-func focusDecimal(n int64, decimals int) string {
-	s := Plain(n, decimals)
+func focusDecimal(n *big.Int, decimals int) string {
+	s := ungrouped(n, decimals)
 	if !strings.Contains(s, ".") {
 		s += ".0"
 	}

@@ -66,6 +66,9 @@ func newInvoice(s *client.Statement, in *time.Location) *invoice {
 		out.Facts = append(out.Facts, fact{"Date due", date(*i.Due, in)})
 	}
 	out.Facts = append(out.Facts, fact{"Period", span(s.From, s.To, in) + " (" + s.Timezone + ")"})
+	if i.ExchangeRate != "" {
+		out.Facts = append(out.Facts, fact{"Exchange rate", ExchangeRate(i)})
+	}
 	if s.Entity != nil {
 		out.Facts = append(out.Facts, fact{"Usage of", cmp.Or(s.EntityName, *s.Entity)})
 	}
@@ -121,14 +124,17 @@ func partNote(part *client.Statement) string {
 // customerSubtotals shows the cost in cents, and the rest of each amount as its markup, so that every row adds up.
 func (p *printer) customerSubtotals() (all []subtotal) {
 	i := &p.s.Invoice
-	cent := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(0, i.Decimals-p.digits))), nil).Int64()
+	cent := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(0, i.Decimals-p.digits))), nil)
 	for _, t := range p.s.Subtotals {
 		name := cmp.Or(t.Name, text(t.Group, unassigned))
-		cost := t.Amount
+		cost := big.NewInt(t.Amount)
 		if t.Markup != 0 {
-			cost = (t.Cost + t.Cost%cent) / cent * cent // halves round away from zero
+			cost = exchanged(i, big.NewInt(t.Cost))
+			cost.Add(cost, new(big.Int).Rem(cost, cent)) // halves round away from zero
+			cost.Sub(cost, new(big.Int).Rem(cost, cent))
 		}
-		all = append(all, subtotal{name, p.amount(i.Capability, cost), p.amount(i.Capability, t.Amount-cost), p.amount(i.Capability, t.Amount)})
+		markup := new(big.Int).Sub(big.NewInt(t.Amount), cost)
+		all = append(all, subtotal{name, p.big(i.Capability, cost), p.big(i.Capability, markup), p.amount(i.Capability, t.Amount)})
 	}
 	return all
 }
@@ -185,7 +191,7 @@ func (p *printer) customerGroups(showCost bool) (groups []group) {
 		}
 		g := &groups[len(groups)-1]
 		g.Rows = append(g.Rows, row{Model: l.name, Usage: p.quantities(l.usage), Events: whole(l.events),
-			UnitPrice: p.unitPrice(l.unrounded, l.usage, l.events), Amount: p.amount(p.s.Invoice.Capability, l.amount)})
+			UnitPrice: p.unitPrice(exchanged(&p.s.Invoice, l.unrounded), l.usage, l.events), Amount: p.amount(p.s.Invoice.Capability, l.amount)})
 		g.Amount = p.big(p.s.Invoice.Capability, sum.Add(sum, big.NewInt(l.amount)))
 	}
 	return groups

@@ -101,6 +101,9 @@ func (c *csvTable) payable() {
 		}
 		c.row("subtotal", k, money, t.Cost, "", "")
 	}
+	if s.Invoice.ExchangeRate != "" { // the remaining rows are converted
+		c.units[money] = s.Invoice.Currency
+	}
 	c.row("rounding", csvKey{}, money, x.Rounding, "", "")
 	c.row("net", csvKey{}, money, x.Net, "", "")
 	c.row("tax", csvKey{}, money, x.Tax, "", "")

@@ -48,7 +48,7 @@ func payableTerms(s *fsm.InvoiceSettings, decimals uint8) *fsm.Payable {
 	if unit, err := currency.ParseISO(s.Currency); err == nil {
 		digits, _ = currency.Standard.Rounding(unit)
 	}
-	p := &fsm.Payable{Markups: s.Markups, TaxRule: s.Tax, Step: 1}
+	p := &fsm.Payable{Markups: s.Markups, TaxRule: s.Tax, ExchangeRate: s.ExchangeRate, Step: 1}
 	for range int(decimals) - digits {
 		p.Step *= 10
 	}

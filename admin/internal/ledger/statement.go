@@ -390,6 +390,9 @@ func (h *Handlers) wireStatementHead(s *fsm.StatementHead) client.StatementHead 
 			Style: string(s.Invoice.Style), Derived: s.Invoice.Derived, UnitPrices: s.Invoice.UnitPrices,
 		},
 	}
+	if s.Payable != nil {
+		w.Invoice.ExchangeRate = s.Payable.ExchangeRate.Factor()
+	}
 	if s.Lines.Count > 0 {
 		w.Lines.FirstSeq, w.Lines.LastSeq = &s.Lines.First, &s.Lines.Last
 	}

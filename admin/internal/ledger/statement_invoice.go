@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -40,6 +41,16 @@ type putInvoiceInput struct {
 }
 
 func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Response[client.InvoiceSettings], error) {
+	old, err := h.Machine().InvoiceSettings(in.Account)
+	if err != nil {
+		return nil, err
+	}
+	sameCurrencies := cmp.Or(in.Body.Currency, "USD") == old.Currency && cmp.Or(in.Body.Capability, fsm.CapUSD) == old.Capability
+	if sameCurrencies { // a rate is of one pair
+		if err := api.KeepUnknown(ctx, &in.Body, wireInvoiceSettings(&old)); err != nil {
+			return nil, err
+		}
+	}
 	s, err := domainInvoiceSettings(&in.Body)
 	if err != nil {
 		return nil, err
@@ -47,13 +58,38 @@ func (h *Handlers) putInvoice(ctx context.Context, in *putInvoiceInput) (*api.Re
 	if _, err := currency.ParseISO(s.Currency); err != nil {
 		return nil, api.InvalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
 	}
+	if s.ExchangeRate, err = domainExchangeRate(in.Body.ExchangeRate, &s); err != nil {
+		return nil, err
+	}
 	if err := h.domainRates(in.Account, &in.Body, &s); err != nil {
 		return nil, err
 	}
 	if err := h.Propose(ctx, fsm.PutInvoice{Account: in.Account, Settings: s}); err != nil {
 		return nil, err
 	}
-	return h.getInvoice(ctx, &getInvoiceInput{in.Account})
+	out, err := h.getInvoice(ctx, &getInvoiceInput{in.Account})
+	keptRate := s.ExchangeRate != 0 && s.ExchangeRate == old.ExchangeRate
+	if err == nil && keptRate && !sameCurrencies {
+		out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("The exchange rate is still %s, which was set for %s. Check that it holds for %s.",
+			s.ExchangeRate.Factor(), old.Currency, s.Currency))
+	}
+	return out, err
+}
+
+// domainExchangeRate reads the exchange rate of settings. It is 0 if there is none.
+func domainExchangeRate(text string, s *fsm.InvoiceSettings) (fsm.Rate, error) {
+	if text == "" {
+		return 0, nil
+	}
+	rate, ok := parseRate(text, 6)
+	if !ok || rate <= 0 {
+		return 0, api.InvalidField("exchange_rate", "is %.32q; write a number above 0 with at most six decimal places, such as 1.52", text)
+	}
+	dollarsToDollars := s.Capability == fsm.CapUSD && s.Currency == "USD"
+	if dollarsToDollars && rate != fsm.WholeRate {
+		return 0, api.InvalidField("exchange_rate", "is %s, and the currency is USD; name another currency, or clear the rate", text)
+	}
+	return rate, nil
 }
 
 // domainInvoiceSettings fills in the fields that a caller may leave out.
@@ -80,6 +116,11 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 	w := client.InvoiceSettings{
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
 		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: api.MomentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
+	}
+	w.ExchangeRate = s.ExchangeRate.Factor()
+	if s.Capability == fsm.CapUSD && s.Currency != "USD" && s.ExchangeRate == 0 {
+		w.Warnings = []string{fmt.Sprintf("The currency %s has no exchange rate, so invoices bill 100 USD as 100 %[1]s. "+
+			"Set the exchange rate to the %[1]s that 1 USD is worth, or to 1 if your prices are in %[1]s.", s.Currency)}
 	}
 	for _, m := range s.Markups {
 		w.Markups = append(w.Markups, client.Markup{Entity: m.Entity, Model: m.Model, Percent: wireRate(m.Rate)})

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/statement"
@@ -17,16 +18,25 @@ import (
 
 const formatFOCUS = "focus"
 
-var percentForm = regexp.MustCompile(`^([+-]?\d{1,6})(?:\.(\d{1,4}))?$`)
+var decimalForm = regexp.MustCompile(`^([+-]?\d{1,7})(?:\.(\d+))?$`)
+
+// parseRate reads a decimal in units of its last allowed place.
+func parseRate(text string, places int) (rate fsm.Rate, ok bool) {
+	m := decimalForm.FindStringSubmatch(text)
+	if m == nil || len(m[2]) > places {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(m[1]+m[2]+strings.Repeat("0", places-len(m[2])), 10, 64)
+	return fsm.Rate(n), err == nil
+}
 
 // domainRate reads a percentage.
 func domainRate(field, percent string) (fsm.Rate, error) {
-	m := percentForm.FindStringSubmatch(percent)
-	if m == nil {
+	rate, ok := parseRate(percent, 4)
+	if !ok {
 		return 0, api.InvalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
 	}
-	n, err := strconv.ParseInt(m[1]+(m[2] + "0000")[:4], 10, 64)
-	return fsm.Rate(n), err
+	return rate, nil
 }
 
 func wireRate(r fsm.Rate) string { return statement.Plain(int64(r), 4) }

@@ -3,6 +3,8 @@ package ledger
 import (
 	"math/big"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 func FuzzPercentIsWrittenAsItIsRead(f *testing.F) {
@@ -16,6 +18,21 @@ func FuzzPercentIsWrittenAsItIsRead(f *testing.F) {
 		want, _ := new(big.Rat).SetString(percent)
 		if got, _ := new(big.Rat).SetString(wireRate(rate)); got.Cmp(want) != 0 {
 			t.Errorf("%q is written as %q", percent, wireRate(rate))
+		}
+	})
+}
+
+func FuzzExchangeRateIsWrittenAsItIsRead(f *testing.F) {
+	f.Add("100")
+	f.Add("0.000120")
+	f.Fuzz(func(t *testing.T, text string) {
+		rate, err := domainExchangeRate(text, new(fsm.InvoiceSettings))
+		if err != nil || text == "" {
+			return
+		}
+		want, _ := new(big.Rat).SetString(text)
+		if got, _ := new(big.Rat).SetString(rate.Factor()); got.Cmp(want) != 0 {
+			t.Errorf("%q is written as %q", text, rate.Factor())
 		}
 	})
 }

@@ -196,6 +196,11 @@ func TestWrongRatesAndGroupsNameTheirField(t *testing.T) {
 		`{"markups":[{"percent":"-100.1"}]}`:                            "markups[0].percent",
 		`{"markups":[{"percent":"1","entity":"nobody"}]}`:               "markups[0].entity",
 		`{"markups":[{"percent":"1"},{"percent":"2","entity":"acme"}]}`: "markups[1]",
+		`{"currency":"AUD","exchange_rate":"1,52"}`:                     "exchange_rate",
+		`{"currency":"AUD","exchange_rate":"0"}`:                        "exchange_rate",
+		`{"currency":"AUD","exchange_rate":"1.0000001"}`:                "exchange_rate",
+		`{"currency":"AUD","exchange_rate":"1000001"}`:                  "exchange_rate",
+		`{"exchange_rate":"1.52"}`:                                      "exchange_rate",
 		`{"tax":{"percent":"-1"}}`:                                      "tax.percent",
 		`{"layout":{"group_by":"cost_center"}}`:                         "layout.group_by",
 	} {

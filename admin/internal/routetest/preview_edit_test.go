@@ -315,6 +315,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"carry_over", "7", "defaults/all", `{"subject":"member",` + budget + `}`, carry},
 		{"carry_over", "7", "policies/p", `{` + budget + `}`, carry},
 		{"carry_over", "7", "keys/$key", `{` + budget + `}`, carry},
+		{"exchange_rate", "7", "invoice", `{"currency":"AUD"%s}`, `,"exchange_rate":"1.52"`},
 		{"named_entities", "6", "policies/a", `{"name":"A"%s}`, `,"named_entities":"own"`},
 		{"wait_own_keys_only", "6", "policies/b", `{"wait_for_approval_ms":1000%s}`, `,"wait_own_keys_only":true`},
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
