@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/internal/durable"
@@ -26,7 +27,7 @@ type statementCmd struct {
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
 	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
 	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month. It never changes again; later events go into the next statement."`
-	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: parties, numbers, currency, markups, tax, close lag, layout."`
+	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: parties, numbers, currency and exchange rate, markups, tax, close lag, layout."`
 	Buyer    statementBuyerCmd    `cmd:"" help:"Show or set whom an org's part of each statement is addressed to."`
 }
 
@@ -90,11 +91,11 @@ func (f *documentFlags) into(w io.Writer, s *Conn, ask func(s *Conn, contentType
 	if err := ask(s, client.PlainJSON, &answer); err != nil {
 		return err
 	}
-	var statement client.Statement
-	if err := json.Unmarshal(answer.Bytes(), &statement); err != nil {
+	var decoded client.Statement
+	if err := json.Unmarshal(answer.Bytes(), &decoded); err != nil {
 		return err
 	}
-	return printStatement(w, &statement)
+	return printStatement(w, &decoded)
 }
 
 var statementTotalColumns = []column[client.StatementTotal]{
@@ -151,7 +152,7 @@ func printStatement(w io.Writer, s *client.Statement) error {
 		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), text(a.Model) + markupOf(a.Charge), money(a.Usage), a.Events})
 	}
 	fmt.Fprintln(w)
-	if err := writeTable(w, statementRowColumns(s.Invoice.Currency), rows); err != nil {
+	if err := writeTable(w, statementRowColumns(statement.CostUnit(&s.Invoice)), rows); err != nil {
 		return err
 	}
 	if err := printPayable(w, s); err != nil {
@@ -205,7 +206,13 @@ func printPayable(w io.Writer, s *client.Statement) error {
 	}
 	rows = append(rows, [4]string{total, "", "", money(p.Due)})
 	var columns []column[[4]string]
-	for i, title := range []string{"SUBTOTAL", "COST", "MARKUP", s.Invoice.Currency} {
+	titles := []string{"SUBTOTAL", "COST", "MARKUP", s.Invoice.Currency}
+	if s.Invoice.ExchangeRate != "" {
+		fmt.Fprintf(w, "\nExchange rate: %s\n", statement.ExchangeRate(&s.Invoice))
+		unit := " (" + statement.CostUnit(&s.Invoice) + ")"
+		titles[1], titles[2] = titles[1]+unit, titles[2]+unit
+	}
+	for i, title := range titles {
 		columns = append(columns, column[[4]string]{title: title, number: i > 0, cell: func(r [4]string) string { return r[i] }})
 	}
 	fmt.Fprintln(w)
@@ -254,9 +261,18 @@ type statementPreviewCmd struct {
 
 func (c *statementPreviewCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
+		s.warnOfInvoiceSettings(ctx, c.Account)
 		p := client.StatementPreview{Month: c.Month, From: c.From.Time, To: c.To.Time, Entity: c.Entity, Layout: c.layout()}
 		return s.WritePreview(ctx, c.Account, p, contentType, w)
 	})
+}
+
+// warnOfInvoiceSettings prints the warnings of an account's invoice settings.
+func (s *Conn) warnOfInvoiceSettings(ctx context.Context, account string) {
+	settings, _ := s.InvoiceSettings(ctx, account) // an org's admin may read a part, but not the settings
+	for _, w := range settings.Warnings {
+		fmt.Fprintln(s.warnings, "warning:", visible(w))
+	}
 }
 
 type statementFinalizeCmd struct {
@@ -275,6 +291,7 @@ passed, and only after the months before it. Finalizing it again returns the exi
 
 func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.write(k, func(s *Conn, contentType string, w io.Writer) error {
+		s.warnOfInvoiceSettings(ctx, c.Account)
 		done, err := s.FinalizeStatement(ctx, c.Account, client.FinalizeStatement{Month: c.Month, Number: c.Number, Layout: c.layout()})
 		if err != nil {
 			return err
