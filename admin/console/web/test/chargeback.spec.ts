@@ -55,6 +55,33 @@ test("finance closes a month by cost center with a markup, and its cost is the l
   expect(faults).toEqual([]);
 });
 
+test("finance bills in Australian dollars, and is warned until there is a rate", async ({ page }) => {
+  const account = await emptyAccount("aud");
+  await ask(`/v1/accounts/${account}/invoice`, "PUT", { currency: "AUD" });
+  await ingest({ account, id: "call", entities: [account], model: "gpt-4.1", usage: { usd: 10_121_750_000_000 } });
+  await expect.poll(() => ask(`/v1/accounts/${account}/ledger`)).toMatchObject({ items: [{}] });
+  await join(page, account, `${unique("finance")}@acme.test`, { role: "finance", entity: account });
+  await page.goto(`${url}/console/#/${account}/statements`);
+  const warning = page.getByText("AUD has no exchange rate");
+  await expect(warning).toBeVisible();
+
+  const dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "Invoice settings" }).click();
+  await dialog.getByLabel("Exchange rate (AUD for 1 USD)").fill("1.52");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(warning).toHaveCount(0);
+  await dialog.getByRole("button", { name: "Close", exact: true }).click();
+  await expect(page.getByText("1 USD = 1.52 AUD")).toBeVisible();
+  await expect(page.getByRole("row", { name: /^Net/ })).toContainText("$10,121.75");
+  await expect(page.getByRole("row", { name: /^Amount due/ })).toContainText("15,385.06");
+  await expect(page.getByText("AUD 15,385.06")).toBeVisible();
+
+  await page.getByRole("button", { name: "Invoice settings" }).click();
+  await dialog.getByLabel("Currency").fill("eur"); // the rate of AUD must not stay
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(dialog.getByText("EUR has no exchange rate")).toBeVisible();
+});
+
 test("an entity gets a cost center and keeps its other metadata", async ({ open }) => {
   const account = await emptyAccount("center"), entities = `/v1/accounts/${account}/entities`;
   await ask(entities, "PUT", { entities: [{ id: "eng", type: "org", name: "Engineering", metadata: { floor: "3" } }] });

@@ -18,7 +18,7 @@ export const settings: Setting[] = [
   tab("tokens", "Access tokens", "api admin service auditor backup", "token:read"),
   tab("trusts", "Trusted tokens", "trust jwt oidc github actions gitlab kubernetes ci workload identity", "token:read"),
   tab("retention", "Retention", "delete old ledger lines keep", "ledger:read"),
-  tab("invoice", "Invoice details", "billing markup tax vat seller buyer currency", "statement:read"),
+  tab("invoice", "Invoice details", "billing markup tax vat seller buyer currency exchange rate", "statement:read"),
   tab("sinks", "Log export", "logs sink otlp opentelemetry traces", "content:read"),
   tab("rejected", "Rejected events", "ingest errors", "ledger:read"),
   { ...tab("credits", "Credits", "metrics rates units per dollar", "operator") },

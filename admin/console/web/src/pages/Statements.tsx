@@ -9,6 +9,7 @@ import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
 import { Amount } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
+import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
 import { Head } from "../parts/Card";
 import { CreditStatements } from "../parts/CreditStatements";
 import { EntityFilter } from "../parts/EntityFilter";
@@ -75,13 +76,14 @@ export function Statements() {
         {me.holds("statement:finalize") && !entity && !final && month < now && <Button leftSection={<IconLock size={15} />} disabled={!data || isPlaceholderData} onClick={() => setClosing(true)}>Finalize</Button>}
       </Head>
       <Failure error={error ?? finals.error ?? problem} />
+      {!final && <InvoiceWarnings of={settings.data} />}
       {!entity && <CreditStatements month={month} />}
       {me.holds("ledger:read") && !entity && <Bill />}
       {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
       {data && <Sheet of={data} month={month} />}
       {editing && entity && <BuyerForm entity={entity} close={() => setEditing(false)} />}
       {editing && !entity && <Modal opened size="xl" onClose={() => setEditing(false)} title="Invoice settings" closeButtonProps={{ "aria-label": "Close" }}><Invoice /></Modal>}
-      {closing && data && <Finalize of={data} month={month} close={() => setClosing(false)} />}
+      {closing && data && <Finalize of={data} settings={settings.data} month={month} close={() => setClosing(false)} />}
     </div>
   );
 }
@@ -101,7 +103,8 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
         {s.final ? <Badge color="teal" variant="light" size="sm">final since {s.finalized_at && date(s.finalized_at, zone)}</Badge> : <Badge color="orange" variant="light" size="sm">preview</Badge>}
         {s.invoice.number && <span className="note">{s.entity ? `${s.invoice.number}, included in the account’s invoice` : `Invoice ${s.invoice.number}`}</span>}
         {s.entity && s.invoice.buyer.name && <span className="note">to {s.invoice.buyer.name}</span>}
-        <strong><Amount capability={money} value={s.invoice.payable?.due ?? s.invoice.total} /></strong>
+        {s.invoice.exchange_rate && <span className="note">{exchangeRate(s.invoice)}</span>}
+        <strong><Billed of={s.invoice} /></strong>
       </header>
       <Subtotals of={s} />
       <div className="table-scroll">
@@ -138,7 +141,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
   );
 }
 
-function Finalize({ of: s, month, close }: { of: Statement; month: string; close: () => void }) {
+function Finalize({ of: s, settings, month, close }: { of: Statement; settings?: Schemas["InvoiceSettings"]; month: string; close: () => void }) {
   const { id: account } = useAccount();
   const { group_by, entity_type, depth, merge_models } = s.layout;
   const body = { month, layout: s.layout };
@@ -147,8 +150,9 @@ function Finalize({ of: s, month, close }: { of: Statement; month: string; close
   return (
     <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`} closeButtonProps={{ "aria-label": "Close" }}>
       <Stack gap="sm">
-        <Text size="sm">It comes to <b><Amount capability={s.invoice.capability} value={s.invoice.payable?.due ?? s.invoice.total} /></b> from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
+        <Text size="sm">It comes to <b><Billed of={s.invoice} /></b>{s.invoice.exchange_rate && ` at ${exchangeRate(s.invoice)},`} from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
         <Text size="sm">It keeps the layout on screen: <b>{group_by ? `grouped by ${groupName(group_by)}, ` : ""}rows for {rows}{merge_models ? "" : " and model"}</b>. The layout, markups and tax cannot be changed afterwards.</Text>
+        <InvoiceWarnings of={settings} />
         <Failure error={save.error} />
         <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button loading={save.isPending} onClick={() => save.mutate()}>Finalize</Button></Group>
         <Same cli={`statement finalize ${quote(account)} ${month}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />

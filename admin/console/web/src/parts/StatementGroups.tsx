@@ -3,6 +3,7 @@ import { Group, Select, TextInput } from "@mantine/core";
 import type { Amount as Value } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { Amount } from "./Amount";
+import { Billed } from "./Billed";
 
 const kinds = [{ value: "", label: "No groups" }, { value: "metadata", label: "By cost center" }, { value: "subject", label: "By tag" }];
 const usualKey: Record<string, string> = { metadata: "cost_center", subject: "end_user" };
@@ -29,13 +30,15 @@ export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
   const { payable: p, capability, total, currency, decimals } = s.invoice;
   if (!p || !s.subtotals?.length) return null;
   const cell = (value: Value) => <td><Amount capability={capability} value={value} /></td>;
+  const billed = (value: Value) => <td><Billed of={s.invoice} value={value} bare /></td>;
   // The markup is the rest of the amount, so that a row adds up as it is shown.
   const cent = 10n ** BigInt(Math.max(0, decimals - 2));
   const split = (cost: Value, markup: Value, amount: Value) => {
+    if (s.invoice.exchange_rate) return <>{cell(cost)}{cell(markup)}{billed(amount)}</>;
     const rounded = markup ? ((BigInt(cost) + (BigInt(cost) % cent)) / cent) * cent : BigInt(amount);
     return <>{cell(markup ? cost : amount)}{cell(BigInt(amount) - rounded)}{cell(amount)}</>;
   };
-  const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{cell(value)}</tr>;
+  const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{billed(value)}</tr>;
   return (
     <div className="table-scroll subtotals">
       <table aria-label="Subtotals">

@@ -1,4 +1,4 @@
-// What the next statements say as invoices: the parties, the numbers, the due date, markups and tax.
+// What the next statements say as invoices: the parties, the numbers, the due date, the currency, markups and tax.
 import { Button, Checkbox, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { toJSON } from "../../api/amount";
@@ -6,6 +6,7 @@ import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
+import { costUnit, InvoiceWarnings } from "../../parts/Billed";
 import { Box } from "../../parts/Card";
 import { quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
@@ -20,8 +21,9 @@ export function Invoice() {
   const { data, error } = useAsk(["invoice"], (a) => take(api.GET("/v1/accounts/{account}/invoice", { params: { path: { account: a } } })), { refetchInterval: false });
   const [changes, setChanges] = useState<Settings>({});
   const s: Settings = { ...data, ...changes };
+  const currency = s.currency || "USD";
   // The next number is left out, because a month may be finalized while the form is open.
-  const body = { ...s, updated_at: undefined, numbers: s.numbers && { ...s.numbers, next: undefined } };
+  const body = { ...s, updated_at: undefined, warnings: undefined, numbers: s.numbers && { ...s.numbers, next: undefined } };
   const form = useEdit(!!data, body, !Object.keys(changes).length);
   const save = useChange((_: void, a) => form.save(["accounts", a, "invoice"]));
   const change = (to: Settings) => { save.reset(); setChanges({ ...changes, ...to }); };
@@ -37,10 +39,16 @@ export function Invoice() {
             <TextInput label="Invoice number prefix" placeholder={s.numbers ? "" : "not numbered"} readOnly={!may} value={s.numbers?.prefix ?? ""}
               onChange={({ currentTarget: { value } }) => change({ numbers: value || data.numbers ? { digits: 4, ...data.numbers, prefix: value } : undefined })} />
             <NumberInput label="Days until due" placeholder="no due date" min={0} max={3650} allowDecimal={false} hideControls readOnly={!may} value={s.due_days || ""} onChange={(v) => change({ due_days: Number(v) })} />
+            <TextInput label="Currency" placeholder="USD" maxLength={3} readOnly={!may} value={s.currency ?? ""}
+              onChange={(e) => change({ currency: e.currentTarget.value.toUpperCase(), exchange_rate: undefined })} />
+            <TextInput label={`Exchange rate (${currency} for 1 ${costUnit(s.capability)})`} placeholder="not converted" inputMode="decimal"
+              readOnly={!may} disabled={currency === costUnit(s.capability)} value={s.exchange_rate ?? ""}
+              onChange={(e) => change({ exchange_rate: e.currentTarget.value.trim() || undefined })} />
             <TextInput label="Tax rate (%)" placeholder="no tax line" readOnly={!may} value={s.tax?.percent ?? ""}
               onChange={({ currentTarget: { value } }) => change({ tax: value.trim() ? { ...s.tax, percent: value.trim() } : undefined })} />
             <TextInput label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(e) => change({ tax: s.tax && { ...s.tax, name: e.currentTarget.value } })} />
           </SimpleGrid>
+          <InvoiceWarnings of={data} />
           <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
           <Checkbox label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(e) => change({ show_cost: e.currentTarget.checked })} />
           <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
