@@ -183,6 +183,7 @@ var contract = []string{
 	"GET /v1/accounts/{account}/channels/{id}/deliveries",
 	"POST /v1/accounts/{account}/channels/{id}/deliveries/{delivery}/replay",
 	"POST /v1/accounts/{account}/simulations",
+	"POST /v1/accounts/{account}/default-simulations",
 	"POST /v1/accounts/{account}/reconciliations",
 	"GET /v1/accounts/{account}/me",
 	"POST /v1/accounts/{account}/explain",

@@ -121,6 +121,7 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/accounts/acme/entities/alice/policies", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/reconciliations", `{"csv":"d,c\n2026-01-01,1","map":["date=d","cost=c"]}`, 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/simulations", `{}`, 403, 200, 200, 200, 403, 200, 200, 404},
+	{"POST", "/v1/accounts/acme/default-simulations", `{"subject":"member","budget":{"capability":"usd","limit":5,"cadence":"day"}}`, 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/check", `{"entities":["alice"]}`, 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/explain", `{"token":"tok_nobody","action":"key:read","entity":"alice"}`, 403, 404, 404, 404, 403, 404, 404, 404},
 	{"GET", "/v1/accounts/acme/me", "", 403, 404, 404, 404, 403, 404, 404, 404}, // an access token is no member

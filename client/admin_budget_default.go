@@ -68,3 +68,45 @@ func (a *Admin) SubjectValues(ctx context.Context, account, id, prefix string) i
 func (a *Admin) ForgetSubjectValue(ctx context.Context, account, id, value string) error {
 	return a.remove(ctx, defaultPath(account, id)+"/subjects?"+url.Values{"value": {value}}.Encode())
 }
+
+// DefaultSimulation is the body of POST …/default-simulations: one budget of a default, to be tried on past usage.
+type DefaultSimulation struct {
+	Under   string     `json:"under,omitempty" doc:"the entity below which it would apply; default: the account"`
+	Type    string     `json:"type,omitempty" doc:"an entity type, or key; not with subject"`
+	Subject string     `json:"subject,omitempty" doc:"member, or a subject that calls name, such as end_user; not with type"`
+	Budget  Budget     `json:"budget" doc:"it is tried as a hard limit; a null limit gives only the percentiles. Without a time zone, it has that of a stored default like it, or else the account's"`
+	From    *time.Time `json:"from,omitempty" doc:"default: 30 days before to"`
+	To      *time.Time `json:"to,omitempty" doc:"default: now"`
+}
+
+// SimulatedDefault says what a default's spenders have used, and whom its limit would have stopped. A spender is an entity
+// of its type, or a value of its subject. Amounts are in the smallest unit of the budget's capability.
+type SimulatedDefault struct {
+	From     time.Time `json:"from" doc:"the start of the first period"`
+	To       time.Time `json:"to" doc:"the end of the last period"`
+	Cadence  Cadence   `json:"cadence" doc:"with the time zone that was used"`
+	Spenders int       `json:"spenders" doc:"how many entities of the type, or values of the subject, have usage"`
+	Median   int64     `json:"median" doc:"of what one spender used in one period, by nearest rank. Periods without usage are left out, and so is the present one unless no other has usage"`
+	P95      int64     `json:"p95" doc:"the 95th percentile of the same amounts"`
+	Max      int64     `json:"max" doc:"the most that one spender used in one period, the present one included"`
+
+	Stopped        int              `json:"stopped" doc:"how many spenders the limit would have stopped"`
+	StoppedPeriods int              `json:"stopped_periods" doc:"the sum of their periods"`
+	Excess         int64            `json:"excess" doc:"the sum of their excess"`
+	Exempt         int              `json:"exempt" doc:"how many others passed the limit, but have an exception or a nearer default, or are child keys"`
+	Items          []StoppedSpender `json:"items" nullable:"false" doc:"most periods first; at most 1,000"`
+	Warnings       []string         `json:"warnings" nullable:"false" doc:"limits of the simulation"`
+}
+
+// StoppedSpender is an entity, or a value of a subject, that used more than a proposed limit.
+type StoppedSpender struct {
+	Spender string `json:"spender" doc:"an entity's id, a member's email, or a subject's value"`
+	Periods int    `json:"periods" doc:"in how many it used more than the limit"`
+	Max     int64  `json:"max" doc:"the most that it used in one period"`
+	Excess  int64  `json:"excess" doc:"what it used beyond the limit, in all periods"`
+}
+
+// SimulateDefault replays past usage against one budget of a default that is only proposed. Nothing changes.
+func (a *Admin) SimulateDefault(ctx context.Context, account string, s DefaultSimulation) (SimulatedDefault, error) {
+	return write[SimulatedDefault](ctx, a, http.MethodPost, accountPath(account)+"/default-simulations", repeatable, s)
+}

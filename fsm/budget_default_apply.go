@@ -292,3 +292,24 @@ func (v *View) BudgetsOf(account string, sp Spender) (all []*Assignment) {
 	}
 	return all
 }
+
+// IsExempt reports whether a budget of a default, which need not be stored, would pass over an entity or a value of its
+// subject: one that has an exception or a nearer default, or a key that another key has made.
+func (v *View) IsExempt(d *Default, b *Assignment, entityOrValue string) bool {
+	tn := v.s.accounts[d.Account]
+	if tn == nil {
+		return false
+	}
+	sp := Spender{Entity: entityOrValue}
+	if d.Subject != "" {
+		sp = Spender{Entity: d.Under, Subject: NormalSubject(d.Subject + ":" + entityOrValue)}
+	} else if m := tn.entities[sp.Entity]; m != nil && tn.isChildKey(m) {
+		return true
+	}
+	return slices.ContainsFunc(v.OwnBudgetsOf(d.Account, sp), func(own *Assignment) bool {
+		from := tn.defaults.byID[own.Default]
+		isException := from == nil
+		isNearer := from != nil && !tn.within(d.Under, from.Under)
+		return own.measuresSame(b) && (isException || isNearer)
+	})
+}

@@ -7,5 +7,5 @@
 // of refusals is a lower bound.
 //
 // Files: proposal.go (what is proposed, compiled) · replay.go (calls, and what comes of them) ·
-// budget.go (what counts amounts)
+// budget.go (what counts amounts) · default.go (a default's budget, judged from sums in place of lines)
 package whatif

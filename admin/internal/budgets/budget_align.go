@@ -26,6 +26,11 @@ func alignCadence(account *fsm.Account, a *fsm.Assignment, given client.Cadence,
 	if account == nil || !account.AlignBudgets || given.Timezone != "" || a.Cadence.Every == fsm.EveryNever {
 		return
 	}
+	InferCadence(account, a, given, stored...)
+}
+
+// InferCadence gives a budget without a time zone the cadence of the stored one that it means, or else the account's zone.
+func InferCadence(account *fsm.Account, a *fsm.Assignment, given client.Cadence, stored ...[]*fsm.Assignment) {
 	for _, group := range stored {
 		var cadences []client.Cadence
 		for _, o := range group {

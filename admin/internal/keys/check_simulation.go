@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -26,6 +27,9 @@ const (
 func (h *Handlers) simulationRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/simulations", ID: "simulate", Tag: "policies", Reads: true,
 		Summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", Reach: api.OfAccount, Needs: "ledger:read"}, h.simulate)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/default-simulations", ID: "simulate-default", Tag: "budgets", Reads: true,
+		Summary: "Replay usage against a proposed default budget: the median, the 95th percentile, and whom it would have stopped how often",
+		Reach:   api.OfAccount, Needs: "ledger:read", At: api.InHandler}, h.simulateDefault)
 }
 
 type simulateInput struct {
@@ -39,18 +43,13 @@ func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 		return nil, err
 	}
 	defer release()
+	from, to, err := simulatedSpan(in.Body.From, in.Body.To)
+	if err != nil {
+		return nil, err
+	}
 	filter := fsm.LedgerFilter{OldestFirst: true} // up to its end: another machine's clock may be ahead of this one's
-	to := time.Now()
 	if in.Body.To != nil {
-		to = *in.Body.To
 		filter.To = to.UnixMilli()
-	}
-	from := to.AddDate(0, 0, -simulatedDays)
-	if in.Body.From != nil {
-		from = *in.Body.From
-	}
-	if !from.Before(to) {
-		return nil, api.InvalidField("from", "must be earlier than the field to")
 	}
 	proposal, warnings, err := h.proposal(in)
 	if err != nil {
@@ -84,6 +83,16 @@ func (h *Handlers) simulate(ctx context.Context, in *simulateInput) (*api.Respon
 		out.Items = append(out.Items, wireSimulated(&refused[i]))
 	}
 	return &api.Response[client.Simulated]{Index: index, Body: out}, nil
+}
+
+// simulatedSpan fills in the ends that a request has left out.
+func simulatedSpan(givenFrom, givenTo *time.Time) (from, to time.Time, err error) {
+	to = *cmp.Or(givenTo, new(time.Now()))
+	from = *cmp.Or(givenFrom, new(to.AddDate(0, 0, -simulatedDays)))
+	if !from.Before(to) {
+		return from, to, api.InvalidField("from", "must be earlier than the field to")
+	}
+	return from, to, nil
 }
 
 // nameKeysMembers gives the lines of a member's own key his email, because policies take them for his.

@@ -1,0 +1,175 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
+	"github.com/bursar-dev/bursar/admin/whatif"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// spendersPerView bounds how long a simulation keeps the state locked at a time.
+const spendersPerView = 256
+
+type simulateDefaultInput struct {
+	Account string `path:"account"`
+	Body    client.DefaultSimulation
+}
+
+func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput) (*api.Response[client.SimulatedDefault], error) {
+	d, err := h.proposedDefault(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	from, to, err := simulatedSpan(in.Body.From, in.Body.To)
+	if err != nil {
+		return nil, err
+	}
+	zone, index, err := h.ledger.AccountZone(in.Account)
+	if err != nil {
+		return nil, err
+	}
+	budget := &d.Budgets[0]
+	history, err := whatif.NewHistory(budget.Cadence, from.UnixMilli(), to.UnixMilli())
+	if err != nil {
+		return nil, api.InvalidField("from", "and to have more than %d periods between them; choose a shorter time", whatif.MaxPeriods)
+	}
+	bucket, exact := history.Bucket(zone)
+	err = h.readHistory(ctx, d, bucket, history)
+	if errors.Is(err, whatif.ErrTooManySums) {
+		return nil, api.InvalidField("from", "and to have more than %d sums between them; choose a shorter time", whatif.MaxSums)
+	}
+	if err != nil {
+		return nil, err
+	}
+	start, end := history.Span()
+	usual := history.Distribution(api.Now())
+	out := client.SimulatedDefault{
+		From: api.Moment(start), To: api.Moment(end), Cadence: wire.Cadence(budget.Cadence),
+		Spenders: usual.Spenders, Median: usual.Median, P95: usual.P95, Max: usual.Max,
+		Items: []client.StoppedSpender{}, Warnings: []string{},
+	}
+	if !budget.Unlimited {
+		h.addStopped(&out, d, history.Stopped(budget.Limit))
+	}
+	if !exact {
+		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone+", so an hour's usage counts in the period in which the hour begins.")
+	}
+	if fsm.AnyCarries(d.Budgets) {
+		out.Warnings = append(out.Warnings, "Carry-over is left out: each period has the limit alone.")
+	}
+	return &api.Response[client.SimulatedDefault]{Index: index, Body: out}, nil
+}
+
+// proposedDefault returns a simulation's default, which has one budget, if the caller may read the usage below it.
+func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput) (*fsm.Default, error) {
+	x := &in.Body
+	d := &fsm.Default{
+		Account: in.Account, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
+		Budgets: budgets.DomainBudgets([]client.Budget{x.Budget}),
+	}
+	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed { // it may hide some amounts
+		return nil, api.Forbidden("an embedded view cannot simulate defaults")
+	}
+	if err := cmp.Or(h.Allow(ctx, d.Account, "ledger:read", d.Under), h.Allow(ctx, d.Account, "assignment:read", d.Under)); err != nil {
+		return nil, err
+	}
+	_, err := h.View(func(v *fsm.View) error {
+		if err := api.MustHaveAccount(v, d.Account); err != nil {
+			return err
+		}
+		b := &d.Budgets[0]
+		b.Models = fsm.NewModels(b.Models)
+		if b.Cadence.Every == fsm.EveryMinute {
+			return api.InvalidField("budget.cadence", "is in minutes, and usage is summed by the hour; choose an hour or more")
+		}
+		if x.Budget.Cadence.Timezone == "" {
+			budgets.InferCadence(v.Account(d.Account), b, x.Budget.Cadence, v.DefaultBudgetsFor(d.Account, d.Type, d.Subject))
+		}
+		return checkProposedDefault(v, d)
+	})
+	return d, err
+}
+
+// checkProposedDefault refuses names that would match no usage, and so make every limit look harmless.
+func checkProposedDefault(v *fsm.View, d *fsm.Default) error {
+	b := &d.Budgets[0]
+	unknownType := d.Type != "" && d.Type != fsm.TypeKey && v.EntityType(d.Type) == nil
+	switch {
+	case v.Entity(d.Account, d.Under) == nil:
+		return api.InvalidField("under", "is %.128q, which is not an entity of account %q", d.Under, d.Account)
+	case (d.Type == "") == (d.Subject == ""):
+		return api.InvalidField("type", "or subject is required, and only one of them: an entity type or key, or a subject such as member")
+	case unknownType:
+		return api.InvalidField("type", "is %.128q, which is not an entity type", d.Type)
+	case v.Capability(b.Capability) == nil:
+		return api.InvalidField("budget.capability", "is %.128q, which is not a capability", b.Capability)
+	}
+	if err := fsm.CheckSubjectName(d.Subject); d.Subject != "" && err != nil {
+		return api.InvalidField("subject", "%v", err)
+	}
+	var f fsm.Faults
+	f.Models("budget.models", b.Models)
+	if err := f.Err(); err != nil {
+		return err
+	}
+	return fsm.ValidateCadence("budget.cadence", b.Cadence)
+}
+
+// readHistory adds the sums of a default's spenders to a history.
+func (h *Handlers) readHistory(ctx context.Context, d *fsm.Default, bucket fsm.Bucket, history *whatif.History) error {
+	budget := &d.Budgets[0]
+	q := fsm.UsageQuery{Bucket: bucket, EntityType: d.Type, Capability: budget.Capability, Limit: fsm.MaxPage}
+	q.From, q.To = history.Span()
+	switch d.Subject {
+	case "":
+		q.GroupBy = []fsm.Dimension{fsm.ByEntity}
+	case fsm.SubjectMember:
+		q.GroupBy = []fsm.Dimension{fsm.ByMember}
+	default:
+		q.GroupBy = []fsm.Dimension{fsm.BySubject(d.Subject)}
+	}
+	if len(budget.Models) > 0 {
+		q.GroupBy = append(q.GroupBy, fsm.ByModel)
+	}
+	if d.Under != d.Account {
+		q.Entity = d.Under
+	}
+	spans := []ledger.UsageSpan{{Bucket: bucket, From: q.From, To: q.To}}
+	return h.ledger.SourceWithin(ctx, d.Account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		spender := cmp.Or(row.Entity, row.Member, row.Subject)
+		otherModel := len(budget.Models) > 0 && !budget.Models.Has(row.Model)
+		if otherModel || row.Entity == d.Under || len(row.Usage) == 0 {
+			return nil
+		}
+		return history.Add(spender, row.Bucket, row.Usage[0].Amount)
+	})
+}
+
+// addStopped lists those who passed the limit, and only counts those to whom it would not apply.
+func (h *Handlers) addStopped(out *client.SimulatedDefault, d *fsm.Default, passed []whatif.Stopped) {
+	for some := range slices.Chunk(passed, spendersPerView) {
+		h.Machine().View(func(v *fsm.View) {
+			for _, s := range some {
+				if v.IsExempt(d, &d.Budgets[0], s.Spender) {
+					out.Exempt++
+					continue
+				}
+				out.Stopped++
+				out.StoppedPeriods += s.Periods
+				out.Excess = saturate.Add(out.Excess, s.Excess)
+				if len(out.Items) < maxSimulatedItems {
+					out.Items = append(out.Items, client.StoppedSpender(s))
+				}
+			}
+		})
+	}
+}
