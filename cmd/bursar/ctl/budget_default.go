@@ -22,6 +22,8 @@ type defaultCmd struct {
 	Values defaultValuesCmd `cmd:"" help:"List the values of a default's subject with what they have used."`
 	Admit  defaultAdmitCmd  `cmd:"" help:"Give a value of a default's subject its budgets before its first call, so that it can be granted credits."`
 	Forget defaultForgetCmd `cmd:"" help:"Forget a value of a default's subject, with its budgets and exceptions."`
+
+	Simulate defaultSimulateCmd `cmd:"" help:"Find a limit: show the median and 95th percentile of past usage, and whom a default would have stopped."`
 }
 
 func defaultColumns(ctx context.Context, s *Conn) []column[client.Default] {

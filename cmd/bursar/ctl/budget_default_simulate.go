@@ -1,0 +1,89 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+type defaultSimulateCmd struct {
+	Account  string `arg:"" help:"ID of the account."`
+	Type     string `xor:"each" help:"For each entity of this type; key: for each API key."`
+	Subject  string `xor:"each" help:"For each value of this subject; member if omitted." placeholder:"NAME"`
+	Under    string `help:"Only below this entity." placeholder:"ENTITY"`
+	Budget   string `env:"-" default:"usd=unlimited/day" help:"The budget to try, such as usd=15/day or usd=5/day@claude-opus-*." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Timezone string `help:"Where its periods begin; if omitted, that of a default like it, or else the account's." placeholder:"ZONE"`
+	From     moment `help:"Only periods from this time on; 30 days if omitted." placeholder:"TIME"`
+	To       moment `help:"Only periods before this time." placeholder:"TIME"`
+	AdminFlags
+}
+
+func (c *defaultSimulateCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		budgets, err := s.parseBudgets(ctx, []string{c.Budget})
+		if err != nil {
+			return err
+		}
+		x := client.DefaultSimulation{Under: c.Under, Type: c.Type, Subject: c.Subject, Budget: budgets[0], From: c.From.orNil(), To: c.To.orNil()}
+		x.Budget.Cadence.Timezone = c.Timezone
+		if x.Type == "" {
+			x.Subject = cmp.Or(x.Subject, fsm.SubjectMember)
+		}
+		out, err := s.SimulateDefault(ctx, c.Account, x)
+		if err != nil {
+			return err
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, out)
+		}
+		return s.printSimulatedDefault(ctx, &x, &out)
+	})
+}
+
+func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimulation, out *client.SimulatedDefault) error {
+	for _, w := range out.Warnings {
+		fmt.Fprintln(s.warnings, "warning:", w)
+	}
+	decimals := s.decimals(ctx, x.Budget.Capability).Decimals
+	amount := func(n int64) string { return formatAmount(roundedForReading(n, decimals), decimals) }
+	zone := change.Location(out.Cadence.Timezone)
+	fmt.Fprintf(s.Out, "Each %s's %s/%s since %s (%s): median %s, 95th percentile %s, highest %s.\n", x.Type+x.Subject, x.Budget.Capability,
+		out.Cadence.Period(), out.From.In(zone).Format(time.DateOnly), zone, amount(out.Median), amount(out.P95), amount(out.Max))
+	if x.Budget.Limit == nil {
+		return nil
+	}
+	fmt.Fprintf(s.Out, "A limit of %s would have stopped %d of %d.\n", formatAmount(*x.Budget.Limit, decimals), out.Stopped, out.Spenders)
+	if out.Exempt > 0 {
+		fmt.Fprintf(s.Out, "Another %d passed it, but it would not apply to them.\n", out.Exempt)
+	}
+	if len(out.Items) == 0 {
+		return nil
+	}
+	return writeTable(s.Out, []column[client.StoppedSpender]{
+		{title: "STOPPED", cell: func(r client.StoppedSpender) string { return r.Spender }},
+		{title: "PERIODS", number: true, cell: func(r client.StoppedSpender) string { return strconv.Itoa(r.Periods) }},
+		{title: "HIGHEST", number: true, cell: func(r client.StoppedSpender) string { return amount(r.Max) }},
+		{title: "OVER THE LIMIT", number: true, cell: func(r client.StoppedSpender) string { return amount(r.Excess) }},
+	}, out.Items)
+}
+
+// roundedForReading rounds an amount to two decimals, unless that would leave it a single digit.
+func roundedForReading(n int64, decimals int) int64 {
+	step := int64(1)
+	for range decimals - 2 {
+		step *= 10
+	}
+	if n < 10*step {
+		return n
+	}
+	return saturate.Add(n, step/2) / step * step
+}
