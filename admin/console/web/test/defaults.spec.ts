@@ -62,3 +62,18 @@ test("the tree says which budgets come from a default, and a default policy's bu
   await expect(page.getByRole("complementary")).toContainText("Account-wide budget: $20.00/month");
   expect(await ask(`${path}/policies/daily`)).toMatchObject({ default: true, members: { deny: ["bad@acme.test"] }, ips: { block: ["10.0.0.7"] }, budgets: [{ limit: dollars(20) }] });
 });
+
+test("a default's form says what members usually spend, and whom a limit would have stopped", async ({ open }) => {
+  const account = await emptyAccount("replay");
+  const calls = [["ada", 1, 2], ["bob", 1, 4], ["cy", 1, 30], ["cy", 3, 16]] as const;
+  for (const [name, daysAgo, usd] of calls) {
+    const at = new Date(Date.now() - daysAgo * 86_400_000).toISOString();
+    await ingest({ account, id: `${name}-${daysAgo}`, entities: ["search"], member: `${name}@acme.test`, at, usage: { usd: dollars(usd) } });
+  }
+  await expect.poll(() => ask(`/v1/accounts/${account}/ledger`)).toMatchObject({ items: calls.map(() => ({})) });
+  const page = await open(`/${account}/budgets?view=defaults&new=default`);
+  const replay = page.getByRole("region", { name: "Replay of Daily spend" });
+  await expect(replay).toContainText("median $4.00, 95th percentile $30.00");
+  await page.getByRole("dialog").getByLabel("Limit", { exact: true }).fill("15");
+  await expect(replay).toContainText("would have stopped 1 of 3 members, who used $16.00 beyond it.cy@acme.test2 days, up to $30.00");
+});

@@ -188,7 +188,7 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
     const faults = await watch(page), settled = settling(page);
     const account = await emptyAccount(role), place = role === "org_admin" ? "search" : "crawl";
     const written = new Set<string>();
-    page.on("response", (r) => { if (r.request().method() !== "GET" && r.ok() && !/\/(names|explain|check|simulations)$/.test(r.url())) written.add(`${r.request().method()} ${r.url().split("/")[6]}`); });
+    page.on("response", (r) => { if (r.request().method() !== "GET" && r.ok() && !/\/(names|explain|check|(default-)?simulations)$/.test(r.url())) written.add(`${r.request().method()} ${r.url().split("/")[6]}`); });
     await addTeam(account);
     await join(page, account, `${unique(role)}@acme.test`, { role, entity: at || account });
     await furnish(page, account, role);

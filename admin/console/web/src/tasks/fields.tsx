@@ -7,6 +7,7 @@ import type { Default } from "../api/defaults";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
 import { stoppedByDefault } from "../api/stops";
+import { DefaultReplay } from "../parts/DefaultReplay";
 import { useFirstOfType } from "../parts/EntityField";
 import { useTypes } from "../parts/useTypes";
 import { addresses, maxInvited } from "../pages/members/InviteMany";
@@ -67,7 +68,12 @@ export function useEverybody(more: Partial<Default> = {}) {
   const lowered = !!budget && !!dollars.amount && dollars.amount < budget.limit!;
   return {
     valid: known && dollars.valid, unit: perPeriod(cadence), step: defaultStep(account, id, body, everybody),
-    field: dollars.field("Each member gets", perPeriod(cadence), "Across all of their keys."),
+    field: (
+      <>
+        {dollars.field("Each member gets", perPeriod(cadence), "Across all of their keys.")}
+        {known && <DefaultReplay of={{ subject: "member", budgets: [{ capability: "usd", limit: dollars.amount ?? 0, cadence }] }} />}
+      </>
+    ),
     check: async () => (lowered ? stoppedByDefault(account, id, body) : undefined),
   };
 }

@@ -10,6 +10,7 @@ import { periodOf } from "../../api/time";
 import { limitText, slug } from "../../api/words";
 import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
 import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
 import { flags, quote, Same } from "../../parts/Same";
 import { useTypes } from "../../parts/useTypes";
@@ -72,6 +73,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {tooHigh && <Text size="sm" role="alert">For a whole project, only an admin above it can set this default. Choose an entity inside the project, or a default for each key.</Text>}
           {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
           {list.fields}
+          {!wrongTag && <DefaultReplay of={body} />}
           {delegates && <TextInput label="Leads may approve up to" description="For each member and period. Leads are the lead of the member’s team and the admins of their project." placeholder="Only owners approve" leftSection="$" inputMode="decimal"
             value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
           {"subject" in who && (

@@ -9,6 +9,7 @@ import { useAccount, useChange } from "../../api/queries";
 import { count, limitText } from "../../api/words";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
+import { DefaultReplay } from "../../parts/DefaultReplay";
 import { Grid, type Column } from "../../parts/Grid";
 import { Name } from "../../parts/Name";
 import { quote } from "../../parts/Same";
@@ -63,6 +64,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
         {d.subject && <div><dt>Forgotten after</dt><dd>{count(d.idle_days ?? 35, "idle day")}</dd></div>}
       </dl>
       {may && <Group gap={8}><Button variant="default" onClick={() => setDoing("edit")}>Edit</Button><Button variant="light" color="red" onClick={() => setDoing("delete")}>Delete</Button></Group>}
+      <DefaultReplay of={d} />
       {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to make an exception or a raise.</Text>}
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
