@@ -142,8 +142,8 @@ type UsageSum struct {
 	Events int64              `json:"events"`
 }
 
-// UsagePage is a page of sums.
-type UsagePage struct {
+// ListUsageSum is a page of sums: a List with a further field.
+type ListUsageSum struct {
 	Items []UsageSum `json:"items" nullable:"false"`
 	Next  *string    `json:"next" nullable:"true" doc:"cursor of the next page; null at the end"`
 
@@ -184,12 +184,12 @@ func (a *Admin) Usage(ctx context.Context, account string, f UsageFilter) iter.S
 }
 
 // UsagePages is Usage by pages, which also have what is in no group.
-func (a *Admin) UsagePages(ctx context.Context, account string, f UsageFilter) iter.Seq2[UsagePage, error] {
-	return func(yield func(UsagePage, error) bool) {
+func (a *Admin) UsagePages(ctx context.Context, account string, f UsageFilter) iter.Seq2[ListUsageSum, error] {
+	return func(yield func(ListUsageSum, error) bool) {
 		q := f.query()
 		q.Set("limit", "1000")
 		for {
-			page, err := get[UsagePage](ctx, a, accountPath(account)+"/usage"+a.query(q))
+			page, err := get[ListUsageSum](ctx, a, accountPath(account)+"/usage"+a.query(q))
 			if !yield(page, err) || err != nil || page.Next == nil {
 				return
 			}

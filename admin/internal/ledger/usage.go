@@ -55,7 +55,7 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
-func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.UsagePage], error) {
+func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.ListUsageSum], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
 	if err != nil {
 		return nil, err
@@ -86,8 +86,8 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	}
 	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, q.GroupBy) }
 	list := api.ListOf(rows, next, wire)
-	page := client.UsagePage{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
-	return &api.Response[client.UsagePage]{Index: index, Body: page}, nil
+	page := client.ListUsageSum{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
+	return &api.Response[client.ListUsageSum]{Index: index, Body: page}, nil
 }
 
 // UsageSource is a report.Source.

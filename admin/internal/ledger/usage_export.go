@@ -29,7 +29,7 @@ import (
 const noGroup = "None"
 
 func (h *Handlers) usageExportRoutes() {
-	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/export", ID: "export-usage", Tag: "ledger",
+	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/export", ID: "get-usage-csv", Tag: "ledger",
 		Summary: "CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total",
 		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}
 	op := h.Operation(&rt)

@@ -516,6 +516,15 @@ export type Default = {
   "values"?: Integer;
 };
 
+export type DefaultSimulation = {
+  "budget": Budget;
+  "from"?: string;
+  "subject"?: string;
+  "to"?: string;
+  "type"?: string;
+  "under"?: string;
+};
+
 export type Deletion = {
   "account": string;
   "deleted_at": string;
@@ -586,6 +595,11 @@ export type DiskBytes = {
   "lines"?: Integer;
   "sums"?: Integer;
   "total"?: Integer;
+};
+
+export type EarlierSum = {
+  "events": Integer;
+  "usage": Record<string, Integer>;
 };
 
 export type Effective = {
@@ -857,6 +871,7 @@ export type Invoice = {
   "decimals": Integer;
   "derived"?: Array<string> | null;
   "due": string | null;
+  "exchange_rate"?: string;
   "number": string | null;
   "payable"?: Payable;
   "seller": Party;
@@ -878,6 +893,7 @@ export type InvoiceSettings = {
   "close_lag_hours"?: Integer;
   "currency"?: string;
   "due_days"?: Integer;
+  "exchange_rate"?: string;
   "layout"?: StatementLayout;
   "markups"?: Array<Markup> | null;
   "numbers"?: InvoiceNumbers | null;
@@ -886,6 +902,7 @@ export type InvoiceSettings = {
   "tax"?: Tax;
   "tax_note"?: string;
   "updated_at"?: string;
+  "warnings"?: Array<string> | null;
 };
 
 export type Key = {
@@ -1357,6 +1374,7 @@ export type ListTrust = {
 export type ListUsageSum = {
   "items": Array<UsageSum>;
   "next": string | null;
+  "remainder"?: Array<UsageSum> | null;
 };
 
 export type ListWriteOff = {
@@ -1481,6 +1499,7 @@ export type MemberRoles = {
 export type MemberSpend = {
   "every"?: string;
   "last_call": string | null;
+  "last_used_at"?: string;
   "limit": Integer | null;
   "member": Member;
   "month": Integer | null;
@@ -2151,6 +2170,22 @@ export type Simulated = {
   "warnings": Array<string>;
 };
 
+export type SimulatedDefault = {
+  "cadence": Cadence;
+  "excess": Integer;
+  "exempt": Integer;
+  "from": string;
+  "items": Array<StoppedSpender>;
+  "max": Integer;
+  "median": Integer;
+  "p95": Integer;
+  "spenders": Integer;
+  "stopped": Integer;
+  "stopped_periods": Integer;
+  "to": string;
+  "warnings": Array<string>;
+};
+
 export type SimulatedRefusal = {
   "by": RefusingBy;
   "entity": string;
@@ -2289,6 +2324,13 @@ export type StatementUsage = {
   "usage": Record<string, Integer>;
 };
 
+export type StoppedSpender = {
+  "excess": Integer;
+  "max": Integer;
+  "periods": Integer;
+  "spender": string;
+};
+
 export type StoredPrices = {
   "created_at": string | null;
   "digest": string | null;
@@ -2362,7 +2404,10 @@ export type ToolLists = {
 export type Top = {
   "groups": Integer;
   "items": Array<TopItem>;
+  "movers"?: Array<TopItem> | null;
   "next": string | null;
+  "overall"?: TopItem;
+  "remainder"?: TopItem;
   "rest": TopItem;
   "series": Array<TopBucket>;
   "total": TopItem;
@@ -2371,13 +2416,16 @@ export type Top = {
 export type TopBucket = {
   "amounts": Array<Integer>;
   "bucket": string;
+  "overall"?: Integer;
   "rest": Integer;
   "total": Integer;
 };
 
 export type TopItem = {
+  "before"?: EarlierSum;
   "events": Integer;
   "id": string | null;
+  "kind"?: "member" | "key";
   "name": string;
   "owner"?: string;
   "usage": Record<string, Integer>;

@@ -260,6 +260,11 @@ export class Operations extends ControlPlane {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/statements/{id}", ids: { "account": account, "id": id }, query });
   }
 
+  /** Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total. */
+  downloadUsageCsv(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "capability"?: string; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string }, accept: "text/csv" = "text/csv"): AsyncGenerator<Uint8Array, void> {
+    return this._download({ method: "GET", path: "/v1/accounts/{account}/usage/export", ids: { "account": account }, query, accept });
+  }
+
   /** Streams the response as a file. Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress. */
   downloadVerifyLedger(account: string, query?: { "consistency"?: "linearizable" | "stale" }, accept: "application/x-ndjson" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/ledger/verify", ids: { "account": account }, query, accept });
@@ -791,7 +796,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs. */
-  iterMemberSpend(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "sort_by"?: "name" | "today" | "month" | "limit" | "last_call"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.MemberSpend, void> {
+  iterMemberSpend(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "sort_by"?: "name" | "today" | "month" | "limit" | "last_call" | "last_used_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.MemberSpend, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/member-spend", ids: { "account": account }, query });
   }
 
@@ -1111,7 +1116,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs. */
-  listMemberSpend(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "sort_by"?: "name" | "today" | "month" | "limit" | "last_call"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListMemberSpend> {
+  listMemberSpend(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "sort_by"?: "name" | "today" | "month" | "limit" | "last_call" | "last_used_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListMemberSpend> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/member-spend", ids: { "account": account }, query });
   }
 
@@ -1570,6 +1575,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/simulations", ids: { "account": account }, body, query });
   }
 
+  /** Replay usage against a proposed default budget: the median, the 95th percentile, and whom it would have stopped how often. */
+  simulateDefault(account: string, body: c.DefaultSimulation, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.SimulatedDefault> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/default-simulations", ids: { "account": account }, body, query });
+  }
+
   /** Recent events of all accounts whose cost may be wrong, and the models that were called without a price. */
   sumAllUncertain(query?: { "consistency"?: "linearizable" | "stale"; "from"?: string | Date }): Promise<c.Uncertain> {
     return this._json({ method: "GET", path: "/v1/uncertain", query });
@@ -1581,7 +1591,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Recent events whose cost may be wrong, by model and reason, and the models that were called without a price. */
-  sumUncertain(account: string, query?: { "consistency"?: "linearizable" | "stale"; "from"?: string | Date }): Promise<c.Uncertain> {
+  sumUncertain(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "from"?: string | Date }): Promise<c.Uncertain> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/uncertain", ids: { "account": account }, query });
   }
 
@@ -1631,7 +1641,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Rank the top spenders in a time range, with the rest summed, and their time series. */
-  topUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: string; "capability"?: string; "bucket"?: "none" | "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "limit"?: c.Integer }): Promise<c.Top> {
+  topUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: string; "capability"?: string; "bucket"?: "none" | "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "limit"?: c.Integer; "charted"?: c.Integer; "before_from"?: string | Date; "before_to"?: string | Date }): Promise<c.Top> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/top", ids: { "account": account }, query });
   }
 

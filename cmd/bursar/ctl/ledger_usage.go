@@ -84,7 +84,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 // print writes the sums, and what is in no group: in a table as rows without one, and in JSON as a field.
 func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (err error) {
 	var out struct {
-		client.UsagePage
+		client.ListUsageSum
 		Truncated bool `json:"truncated,omitempty"`
 	}
 	sums := func(yield func(client.UsageSum, error) bool) {

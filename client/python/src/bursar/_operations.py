@@ -217,6 +217,10 @@ class Operations(ControlPlane):
         """Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
         return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format}))
 
+    def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> Iterator[bytes]:
+        """Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total."""
+        return self._download(Operation("GET", "/v1/accounts/{account}/usage/export", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}, accept=accept))
+
     def download_verify_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress."""
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger/verify", ids={"account": account}, query={"consistency": consistency}, accept=accept))
@@ -641,7 +645,7 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
-    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.MemberSpend]:
+    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.MemberSpend]:
         """Iterates over the items of all pages. List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/member-spend", ids={"account": account}, query={"consistency": consistency, "search": search, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
@@ -897,7 +901,7 @@ class Operations(ControlPlane):
         """List the cluster's MCP servers, without their secrets."""
         return self._json(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
-    def list_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMemberSpend:
+    def list_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMemberSpend:
         """List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs."""
         return self._json(Operation("GET", "/v1/accounts/{account}/member-spend", ids={"account": account}, query={"consistency": consistency, "search": search, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
@@ -1265,6 +1269,10 @@ class Operations(ControlPlane):
         """Replay the ledger against proposed budgets and policies, and list the calls that they would have refused."""
         return self._json(Operation("POST", "/v1/accounts/{account}/simulations", ids={"account": account}, query={"consistency": consistency}, body=body))
 
+    def simulate_default(self, account: str, body: c.DefaultSimulation, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.SimulatedDefault:
+        """Replay usage against a proposed default budget: the median, the 95th percentile, and whom it would have stopped how often."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/default-simulations", ids={"account": account}, query={"consistency": consistency}, body=body))
+
     def sum_all_uncertain(self, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None) -> c.Uncertain:
         """Recent events of all accounts whose cost may be wrong, and the models that were called without a price."""
         return self._json(Operation("GET", "/v1/uncertain", query={"consistency": consistency, "from": from_}))
@@ -1273,9 +1281,9 @@ class Operations(ControlPlane):
         """Count and sum unattributed events, by the unknown entities that they named."""
         return self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None) -> c.Uncertain:
+    def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None) -> c.Uncertain:
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "from": from_}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_}))
 
     def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
         """Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
@@ -1313,9 +1321,9 @@ class Operations(ControlPlane):
         """Test the connection to a provider, stored or not yet saved, and name the cause of a failure."""
         return self._json(Operation("POST", "/v1/providers/{id}/test", ids={"id": id}, body=body, repeatable=False))
 
-    def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None) -> c.Top:
+    def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None, charted: int | None = None, before_from: str | datetime | None = None, before_to: str | datetime | None = None) -> c.Top:
         """Rank the top spenders in a time range, with the rest summed, and their time series."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit, "charted": charted, "before_from": before_from, "before_to": before_to}))
 
     def transfer_leadership(self, body: c.TransferLeadership) -> c.Cluster:
         """Transfer leadership to another node."""
@@ -1566,6 +1574,10 @@ class AsyncOperations(AsyncControlPlane):
     def download_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None) -> AsyncIterator[bytes]:
         """Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
         return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format}))
+
+    def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> AsyncIterator[bytes]:
+        """Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total."""
+        return self._download(Operation("GET", "/v1/accounts/{account}/usage/export", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}, accept=accept))
 
     def download_verify_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress."""
@@ -1991,7 +2003,7 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
-    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.MemberSpend]:
+    def iter_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.MemberSpend]:
         """Iterates over the items of all pages. List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/member-spend", ids={"account": account}, query={"consistency": consistency, "search": search, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
@@ -2247,7 +2259,7 @@ class AsyncOperations(AsyncControlPlane):
         """List the cluster's MCP servers, without their secrets."""
         return await self._json(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
-    async def list_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMemberSpend:
+    async def list_member_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, sort_by: Literal["name", "today", "month", "limit", "last_call", "last_used_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMemberSpend:
         """List members with their spend today and this month, their limit and their last call; spend needs what a member's activity needs."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/member-spend", ids={"account": account}, query={"consistency": consistency, "search": search, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
@@ -2615,6 +2627,10 @@ class AsyncOperations(AsyncControlPlane):
         """Replay the ledger against proposed budgets and policies, and list the calls that they would have refused."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/simulations", ids={"account": account}, query={"consistency": consistency}, body=body))
 
+    async def simulate_default(self, account: str, body: c.DefaultSimulation, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.SimulatedDefault:
+        """Replay usage against a proposed default budget: the median, the 95th percentile, and whom it would have stopped how often."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/default-simulations", ids={"account": account}, query={"consistency": consistency}, body=body))
+
     async def sum_all_uncertain(self, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None) -> c.Uncertain:
         """Recent events of all accounts whose cost may be wrong, and the models that were called without a price."""
         return await self._json(Operation("GET", "/v1/uncertain", query={"consistency": consistency, "from": from_}))
@@ -2623,9 +2639,9 @@ class AsyncOperations(AsyncControlPlane):
         """Count and sum unattributed events, by the unknown entities that they named."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    async def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, from_: str | datetime | None = None) -> c.Uncertain:
+    async def sum_uncertain(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, from_: str | datetime | None = None) -> c.Uncertain:
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "from": from_}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_}))
 
     async def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
         """Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
@@ -2663,9 +2679,9 @@ class AsyncOperations(AsyncControlPlane):
         """Test the connection to a provider, stored or not yet saved, and name the cause of a failure."""
         return await self._json(Operation("POST", "/v1/providers/{id}/test", ids={"id": id}, body=body, repeatable=False))
 
-    async def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None) -> c.Top:
+    async def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None, charted: int | None = None, before_from: str | datetime | None = None, before_to: str | datetime | None = None) -> c.Top:
         """Rank the top spenders in a time range, with the rest summed, and their time series."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit, "charted": charted, "before_from": before_from, "before_to": before_to}))
 
     async def transfer_leadership(self, body: c.TransferLeadership) -> c.Cluster:
         """Transfer leadership to another node."""

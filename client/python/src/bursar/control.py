@@ -161,9 +161,16 @@ HomeKey = TypedDict("HomeKey", {
     "spend": Spend,
 })
 
+EarlierSum = TypedDict("EarlierSum", {
+    "events": int,
+    "usage": dict[str, int],
+})
+
 TopItem = TypedDict("TopItem", {
+    "before": NotRequired[EarlierSum],
     "events": int,
     "id": str | None,
+    "kind": NotRequired[Literal["member", "key"]],
     "name": str,
     "owner": NotRequired[str],
     "usage": dict[str, int],
@@ -172,6 +179,7 @@ TopItem = TypedDict("TopItem", {
 TopBucket = TypedDict("TopBucket", {
     "amounts": list[int],
     "bucket": str,
+    "overall": NotRequired[int],
     "rest": int,
     "total": int,
 })
@@ -179,7 +187,10 @@ TopBucket = TypedDict("TopBucket", {
 Top = TypedDict("Top", {
     "groups": int,
     "items": list[TopItem],
+    "movers": NotRequired[list[TopItem] | None],
     "next": str | None,
+    "overall": NotRequired[TopItem],
+    "remainder": NotRequired[TopItem],
     "rest": TopItem,
     "series": list[TopBucket],
     "total": TopItem,
@@ -747,6 +758,15 @@ Default = TypedDict("Default", {
     "values": NotRequired[int],
 })
 
+DefaultSimulation = TypedDict("DefaultSimulation", {
+    "budget": Budget,
+    "from": NotRequired[str],
+    "subject": NotRequired[str],
+    "to": NotRequired[str],
+    "type": NotRequired[str],
+    "under": NotRequired[str],
+})
+
 Deletion = TypedDict("Deletion", {
     "account": str,
     "deleted_at": str,
@@ -1098,6 +1118,7 @@ Invoice = TypedDict("Invoice", {
     "decimals": int,
     "derived": NotRequired[list[str] | None],
     "due": str | None,
+    "exchange_rate": NotRequired[str],
     "number": str | None,
     "payable": NotRequired[Payable],
     "seller": Party,
@@ -1125,6 +1146,7 @@ InvoiceSettings = TypedDict("InvoiceSettings", {
     "close_lag_hours": NotRequired[int],
     "currency": NotRequired[str],
     "due_days": NotRequired[int],
+    "exchange_rate": NotRequired[str],
     "layout": NotRequired[StatementLayout],
     "markups": NotRequired[list[Markup] | None],
     "numbers": NotRequired[InvoiceNumbers | None],
@@ -1133,6 +1155,7 @@ InvoiceSettings = TypedDict("InvoiceSettings", {
     "tax": NotRequired[Tax],
     "tax_note": NotRequired[str],
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 KeyImport = TypedDict("KeyImport", {
@@ -1521,6 +1544,7 @@ ListMember = TypedDict("ListMember", {
 MemberSpend = TypedDict("MemberSpend", {
     "every": NotRequired[str],
     "last_call": str | None,
+    "last_used_at": NotRequired[str],
     "limit": int | None,
     "member": Member,
     "month": int | None,
@@ -2021,6 +2045,7 @@ UsageSum = TypedDict("UsageSum", {
 ListUsageSum = TypedDict("ListUsageSum", {
     "items": list[UsageSum],
     "next": str | None,
+    "remainder": NotRequired[list[UsageSum] | None],
 })
 
 ListWriteOff = TypedDict("ListWriteOff", {
@@ -2426,6 +2451,29 @@ Simulated = TypedDict("Simulated", {
     "items": list[SimulatedRefusal],
     "lower_bound": bool,
     "refused": int,
+    "warnings": list[str],
+})
+
+StoppedSpender = TypedDict("StoppedSpender", {
+    "excess": int,
+    "max": int,
+    "periods": int,
+    "spender": str,
+})
+
+SimulatedDefault = TypedDict("SimulatedDefault", {
+    "cadence": Cadence,
+    "excess": int,
+    "exempt": int,
+    "from": str,
+    "items": list[StoppedSpender],
+    "max": int,
+    "median": int,
+    "p95": int,
+    "spenders": int,
+    "stopped": int,
+    "stopped_periods": int,
+    "to": str,
     "warnings": list[str],
 })
 
