@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -36,6 +37,21 @@ func MemberOrKeyName(v *fsm.View, account, id string) string {
 		return ownerName(owner) + " (" + k.Name + ")"
 	}
 	return k.Name
+}
+
+// MemberName returns the name of the member with an email, or "". The caller must be that member, or read the members at
+// one of their places, or the audit trail, which names everybody.
+func MemberName(ctx context.Context, v *fsm.View, account, email string) string {
+	m := people.Of(v).MemberByEmail(account, email)
+	if m == nil || Caller(ctx).actor.Type == fsm.ActorEmbed {
+		return ""
+	}
+	may := Sees(ctx, v, account, "member:read")
+	isSeen := may == nil || slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return may(g.Entity) })
+	if who := Caller(ctx); !isSeen && !who.Is(m.ID) && Sees(ctx, v, account, "audit:read") != nil {
+		return ""
+	}
+	return people.Of(v).NameOf(m)
 }
 
 // KeyOwnerName returns the name of the member whose key an entity is, or "". Every member's logins spend through keys

@@ -39,6 +39,8 @@ func (h *Handlers) Register() {
 	h.usageRoutes()
 	h.usageTopRoutes()
 	h.usageExportRoutes()
+	h.forecastRoutes()
+	h.subjectNameRoutes()
 	h.rejectedRoutes()
 	h.unattributedRoutes()
 	h.uncertainRoutes()

@@ -250,8 +250,11 @@ func firstItems(groups groupSums, limit int, score func(*client.TopItem) int64) 
 	return items
 }
 
-// nameGroup gives an entity or a key its name.
+// nameGroup gives a member, an entity or a key its name.
 func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimension, g *client.TopItem) {
+	if by == fsm.ByMember || g.Kind == string(fsm.ByMember) {
+		g.Name = api.MemberName(ctx, v, account, api.OrEmpty(g.ID))
+	}
 	isEntity := by == fsm.ByEntity || by == fsm.ByKey || g.Kind == string(fsm.ByKey)
 	if e := v.Entity(account, api.OrEmpty(g.ID)); e != nil && isEntity {
 		g.Name, g.Owner = e.Name, api.KeyOwnerName(ctx, v, account, e.ID)

@@ -32,6 +32,7 @@ func (h *Handlers) activityRoutes() {
 		Summary: "A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role",
 		Reach:   api.OfAccount, Needs: api.AnyMember}, h.getActivity)
 	h.memberSpendRoutes()
+	h.teamSpendRoutes()
 }
 
 func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Activity], error) {

@@ -3,6 +3,7 @@ package portal
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -35,7 +36,7 @@ type listMemberSpendInput struct {
 	Search  string `query:"search" maxLength:"256" doc:"part of a name or an email, in any case"`
 	SortBy  string `query:"sort_by" enum:"name,today,month,limit,last_call,last_used_at" default:"month" doc:"members without the value come last; ties go by name"`
 	Order   string `query:"order" enum:"asc,desc" doc:"default: desc, and asc by name"`
-	Limit   int    `query:"limit" minimum:"1" maximum:"200" default:"100"`
+	Limit   int    `query:"limit" minimum:"1" maximum:"5000" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page. Spend moves members between pages meanwhile"`
 }
 
@@ -49,7 +50,7 @@ type spendRow struct {
 	showsLimit bool
 }
 
-func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.List[client.MemberSpend]], error) {
+func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput) (*api.Response[client.ListMemberSpend], error) {
 	offset, err := strconv.Atoi(cmp.Or(in.After, "0"))
 	if err != nil || offset < 0 {
 		return nil, api.InvalidField("after", "is not a cursor of this list")
@@ -61,18 +62,23 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 	var places []string
 	h.Machine().View(func(v *fsm.View) { places = ledgerPlaces(ctx, v, in.Account) })
 	sums, err := h.sumsOfMembers(ctx, in.Account, zone, places, "")
+	shown := sums
 	if err == nil && places != nil {
-		err = h.addOwnSums(ctx, in.Account, zone, sums)
+		shown = maps.Clone(sums)
+		err = h.addOwnSums(ctx, in.Account, zone, shown)
 	}
 	if err != nil {
 		return nil, err
 	}
-	rows := h.spendRows(ctx, in, sums, places)
+	rows := h.spendRows(ctx, in, shown, places)
 	if in.SortBy == "limit" {
 		h.addLimits(rows)
 	}
 	slices.SortFunc(rows, in.compare)
-	page := client.List[client.MemberSpend]{Items: []client.MemberSpend{}}
+	page := client.ListMemberSpend{Items: []client.MemberSpend{}}
+	if in.Search == "" {
+		page.Remainder = remainderOf(sums, rows)
+	}
 	if rows = rows[min(offset, len(rows)):]; len(rows) > in.Limit {
 		rows, page.Next = rows[:in.Limit], new(strconv.Itoa(offset+in.Limit))
 	}
@@ -87,7 +93,21 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 			page.Items = append(page.Items, r.MemberSpend)
 		}
 	})
-	return &api.Response[client.List[client.MemberSpend]]{Index: index, Body: page}, nil
+	return &api.Response[client.ListMemberSpend]{Index: index, Body: page}, nil
+}
+
+// remainderOf returns what the rows leave of the total of some sums, or nil if that is nothing.
+func remainderOf(sums map[string]memberSums, rows []spendRow) *client.OtherSpend {
+	left := client.OtherSpend{Today: sums[everybody].today, Month: sums[everybody].month}
+	for _, r := range rows {
+		if s := sums[strings.ToLower(r.Member.Email)]; r.Month != nil {
+			left.Today, left.Month = left.Today-s.today, left.Month-s.month
+		}
+	}
+	if left == (client.OtherSpend{}) {
+		return nil
+	}
+	return &left
 }
 
 // spendRows returns the members that the caller may see and that match the search.

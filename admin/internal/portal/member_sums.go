@@ -4,12 +4,17 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
+
+// everybody is the name under which sums by member have their total.
+const everybody = ""
 
 // memberSums are what a list shows of a member's usage.
 type memberSums struct {
@@ -36,11 +41,11 @@ func (h *Handlers) sumsOfMembers(ctx context.Context, account, zone string, plac
 	for _, bucket := range []fsm.Bucket{fsm.BucketDay, fsm.BucketMonth} {
 		span := ledger.UsageSpan{Bucket: bucket}
 		span.From, span.To = bucket.Period(zone, api.Now())
-		rows, err := h.ledger.GroupsWithin(ctx, account, places, []ledger.UsageSpan{span}, q)
+		rows, err := h.ledger.GroupsWithin(ctx, account, places, []ledger.UsageSpan{span}, q, report.Overall(q))
 		if err != nil {
 			return nil, err
 		}
-		for _, row := range rows[0] {
+		for _, row := range slices.Concat(rows...) {
 			s := sums[row.Member]
 			into := &s.month
 			if bucket == fsm.BucketDay {

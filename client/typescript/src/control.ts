@@ -713,6 +713,13 @@ export type FinalizeStatement = {
   "number"?: string;
 };
 
+export type Forecast = {
+  "capability": string;
+  "daily": Integer;
+  "so_far": Integer;
+  "total": Integer;
+};
+
 export type ForfeitNode = {
   "charge": boolean;
 };
@@ -1254,6 +1261,7 @@ export type ListMember = {
 export type ListMemberSpend = {
   "items": Array<MemberSpend>;
   "next": string | null;
+  "remainder"?: OtherSpend;
 };
 
 export type ListModelPrice = {
@@ -1525,6 +1533,12 @@ export type ModelRoute = {
   "provider": string;
 };
 
+export type MonthSpend = {
+  "forecast": Integer;
+  "last_month": Integer;
+  "month": Integer;
+};
+
 export type MoveEntity = {
   "parent": string;
 };
@@ -1568,6 +1582,11 @@ export type NodeScrub = {
 
 export type OneTimeCode = {
   "code": string;
+};
+
+export type OtherSpend = {
+  "month": Integer;
+  "today": Integer;
 };
 
 export type OutsideKeys = {
@@ -2374,9 +2393,32 @@ export type Tax = {
   "percent": string;
 };
 
+export type TeamBudget = {
+  "limit": Integer;
+  "period": string;
+  "soft"?: boolean;
+  "used": Integer;
+};
+
 export type TeamMember = {
   "member": Member;
   "outside": Array<OutsideKeys>;
+};
+
+export type TeamReport = {
+  "items": Array<TeamSpend>;
+  "remainder"?: MonthSpend;
+};
+
+export type TeamSpend = {
+  "archived"?: boolean;
+  "budget"?: TeamBudget;
+  "id": string;
+  "leads": Array<string> | null;
+  "name": string;
+  "parent": string;
+  "people": Integer;
+  "spend"?: MonthSpend;
 };
 
 export type Token = {
@@ -2543,6 +2585,10 @@ export type UsableModels = {
   "messages": boolean;
   "policies": Array<ModelLists>;
   "served": Array<string>;
+};
+
+export type UsageSubjects = {
+  "names": Array<string>;
 };
 
 export type UsageSum = {

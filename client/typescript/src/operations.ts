@@ -450,6 +450,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/policies", ids: { "account": account, "id": id }, query });
   }
 
+  /** Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest. */
+  getForecast(account: string, query?: { "consistency"?: "linearizable" | "stale"; "capability"?: string; "entity"?: string; "model"?: string }): Promise<c.Forecast> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/forecast", ids: { "account": account }, query });
+  }
+
   /** Get one of an account's guardrails, without its secrets. */
   getGuardrail(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Guardrail> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id }, query });
@@ -585,6 +590,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/statements/{id}", ids: { "account": account, "id": id }, query });
   }
 
+  /** Report each team's leads, headcount, budget, spend and forecast, as far as the caller may read them. */
+  getTeamSpend(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.TeamReport> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/team-spend", ids: { "account": account }, query });
+  }
+
   /** List entities' budgets with their balances, filtered and sorted; archived entities are omitted. */
   getTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "subjects"?: boolean; "live_keys"?: boolean; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListTreeRow> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query });
@@ -593,6 +603,11 @@ export class Operations extends ControlPlane {
   /** Get a trust. */
   getTrust(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Trust> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/trusts/{id}", ids: { "account": account, "id": id }, query });
+  }
+
+  /** The subjects and tags that calls have named in this month or the last, by which usage can be grouped. */
+  getUsageSubjects(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.UsageSubjects> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/subjects", ids: { "account": account }, query });
   }
 
   /** Make a member's own key a shared key of its entity, which works whatever becomes of the member. */

@@ -369,6 +369,10 @@ class Operations(ControlPlane):
         """List the policies that are bound to an entity itself."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    def get_forecast(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, capability: str | None = None, entity: str | None = None, model: str | None = None) -> c.Forecast:
+        """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/usage/forecast", ids={"account": account}, query={"consistency": consistency, "capability": capability, "entity": entity, "model": model}))
+
     def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
         """Get one of an account's guardrails, without its secrets."""
         return self._json(Operation("GET", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -477,6 +481,10 @@ class Operations(ControlPlane):
         """A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
         return self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity}))
 
+    def get_team_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.TeamReport:
+        """Report each team's leads, headcount, budget, spend and forecast, as far as the caller may read them."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/team-spend", ids={"account": account}, query={"consistency": consistency}))
+
     def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
         """List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
         return self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
@@ -484,6 +492,10 @@ class Operations(ControlPlane):
     def get_trust(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Trust:
         """Get a trust."""
         return self._json(Operation("GET", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
+    def get_usage_subjects(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.UsageSubjects:
+        """The subjects and tags that calls have named in this month or the last, by which usage can be grouped."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/usage/subjects", ids={"account": account}, query={"consistency": consistency}))
 
     def hand_over_key(self, account: str, id: str) -> c.Key:
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""
@@ -1727,6 +1739,10 @@ class AsyncOperations(AsyncControlPlane):
         """List the policies that are bound to an entity itself."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    async def get_forecast(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, capability: str | None = None, entity: str | None = None, model: str | None = None) -> c.Forecast:
+        """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/forecast", ids={"account": account}, query={"consistency": consistency, "capability": capability, "entity": entity, "model": model}))
+
     async def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
         """Get one of an account's guardrails, without its secrets."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -1835,6 +1851,10 @@ class AsyncOperations(AsyncControlPlane):
         """A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity}))
 
+    async def get_team_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.TeamReport:
+        """Report each team's leads, headcount, budget, spend and forecast, as far as the caller may read them."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/team-spend", ids={"account": account}, query={"consistency": consistency}))
+
     async def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
         """List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
@@ -1842,6 +1862,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_trust(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Trust:
         """Get a trust."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
+    async def get_usage_subjects(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.UsageSubjects:
+        """The subjects and tags that calls have named in this month or the last, by which usage can be grouped."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/subjects", ids={"account": account}, query={"consistency": consistency}))
 
     async def hand_over_key(self, account: str, id: str) -> c.Key:
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""

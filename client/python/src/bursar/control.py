@@ -964,6 +964,13 @@ FinalizeStatement = TypedDict("FinalizeStatement", {
     "number": NotRequired[str],
 })
 
+Forecast = TypedDict("Forecast", {
+    "capability": str,
+    "daily": int,
+    "so_far": int,
+    "total": int,
+})
+
 ForfeitNode = TypedDict("ForfeitNode", {
     "charge": bool,
 })
@@ -1552,9 +1559,15 @@ MemberSpend = TypedDict("MemberSpend", {
     "used": NotRequired[int],
 })
 
+OtherSpend = TypedDict("OtherSpend", {
+    "month": int,
+    "today": int,
+})
+
 ListMemberSpend = TypedDict("ListMemberSpend", {
     "items": list[MemberSpend],
     "next": str | None,
+    "remainder": NotRequired[OtherSpend],
 })
 
 ModelPrice = TypedDict("ModelPrice", {
@@ -2119,6 +2132,12 @@ MemberRoles = TypedDict("MemberRoles", {
     "roles": list[HeldRole],
 })
 
+MonthSpend = TypedDict("MonthSpend", {
+    "forecast": int,
+    "last_month": int,
+    "month": int,
+})
+
 MoveEntity = TypedDict("MoveEntity", {
     "parent": str,
 })
@@ -2559,6 +2578,29 @@ TOTP = TypedDict("TOTP", {
     "uri": str,
 })
 
+TeamBudget = TypedDict("TeamBudget", {
+    "limit": int,
+    "period": str,
+    "soft": NotRequired[bool],
+    "used": int,
+})
+
+TeamSpend = TypedDict("TeamSpend", {
+    "archived": NotRequired[bool],
+    "budget": NotRequired[TeamBudget],
+    "id": str,
+    "leads": list[str] | None,
+    "name": str,
+    "parent": str,
+    "people": int,
+    "spend": NotRequired[MonthSpend],
+})
+
+TeamReport = TypedDict("TeamReport", {
+    "items": list[TeamSpend],
+    "remainder": NotRequired[MonthSpend],
+})
+
 TransferLeadership = TypedDict("TransferLeadership", {
     "to": NotRequired[str],
 })
@@ -2601,6 +2643,10 @@ Uncertain = TypedDict("Uncertain", {
     "truncated": bool,
     "unpriced_models": list[UncertainSum],
     "usd": int,
+})
+
+UsageSubjects = TypedDict("UsageSubjects", {
+    "names": list[str],
 })
 
 VerifyProgress = TypedDict("VerifyProgress", {

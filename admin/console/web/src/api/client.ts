@@ -125,8 +125,12 @@ export const session = {
 export async function download(path: string, accept: string, name: string) {
   const answer = await fetch(node + path, { headers: { ...headers(), Accept: accept } });
   if (!answer.ok) throw (await answer.json()) as Problem;
+  saveFile(name, await answer.blob());
+}
+
+export function saveFile(name: string, content: Blob) {
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(await answer.blob());
+  link.href = URL.createObjectURL(content);
   link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);

@@ -27,7 +27,7 @@ export function useMe() {
     /** Whether something is allowed in the whole account, not only in a part of it. */
     holds: (permission: string) => places(permission).includes(account),
     /** Whether a page has something for them. */
-    sees: (page: string) => (everywhere || (page === "cluster" && !!data?.operator) || (page === "setup" && places("account:write").includes(account)) || (page === "accounts" && (data?.accounts.length ?? 0) > 1) || !!here?.menus.includes(page === "customers" ? "budgets" : page) || (page === "teams" && can("member:read") && can("entity:read") && can("assignment:read"))) && (page !== "home" || !!here?.member),
+    sees: (page: string) => (everywhere || (page === "cluster" && !!data?.operator) || (page === "setup" && places("account:write").includes(account)) || (page === "accounts" && (data?.accounts.length ?? 0) > 1) || !!here?.menus.includes(page === "customers" ? "budgets" : page) || (page === "teams" && (can("member:read") || (can("statement:read") && can("ledger:read") && !place.root)) && can("entity:read") && can("assignment:read"))) && (page !== "home" || !!here?.member),
   };
 }
 

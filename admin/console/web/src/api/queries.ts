@@ -1,5 +1,5 @@
 // What several pages ask for, each under one key, so that they share an answer.
-import { keepPreviousData, useMutation, useQuery, useQueryClient, type UseQueryOptions } from "@tanstack/react-query";
+import { hashKey, keepPreviousData, useMutation, useQuery, useQueryClient, type UseQueryOptions } from "@tanstack/react-query";
 import { useAddress } from "../address";
 import { noAccount } from "../place";
 import { learnUnits } from "./amount";
@@ -12,12 +12,25 @@ export const live = 4_000;
 
 const slow = { staleTime: 60_000 };
 
+/** A slow question rests twenty times as long as it takes, up to half a minute. */
+const rest = { times: 20, most: 30_000 };
+
+/** How long the last two answers to each question took. One slow answer may be a hiccup. */
+const durations = new Map<string, number[]>();
+
 /** Asks for something of the account in the address. The answer before stays on the screen until the next is there. */
 export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, options: Partial<UseQueryOptions<T, Problem>> = {}) {
   const { account } = useAddress();
-  return useQuery<T, Problem>({
-    queryKey: [account, ...key], queryFn: () => ask(account), enabled: account !== "", refetchInterval: live, placeholderData: keepPreviousData as never, ...options,
-  });
+  const queryKey = [account, ...key], id = hashKey(queryKey);
+  async function queryFn() {
+    const start = performance.now();
+    const answer = await ask(account);
+    durations.set(id, [durations.get(id)?.[1] ?? 0, performance.now() - start]);
+    return answer;
+  }
+  const every = options.refetchInterval ?? live;
+  const refetchInterval = typeof every === "number" ? () => Math.max(every, Math.min(rest.most, rest.times * Math.min(...(durations.get(id) ?? [0])))) : every;
+  return useQuery<T, Problem>({ queryKey, queryFn, enabled: account !== "", placeholderData: keepPreviousData as never, ...options, refetchInterval });
 }
 
 /** Changes something, and has whatever is on the screen asked for again. */

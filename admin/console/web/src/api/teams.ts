@@ -9,7 +9,7 @@ export type TeamMember = Schemas["TeamMember"];
 export const maxTeamMembers = 1_000;
 
 export const useTeamMembers = (id: string) => useAsk(["team members", id],
-  (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/members", { params: { path: { account, id }, query: { limit: maxTeamMembers } } })), { placeholderData: undefined, refetchInterval: 15_000 });
+  (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/members", { params: { path: { account, id }, query: { limit: maxTeamMembers } } })), { enabled: useMe().can("member:read"), placeholderData: undefined, refetchInterval: 15_000 });
 
 /** The teams or projects that the caller may read, by name, however many keys the account has besides. */
 export function usePlacesOfType(type: "team" | "project" | "org") {

@@ -7,13 +7,17 @@ import { count } from "./words";
 
 export type Top = Schemas["Top"];
 export type TopItem = Schemas["TopItem"];
-type By = "entity" | "entity_type" | "key" | "member" | "provider" | "model" | "tool" | `subject:${string}`;
-export type TopQuery = { by: By; type?: string; capability?: string; limit?: number; entity?: string; model?: string; member?: string; subject?: string; series?: boolean; bucket?: Bucket };
+type By = "entity" | "entity_type" | "key" | "member" | "spender" | "provider" | "model" | "tool" | `subject:${string}`;
+export type TopQuery = { by: By; type?: string; capability?: string; limit?: number; entity?: string; model?: string; member?: string; subject?: string; series?: boolean; bucket?: Bucket; charted?: number; before?: Span };
+
+/** The most groups that a ranking has. A table sums any others in a row of their own. */
+export const allGroups = 5_000;
 
 /** The parameters of a ranking. A span of minutes asks for minutes even without a series, or the node would count whole hours. */
 export const topQuery = (span: Span, q: TopQuery) => ({
   group_by: q.by, entity_type: q.type, capability: q.capability ?? "usd", limit: q.limit ?? 8, entity: q.entity, model: q.model, member: q.member, subject: q.subject,
   bucket: span.bucket === "minute" ? span.bucket : q.series ? (q.bucket ?? span.bucket) : ("none" as const), from: span.from.toISOString(), to: span.to?.toISOString(),
+  charted: q.charted, before_from: q.before?.from.toISOString(), before_to: q.before?.to?.toISOString(),
 });
 
 /** Who or what used most in a span. */
@@ -21,14 +25,36 @@ export const top = (account: string, span: Span, q: TopQuery) => take(api.GET("/
 
 export const nameOfItem = (i: Pick<TopItem, "id" | "name" | "owner">, none: string) => ownedName(i) || i.id || none;
 
+/** All that passes a ranking's filters, whether it is in a group or not. */
+export const totalOf = (t: Top) => t.overall ?? t.total;
+
+/** Rows for what the items of a ranking leave of its total: the groups that it does not list, and what is in none. */
+export function remaindersOf(t: Top): TopItem[] {
+  const rows: TopItem[] = [];
+  if (t.remainder) rows.push({ ...t.remainder, name: Number(t.remainder.events) < 0 ? "Counted in two groups" : "None" });
+  if (t.groups > t.items.length) rows.unshift({ ...less(totalOf(t), [...t.items, ...rows]), name: count(t.groups - t.items.length, "other") });
+  else if (!t.groups && !rows.length && Number(totalOf(t).events)) rows.push({ ...totalOf(t), name: "None" });
+  return rows;
+}
+
+/** What some items leave of a total. */
+export function less(total: TopItem, items: TopItem[]): TopItem {
+  const left = (amount: (item: TopItem) => Amount | undefined) => items.reduce((sum, item) => sum - BigInt(amount(item) ?? 0), BigInt(amount(total) ?? 0)) as unknown as number; // as the API's large integers are
+  const usage = Object.fromEntries(Object.keys(total.usage).map((id) => [id, left((item) => item.usage[id])]));
+  return { id: null, name: "", usage, events: left((item) => item.events) };
+}
+
 /** The course of a ranking as a chart takes it, with every bucket of the span, empty ones too. */
 export function toChart(t: Top, span: Span, zone: string, capability: string, none: string, bucket = span.bucket) {
   const buckets = fill(span, bucket, zone);
   const at = new Map(t.series.map((s) => [new Date(s.bucket).getTime(), s]));
   const units = (a: Amount | undefined) => toUnits(capability, a ?? 0);
-  const series = t.items.map((item, i) => ({ name: nameOfItem(item, none), colour: palette[i % palette.length]!, values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])) }));
-  const rest = buckets.map((b) => units(at.get(b.getTime())?.rest));
-  const restName = t.groups > t.items.length ? count(t.groups - t.items.length, "other") : none;
+  const charted = t.items.slice(0, t.series[0]?.amounts.length ?? 0);
+  const series = charted.map((item, i) => ({ name: nameOfItem(item, none), colour: palette[i % palette.length]!, values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])) }));
+  const outsideGroups = (s?: Top["series"][number]) => (s?.overall ? units(s.overall) - units(s.total) : 0);
+  const rest = buckets.map((b) => units(at.get(b.getTime())?.rest) + outsideGroups(at.get(b.getTime())));
+  const others = t.groups - charted.length;
+  const restName = others <= 0 ? none : t.remainder ? "All other" : count(others, "other");
   const unnamed = series.find((s) => s.name === restName); // both stand for usage without a name
   if (unnamed) unnamed.values = unnamed.values.map((v, i) => v + rest[i]!);
   else if (rest.some((v) => v > 0)) series.push({ name: restName, colour: restColour, values: rest });

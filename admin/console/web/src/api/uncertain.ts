@@ -1,7 +1,7 @@
 // Calls whose cost may be wrong, and why.
 import { api, take } from "./client";
 import { useMe } from "./me";
-import { ledger, useAsk, type Line } from "./queries";
+import { useAsk } from "./queries";
 
 /** The reasons of an uncertain line in plain words. The first pattern that matches counts. */
 const reasons: [RegExp, string][] = [
@@ -34,24 +34,10 @@ export function explain(reason: string): string {
   return known ? reason.replace(...known) : `The call was marked “${reason}”`;
 }
 
-type Summary = { calls: number; more: boolean; reason?: string; models: string[] };
-
-async function ofAccount(account: string, from: string): Promise<Summary> {
-  const all = await take(api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account }, query: { from } } }));
-  return { calls: all.events, more: all.truncated, reason: all.reasons[0]?.reason, models: all.unpriced_models.map((m) => m.model) };
-}
-
-const unpricedIn = (line: Line) => (line.parts?.length ? line.parts : [line]).filter((p) => p.unpriced).map((p) => p.model ?? "");
-
-/** The account's summary is only for those who may read its whole ledger. Others count the lines that they see. */
-async function ofVisibleLines(account: string, from: string, entity?: string): Promise<Summary> {
-  const [uncertain, unpriced] = await Promise.all([ledger(account, { from, entity, uncertain: true, limit: 100 }), ledger(account, { from, entity, unpriced: true, limit: 100 })]);
-  return { calls: uncertain.items.length, more: !!uncertain.next, reason: uncertain.items[0]?.uncertain?.[0], models: [...new Set(unpriced.items.flatMap(unpricedIn))] };
-}
-
 /** How many calls since a time are uncertain, and which models were called without a price. */
 export function useUncertain(from: Date, entity?: string) {
-  const me = useMe();
-  const whole = me.holds("ledger:read") && !entity;
-  return useAsk(["uncertain", whole, entity, from], (account) => (whole ? ofAccount(account, from.toISOString()) : ofVisibleLines(account, from.toISOString(), entity)), { enabled: me.can("ledger:read"), refetchInterval: 10_000 });
+  return useAsk(["uncertain", entity, from], async (account) => {
+    const all = await take(api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account }, query: { from: from.toISOString(), entity } } }));
+    return { calls: all.events, more: all.truncated, reason: all.reasons[0]?.reason, models: all.unpriced_models.map((m) => m.model) };
+  }, { enabled: useMe().can("ledger:read"), refetchInterval: 10_000 });
 }

@@ -1,11 +1,9 @@
 // Who may do what, and why: people with their roles, each at a place of the tree.
-import { Badge, Button, Group, SegmentedControl, Text, TextInput } from "@mantine/core";
-import { useDebouncedCallback } from "@mantine/hooks";
-import { IconSearch, IconUserPlus } from "@tabler/icons-react";
-import { useInfiniteQuery, keepPreviousData } from "@tanstack/react-query";
+import { Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
+import { IconUserPlus } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { api, take, type Schemas } from "../api/client";
 import { edit } from "../api/edit";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
@@ -19,21 +17,33 @@ import { Confirm } from "../parts/Confirm";
 import { EraseButton } from "../parts/Erase";
 import { Explain } from "../parts/Explain";
 import { FirstStep } from "../parts/FirstStep";
-import { Grid } from "../parts/Grid";
 import { GiveRole, Invite } from "../parts/Invite";
 import { Name } from "../parts/Name";
 import { Roles } from "../parts/Roles";
 import { Failure } from "../parts/Say";
 import { quote } from "../parts/Same";
-import { columnsOf, SecondLine, Status, type Row } from "./members/columns";
+import { Table } from "../parts/Table";
+import { columnsOf, filtersOf, remaindersOf, SecondLine, Status, type Row } from "./members/columns";
 import { MoveButton } from "./members/Move";
 import { Person } from "./members/Person";
 import { WhatEnds } from "./members/WhatEnds";
 
 export type Member = Schemas["Member"];
 
-/** How often the list is asked for again: each time, the node adds up a month of every member. */
-const refresh = 15_000;
+/** How many members the page loads, in pages of 5,000. */
+const maxMembers = 50_000;
+
+function useMembers(enabled: boolean) {
+  return useAsk(["members", "all"], async (account) => {
+    const items: Row[] = [];
+    for (let after: string | undefined; ; ) {
+      const page = await take(api.GET("/v1/accounts/{account}/member-spend", { params: { path: { account }, query: { sort_by: "name", limit: 5000, after } } }));
+      items.push(...page.items);
+      if (!page.next || items.length >= maxMembers) return { ...page, items };
+      after = page.next;
+    }
+  }, { enabled, refetchInterval: 15_000 });
+}
 
 export function Members() {
   const { person } = useAddress().query;
@@ -42,40 +52,30 @@ export function Members() {
 }
 
 function List() {
-  const { query, set, account } = useAddress();
+  const { query, set } = useAddress();
   const me = useMe();
   const roles = useRoles();
   const spend = me.can("ledger:read") && me.can("assignment:read");
-  const columns = columnsOf(roles, spend);
-  const by = (columns.find((c) => c.sort && c.sort === query.sort)?.sort ?? (spend ? "month" : "name")) as "name" | "today" | "month" | "limit" | "last_call";
-  const ascending = query.order ? query.order === "asc" : by === "name";
-  const sorted = { by, ascending, choose: (sort: string) => set({ sort, order: sort !== by ? undefined : ascending ? "desc" : "asc" }, { replace: true }) };
-  const list = useInfiniteQuery<Schemas["ListMemberSpend"], Problem, Row[], unknown[], string | undefined>({
-    queryKey: [account, "members", "pages", query.search, by, ascending], enabled: query.view !== "roles", initialPageParam: undefined, getNextPageParam: (p) => p.next ?? undefined,
-    queryFn: ({ pageParam }) => take(api.GET("/v1/accounts/{account}/member-spend", { params: { path: { account }, query: { search: query.search, sort_by: by, order: ascending ? "asc" : "desc", after: pageParam, limit: 100 } } })),
-    select: (d) => [...new Map(d.pages.flatMap((p) => p.items).map((r) => [r.member.id, r])).values()], // spend moves members between pages
-    refetchInterval: refresh, placeholderData: keepPreviousData,
-  });
-  const more = () => { if (list.hasNextPage && !list.isFetching) void list.fetchNextPage(); };
-  const listed = list.data?.find((r) => r.member.id === query.member)?.member;
+  const list = useMembers(query.view !== "roles");
+  const teams = usePlacesOfType("team").data ?? [];
+  const listed = list.data?.items.find((r) => r.member.id === query.member)?.member;
   const far = useAsk(["member", query.member], (a) => take(api.GET("/v1/accounts/{account}/members/{id}", { params: { path: { account: a, id: query.member! } } })),
-    { enabled: !!query.member && !listed && list.hasNextPage, placeholderData: undefined });
-  const open = listed ?? (list.hasNextPage ? far.data : undefined);
-  const search = useDebouncedCallback((text: string) => set({ search: text }, { replace: true }), 200);
+    { enabled: !!query.member && !listed && !!list.data?.next, placeholderData: undefined });
+  const open = listed ?? (list.data?.next ? far.data : undefined);
   const invite = me.can("member:write") && <Button leftSection={<IconUserPlus size={15} />} onClick={() => set({ new: "member" })}>Invite</Button>;
   return (
     <div className="page fill">
-      <Head title="Members">
-        {query.view !== "roles" && <TextInput size="xs" type="search" aria-label="Find a member" placeholder="Find a member" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />}
+      <Head title="Members" note={list.data?.next && `The first ${maxMembers.toLocaleString("en")} by name`}>
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "people"} onChange={(v) => set({ view: v === "people" ? undefined : v, member: undefined })} data={[{ value: "people", label: "People" }, { value: "roles", label: "Roles" }]} />
         {query.view !== "roles" && <EraseButton kind="member" />}
         {invite}
       </Head>
       {query.view === "roles" ? <Roles /> : (
         <div className={open ? "split open" : "split"}>
-          <Grid label="Members" rows={list.data} error={list.error} more={more} columns={columns} sorted={sorted} phone={spend ? { second: (r) => <SecondLine of={r} /> } : undefined}
-            id={(r) => r.member.id!} selected={(r) => r.member.id === query.member} onSelect={(r) => set({ member: r?.member.id }, { replace: !!query.member })}
-            empty={query.search ? `Nobody matches “${query.search}”` : (
+          <Table label="Members" noun="member" rows={list.data?.items} remainders={remaindersOf(list.data)} error={list.error} columns={columnsOf(roles, spend)} sortBy={spend ? "month" : "name"}
+            filters={filtersOf(teams, spend)} texts={(r) => [r.member.name, r.member.email]} phone={spend ? { second: (r) => <SecondLine of={r} /> } : undefined}
+            id={(r) => r.member.id ?? ""} selected={(r) => !!r.member.id && r.member.id === query.member} onSelect={(r) => set({ member: r?.member.id }, { replace: !!query.member })}
+            empty={(
               <div className="empty">
                 <b>No members yet</b>
                 <span>Members sign in with their email. Roles decide what they see: admins their part of the account, members their own budgets and keys.</span>

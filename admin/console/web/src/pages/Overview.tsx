@@ -14,9 +14,9 @@ import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
 import { reason, useRefusals, whoWas } from "../api/refusals";
 import { useGuardrailHealth, useMCPHealth } from "../api/services";
-import { nameOfItem, toChart, top, type Top } from "../api/top";
+import { nameOfItem, remaindersOf, toChart, top, totalOf, type Top } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
-import { count, budgetName, limitText } from "../api/words";
+import { budgetName, limitText } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
@@ -27,12 +27,12 @@ import { Bar } from "../parts/Bar";
 import { Boundary } from "../parts/Boundary";
 import { Holder, placeOf } from "../parts/BudgetCells";
 import { ForecastTile } from "../parts/ForecastTile";
-import { Name } from "../parts/Name";
 import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { useTypes } from "../parts/useTypes";
 import { Tasks } from "../tasks";
+import { grouping, only } from "./explore/groups";
 import { useUndecided } from "./Requests";
 import { Checklist } from "./setup/Checklist";
 
@@ -102,17 +102,17 @@ function Spenders({ span }: { span: Span }) {
   const { query, set } = useAddress();
   const entity = useScope("ledger:read");
   const types = useTypes().map((t) => ({ value: t.id, label: t.name || t.id })).reverse();
-  const levels = [...types.filter((t) => t.value === "user"), { value: "member", label: "Member" }, { value: "key", label: "Key" }, ...types.filter((t) => t.value !== "user")];
+  const users = types.filter((t) => t.value === "user");
+  const levels = [{ value: "spender", label: "Member or key" }, ...users, { value: "member", label: "Member" }, { value: "key", label: "Key" }, ...types.filter((t) => t.value !== "user")];
   const tried = levels.map((l) => l.value).filter((l, _, all) => l === query.who || !all.includes(query.who ?? ""));
   const { data, error } = useAsk(["spenders", tried, entity, span.name, span.from], async (a) => {
-    const all = tried.length > 1 ? Number((await top(a, span, { by: "model", entity, limit: 1 })).total.usage.usd ?? 0) : 0; // the total of a ranking by type is that type's
     for (const [i, who] of tried.entries()) {
       const last = i === tried.length - 1;
-      const found = await top(a, span, { ...(who === "member" || who === "key" ? { by: who } : { by: "entity", type: who }), entity, limit: 8 }).catch((e) => { if (last) throw e; });
-      const sum = found?.items.reduce((n, item) => n + Number(item.usage.usd ?? 0), 0) ?? 0;
-      if (found && (last || found.groups > found.items.length || (found.groups > 0 && 2 * sum >= all))) return { ...found, who };
+      const found = await top(a, span, { ...grouping(who), entity, limit: 8 }).catch((e) => { if (last) throw e; });
+      const hasHalf = !!found?.groups && 2 * Number(found.remainder?.usage.usd ?? 0) <= Number(totalOf(found).usage.usd ?? 0);
+      if (found && (last || hasHalf)) return { ...found, who };
     }
-  }, entity ? { refetchInterval: 30_000 } : {}); // members within an entity are added up from lines
+  });
   const most = Number(data?.items[0]?.usage.usd ?? 0);
   return (
     <Card title="Top spenders"
@@ -122,10 +122,10 @@ function Spenders({ span }: { span: Span }) {
       {data && (
         <ol className="ranking">
           {data.items.map((i) => (
-            <li key={i.id}>
-              <To plain page="ledger" q={{ entity, [data.who === "member" ? "member" : "entity"]: i.id ?? undefined, range: span.name }}>
+            <li key={`${i.kind} ${i.id}`}>
+              <To plain page="ledger" q={{ entity, ...only(data.who, i), range: span.name }}>
                 <span className="ranking-bar" style={{ width: `${most ? (Number(i.usage.usd ?? 0) / most) * 100 : 0}%` }} />
-                <span className="ranking-name">{data.who === "member" ? <Name id={i.id} /> : nameOfItem(i, "")}</span><Amount capability="usd" value={i.usage.usd ?? 0} />
+                <span className="ranking-name">{nameOfItem(i, "")}</span><Amount capability="usd" value={i.usage.usd ?? 0} />
               </To>
             </li>
           ))}
@@ -137,9 +137,8 @@ function Spenders({ span }: { span: Span }) {
 }
 
 function Rest({ data }: { data: Top }) {
-  const left = data.groups - data.items.length;
-  if (left <= 0) return data.items.length ? null : <Text size="sm" c="dimmed">No spend is attributed at this level.</Text>;
-  return <li className="ranking-rest"><span>{count(left, "other")}</span><Amount capability="usd" value={data.rest.usage.usd ?? 0} /></li>;
+  if (!data.items.length) return <Text size="sm" c="dimmed">No spend is attributed at this level.</Text>;
+  return remaindersOf(data).map((rest) => <li key={rest.name} className="ranking-rest"><span>{rest.name}</span><Amount capability="usd" value={rest.usage.usd ?? 0} /></li>);
 }
 
 /** The budgets that are fullest, and when they will be full if it goes on so. */

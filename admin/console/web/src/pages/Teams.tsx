@@ -1,20 +1,18 @@
-// The account's teams. Each has a page of its own.
+// The account's teams as one report: who leads each, its budget, its spend and where that is heading.
 import { useAddress } from "../address";
-import type { Schemas } from "../api/client";
-import { usePlacesOfType } from "../api/teams";
-import { top } from "../api/top";
-import { useMe, useScope } from "../api/me";
-import { useAccount, useAsk } from "../api/queries";
-import { span } from "../api/time";
+import { api, take, type Schemas } from "../api/client";
+import { useAsk } from "../api/queries";
+import { brief } from "../api/amount";
+import { count } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
-import { Grid, type Column } from "../parts/Grid";
 import { Name } from "../parts/Name";
+import { Table, type Filter, type TableColumn } from "../parts/Table";
 import { Tasks } from "../tasks";
 import { Team } from "./teams/Team";
 
-/** How many teams a ranking has at most. Those that spend less show no amount. */
-const ranked = 50;
+/** The remainder has no id. */
+type Row = Partial<Schemas["TeamSpend"]> & { name: string };
 
 export function Teams() {
   const { team } = useAddress().query;
@@ -23,25 +21,152 @@ export function Teams() {
 
 function List() {
   const { set } = useAddress();
-  const { zone } = useAccount();
-  const me = useMe();
-  const { data, error } = usePlacesOfType("team");
-  const entity = useScope("ledger:read");
-  const spend = useAsk(["top", "teams", entity], (a) => top(a, span("month", zone), { by: "entity", type: "team", entity, limit: ranked }), { enabled: me.can("ledger:read") && !!data?.length, refetchInterval: 15_000 }).data;
-  const isWhole = !!spend && spend.groups <= ranked && me.places("ledger:read").length === 1;
-  const spentBy = (id: string) => spend?.items.find((i) => i.id === id)?.usage.usd ?? (isWhole ? 0 : undefined);
-  const columns: Column<Schemas["Entity"]>[] = [
-    { name: "Team", width: "minmax(7rem, 2fr)", cell: (t) => <b className="who">{t.name || t.id}</b> },
-    { name: "Part of", width: "minmax(6rem, 1fr)", cell: (t) => <span className="dim"><Name id={t.parent} /></span> },
-    { name: "This month", width: "6rem", right: true, cell: (t) => <Amount short capability="usd" value={spentBy(t.id)} /> },
-  ];
+  const { data, error } = useAsk(
+    ["team spend"],
+    (account) => take(api.GET("/v1/accounts/{account}/team-spend", { params: { path: { account } } })),
+    { refetchInterval: 15_000 },
+  );
+  const rest = data?.remainder;
+  const hasRest = !!rest && !!data.items.length && Object.values(rest).some((amount) => Number(amount) !== 0);
+  const restName = Number(rest?.month) < 0 ? "Counted in two teams" : "Outside teams";
   return (
     <div className="page fill">
-      <Head title="Teams"><Tasks only="team" /></Head>
+      <Head title="Teams">
+        <Tasks only="team" />
+      </Head>
       <div className="split">
-        <Grid label="Teams" rows={data} error={error} columns={columns} id={(t) => t.id} selected={() => false} onSelect={(t) => set({ team: t?.id })}
-          empty={<div className="empty"><b>No teams yet</b><span>A team’s members spend from one budget, and its lead decides when one of them asks for more.</span></div>} />
+        <Table<Row>
+          label="Teams"
+          noun="team"
+          rows={data?.items.map((t) => ({ ...t, name: t.name || t.id }))}
+          remainders={hasRest ? [{ name: restName, spend: rest }] : []}
+          error={error}
+          columns={columns}
+          sortBy="name"
+          filters={[pace]}
+          texts={(t) => [t.name, t.id, ...(t.leads ?? [])]}
+          id={(t) => t.id ?? ""}
+          onSelect={(t) => t?.id && set({ team: t.id })}
+          phone={{ second: secondLine }}
+          empty={
+            <div className="empty">
+              <b>No teams yet</b>
+              <span>A team’s members spend from one budget, and its lead decides when one of them asks for more.</span>
+            </div>
+          }
+        />
       </div>
     </div>
   );
 }
+
+/** Only a monthly budget can be set against a month's spend. */
+const monthly = (t: Row) => (t.budget?.period === "month" ? t.budget.limit : undefined);
+
+const headsOver = (t: Row) => Number(t.spend?.forecast) > Number(monthly(t));
+
+const pace: Filter<Row> = {
+  id: "pace",
+  label: "Pace",
+  all: "All teams",
+  options: [
+    { value: "over", label: "Heading over budget", has: headsOver },
+    { value: "unlimited", label: "Without a budget", has: (t) => !t.budget },
+  ],
+};
+
+function budgetText({ id, budget }: Row) {
+  if (!budget) return id ? "No limit" : "";
+  const period = { month: "", never: " in all" }[budget.period] ?? ` / ${budget.period}`;
+  return brief("usd", budget.limit).replace(/\.00$/, "") + period;
+}
+
+const share = ({ budget }: Row) =>
+  budget && Number(budget.limit) ? Math.floor((Number(budget.used) / Number(budget.limit)) * 100) : undefined;
+
+const secondLine = (t: Row) =>
+  [
+    t.id && count(t.people ?? 0, "person", "people"),
+    t.budget && `${share(t) ?? 100}% of ${budgetText(t)}`,
+    t.leads?.join(", "),
+  ]
+    .filter(Boolean)
+    .join(" · ");
+
+function dollars(name: string, sort: string, value: (t: Row) => number | bigint | undefined): TableColumn<Row> {
+  return {
+    name,
+    sort,
+    value,
+    capability: "usd",
+    total: true,
+    right: true,
+    width: "6.2rem",
+    cell: (t) => <Amount capability="usd" value={value(t)} />,
+  };
+}
+
+const perPerson = (t: Row) => (t.spend && t.people ? BigInt(t.spend.month) / BigInt(t.people) : undefined);
+
+const columns: TableColumn<Row>[] = [
+  {
+    name: "Team",
+    sort: "name",
+    width: "minmax(6rem, 1.4fr)",
+    value: (t) => t.name,
+    cell: (t) =>
+      t.id ? (
+        <>
+          <b className="who">{t.name}</b>{" "}
+          <small className="beside-name">{t.archived ? "archived" : <Name id={t.parent} />}</small>
+        </>
+      ) : (
+        <span className="dim">{t.name}</span>
+      ),
+  },
+  { name: "ID", width: "", exportOnly: true, value: (t) => t.id },
+  { name: "Part of", width: "", exportOnly: true, value: (t) => t.parent },
+  {
+    name: "Lead",
+    sort: "lead",
+    width: "minmax(5rem, 1fr)",
+    wide: true,
+    value: (t) => t.leads?.join(", ") || undefined,
+    cell: (t) => <span className="dim">{t.leads?.join(", ")}</span>,
+  },
+  {
+    name: "People",
+    sort: "people",
+    width: "3.6rem",
+    right: true,
+    mid: true,
+    value: (t) => t.people,
+    cell: (t) => t.people,
+  },
+  {
+    ...dollars("Monthly budget", "budget", monthly),
+    width: "7rem",
+    mid: true,
+    cell: (t) => <span className={t.budget ? undefined : "dim"}>{budgetText(t)}</span>,
+  },
+  {
+    name: "% used",
+    sort: "used",
+    width: "3.8rem",
+    right: true,
+    wide: true,
+    value: share,
+    cell: (t) => share(t) !== undefined && <span className={share(t)! >= 100 ? "full" : undefined}>{share(t)}%</span>,
+  },
+  dollars("This month", "month", (t) => t.spend?.month),
+  {
+    ...dollars("Forecast", "forecast", (t) => t.spend?.forecast),
+    cell: (t) => (
+      <span className={headsOver(t) ? "warm" : undefined}>
+        <Amount capability="usd" value={t.spend?.forecast} />
+      </span>
+    ),
+  },
+  { ...dollars("Last month", "last_month", (t) => t.spend?.last_month), wide: true },
+  { ...dollars("Per person", "per_person", perPerson), width: "5.4rem", wide: true, total: undefined },
+];

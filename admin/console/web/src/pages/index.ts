@@ -41,7 +41,7 @@ export const pages: PageEntry[] = [
   { id: "keys", name: "Keys", hint: "API keys and their budgets", icon: IconKey, component: Keys, key: "k" },
   { id: "policies", name: "Policies", hint: "allowed models, rates and addresses, and guardrails", icon: IconShield, component: Policies, key: "p" },
   { id: "members", name: "Members", hint: "who may do what, and why", icon: IconUsers, component: Members, key: "m" },
-  { id: "teams", name: "Teams", hint: "each team’s lead, members and budget", icon: IconUsersGroup, component: Teams, key: "d" },
+  { id: "teams", name: "Teams", hint: "each team’s lead, budget, spend and forecast", icon: IconUsersGroup, component: Teams, key: "d" },
   { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, component: Audit, key: "a" },
   { id: "statements", name: "Statements", hint: "monthly statements and invoices", icon: IconFileInvoice, component: Statements, key: "s" },
   { id: "prices", name: "Prices", hint: "what each model costs, overrides and imports", icon: IconCoin, component: Prices, key: "i" },

@@ -19,6 +19,7 @@ type Props<T> = {
   label: string; columns: Column<T>[]; rows: T[] | undefined; id: (row: T) => string; error?: Problem | null; empty: ReactNode;
   selected?: (row: T) => boolean; onSelect?: (row: T | undefined) => void; more?: () => void; height?: number;
   sorted?: { by: string; ascending: boolean; choose: (by: string) => void };
+  footer?: ReactNode[]; // a last row that stays in view, with a cell for each column
   phone?: { second: (row: T) => ReactNode; height?: number }; // a second line, for what a phone has no column for
 };
 
@@ -26,7 +27,7 @@ const phoneWidth = 520; // as in app.css
 
 const none: unknown[] = [];
 
-export function Grid<T>({ label, columns, rows: given, id, error, empty, selected, onSelect, more, height: plainHeight = 38, sorted, phone }: Props<T>) {
+export function Grid<T>({ label, columns, rows: given, id, error, empty, selected, onSelect, more, height: plainHeight = 38, sorted, footer, phone }: Props<T>) {
   const { ref: frame, width } = useElementSize<HTMLDivElement>();
   const stacked = width > 0 && width <= phoneWidth ? phone : undefined;
   const height = stacked ? (stacked.height ?? 56) : plainHeight;
@@ -98,7 +99,7 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
   const look = (c: Column<T>) => [c.right && "right", c.wide && "wide-only", c.mid && "mid-only", c.wraps && "wraps"].filter(Boolean).join(" ");
   const order = (c: Column<T>) => (c.sort && c.sort === sorted?.by ? (sorted.ascending ? "ascending" : "descending") : undefined);
   return (
-    <div ref={frame} className="grid" role="grid" aria-label={label} aria-rowcount={rows.length + 1} style={template}>
+    <div ref={frame} className="grid" role="grid" aria-label={label} aria-rowcount={rows.length + (footer ? 2 : 1)} style={template}>
       <div role="row" className="row head-row">
         {columns.map((c) => (
           <span key={c.name} role="columnheader" className={look(c)} aria-sort={order(c)}>
@@ -124,6 +125,7 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
           })}
         </div>
       </div>
+      {footer && <div role="row" className="row foot-row" aria-rowindex={rows.length + 2}>{columns.map((c, i) => <span key={c.name} role="gridcell" className={look(c)}>{footer[i]}</span>)}</div>}
     </div>
   );
 }

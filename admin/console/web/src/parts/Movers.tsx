@@ -1,26 +1,37 @@
 // The groups whose usage changed most since the period before.
 import { Text } from "@mantine/core";
-import type { ReactNode } from "react";
 import { show } from "../api/amount";
-import { changeText, type Mover } from "../api/compare";
+import { changeText } from "../api/compare";
+import type { TopItem } from "../api/top";
 import { Card } from "./Card";
-import { Waiting } from "./Say";
 
 const shown = 5;
 
-export function Movers({ of, capability, label }: { of?: { label: string; movers: Mover[] }; capability: string; label: (m: Mover) => ReactNode }) {
+type Props = { all: TopItem[]; comparedWith: string; capability: string; label: (mover: TopItem) => string };
+
+export function Movers({ all, comparedWith, capability, label }: Props) {
   return (
-    <Card title="Top movers" note={of && `vs. ${of.label}`}>
-      {!of && <Waiting rows={4} />}
-      {of?.movers.length === 0 && <Text size="sm" c="dimmed">Nothing changed.</Text>}
+    <Card title="Top movers" note={`vs. ${comparedWith}`}>
+      {all.length === 0 && (
+        <Text size="sm" c="dimmed">
+          Nothing changed.
+        </Text>
+      )}
       <ol className="movers">
-        {of?.movers.slice(0, shown).map((m) => (
-          <li key={m.id}>
-            <span>{label(m)}</span>
-            <data value={String(m.now - m.before)} className={m.now > m.before ? "warm" : undefined}>{m.now > m.before && "+"}{show(capability, m.now - m.before)}</data>
-            <small>{changeText(m.now, m.before)}</small>
-          </li>
-        ))}
+        {all.slice(0, shown).map((mover) => {
+          const now = BigInt(mover.usage[capability] ?? 0);
+          const before = BigInt(mover.before?.usage[capability] ?? 0);
+          return (
+            <li key={`${mover.kind} ${mover.id}`}>
+              <span>{label(mover)}</span>
+              <data value={String(now - before)} className={now > before ? "warm" : undefined}>
+                {now > before && "+"}
+                {show(capability, now - before)}
+              </data>
+              <small>{changeText(now, before)}</small>
+            </li>
+          );
+        })}
       </ol>
     </Card>
   );

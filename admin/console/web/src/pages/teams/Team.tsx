@@ -9,7 +9,7 @@ import { useAccount, useAsk, type Kin } from "../../api/queries";
 import { limitsAll } from "../../api/stops";
 import { maxTeamMembers, nameOfMember, useTeamMembers, type TeamMember } from "../../api/teams";
 import { fromNow, span } from "../../api/time";
-import { top } from "../../api/top";
+import { allGroups, less, top } from "../../api/top";
 import { count } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { BudgetCard } from "../../parts/BudgetCard";
@@ -27,6 +27,7 @@ export function Team({ id }: { id: string }) {
   const me = useMe();
   const chain = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id } } })), { placeholderData: undefined });
   const members = useTeamMembers(id);
+  const seesMembers = me.can("member:read");
   const mayAdd = useMay("member:write", id);
   const [adding, setAdding] = useState(false);
   const team = chain.data?.items.at(-1), parent = chain.data?.items.at(-2), all = members.data?.items ?? [];
@@ -34,7 +35,7 @@ export function Team({ id }: { id: string }) {
   const name = team?.name || id;
   return (
     <div className="page home">
-      <Head title={name} note={parent && `Part of ${parent.name || parent.id} · ${leads.length ? `Led by ${leads.join(", ")}` : "No lead"}`}>
+      <Head title={name} note={parent && `Part of ${parent.name || parent.id}${!seesMembers ? "" : leads.length ? ` · Led by ${leads.join(", ")}` : " · No lead"}`}>
         {team && <ChangeLimitButton of={{ entity: id, name }} />}
         {team && mayAdd && <Button onClick={() => setAdding(true)}>Add members</Button>}
       </Head>
@@ -45,7 +46,7 @@ export function Team({ id }: { id: string }) {
           <Outside team={id} />
           <Tiles chain={chain.data.items} members={members.data && all.length} />
           <div className="columns">
-            <div className="stack"><Members team={id} all={members.data?.items} cut={!!members.data?.next} /></div>
+            {seesMembers && <div className="stack"><Members team={id} all={members.data?.items} cut={!!members.data?.next} /></div>}
             <div className="stack">
               <Card title="Budget" tools={me.sees("budgets") && <To page="budgets" q={{ entity: id }} size="sm">Details</To>}>
                 {team.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
@@ -85,14 +86,12 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   );
 }
 
-/** How many members a ranking has at most. Those who spend less show no amount. */
-const ranked = 50;
-
 function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: boolean }) {
   const { zone } = useAccount();
   const reads = useMay("ledger:read", team);
-  const spend = useAsk(["top", "members of", team], (a) => top(a, span("month", zone), { by: "member", entity: team, limit: ranked }), { enabled: reads, refetchInterval: 30_000 }).data;
-  const spentBy = ({ email }: Schemas["Member"]) => spend?.items.find((i) => i.id === email || i.name === email)?.usage.usd ?? (spend && spend.groups <= ranked ? 0 : undefined);
+  const spend = useAsk(["top", "members of", team], (a) => top(a, span("month", zone), { by: "member", entity: team, limit: allGroups }), { enabled: reads, refetchInterval: 30_000 }).data;
+  const spentBy = ({ email }: Schemas["Member"]) => spend?.items.find((i) => i.id === email?.toLowerCase())?.usage.usd ?? (spend && spend.groups <= allGroups ? 0 : undefined);
+  const others = spend && all && less(spend.total, spend.items.filter((i) => all.some((m) => m.member.email?.toLowerCase() === i.id))).usage.usd;
   return (
     <Card title="Members" note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}
@@ -108,6 +107,7 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
             <MoveButton member={m.member} from={team} compact />
           </li>
         ))}
+        {!!others && <li><div className="cut dim">Shared keys and others</div><Amount short capability="usd" value={others} /></li>}
       </ul>
       {cut && <Text size="sm" c="dimmed">These are the first {maxTeamMembers.toLocaleString("en")}.</Text>}
     </Card>

@@ -1,0 +1,202 @@
+// A list of all its rows: searched, filtered, sorted, counted, added up and exported. Its state is in the address.
+import { Button, Select, TextInput } from "@mantine/core";
+import { useDebouncedCallback } from "@mantine/hooks";
+import { IconDownload, IconSearch } from "@tabler/icons-react";
+import { useMutation } from "@tanstack/react-query";
+import {
+  columnFilteringFeature,
+  createFilteredRowModel,
+  createSortedRowModel,
+  globalFilteringFeature,
+  rowSortingFeature,
+  tableFeatures,
+  useTable,
+  type ColumnDef,
+} from "@tanstack/react-table";
+import type { ComponentProps, ReactNode } from "react";
+import { useAddress } from "../address";
+import { typed, type Amount as Value } from "../api/amount";
+import type { Problem } from "../api/client";
+import { saveCSV } from "../api/csv";
+import { count } from "../api/words";
+import { Amount } from "./Amount";
+import { Grid, type Column } from "./Grid";
+import { Failure } from "./Say";
+
+export type TableColumn<T> = Column<T> & {
+  /** What it is sorted by, if it has a `sort`, and what is exported. Undefined comes last. */
+  value?: (row: T) => string | Value | undefined;
+  /** Of which the value is an amount. */
+  capability?: string;
+  /** The last row has the sum of the values, or what this makes of the rows. */
+  total?: true | ((rows: T[]) => ReactNode);
+  exportOnly?: boolean;
+};
+
+/** A choice of rows. Its id is its name in the address. */
+export type Filter<T> = {
+  id: string;
+  label: string;
+  all: string;
+  options: { value: string; label: string; has: (row: T) => boolean }[];
+};
+
+type GridProps<T> = Omit<ComponentProps<typeof Grid<T>>, "columns" | "sorted" | "footer" | "more">;
+
+type Props<T> = GridProps<T> & {
+  noun: string;
+  columns: TableColumn<T>[];
+  sortBy: string;
+  /** The texts in which a search looks. */
+  texts: (row: T) => (string | null | undefined)[];
+  filters?: Filter<T>[];
+  /** What the rows leave of the ledger's total. It comes last, unless rows are left out. */
+  remainders?: T[];
+  /** Rows that follow a row, and are part of it. */
+  partsOf?: (row: T) => T[];
+  /** Takes the place of the export of the rows that are shown. */
+  save?: () => Promise<unknown>;
+};
+
+const features = tableFeatures({
+  columnFilteringFeature,
+  globalFilteringFeature,
+  rowSortingFeature,
+  filteredRowModel: createFilteredRowModel(),
+  sortedRowModel: createSortedRowModel(),
+});
+
+const collator = new Intl.Collator("en", { numeric: true, sensitivity: "base" });
+
+function compare(a: string | Value, b: string | Value): number {
+  if (typeof a === "string" && typeof b === "string") return collator.compare(a, b);
+  return Number(a > b) - Number(a < b);
+}
+
+/** Returns the rows that pass the search and the filters, in order. */
+function useRows<T extends object>(props: Props<T>, sort: { id: string; desc: boolean }): T[] {
+  const { query } = useAddress();
+  const { rows = [], columns, texts, filters = [] } = props;
+  const sortable = columns.flatMap(({ sort: id, value }): ColumnDef<typeof features, T>[] =>
+    id && value
+      ? [{ id, accessorFn: value, sortUndefined: "last", sortFn: (a, b) => compare(a.getValue(id), b.getValue(id)) }]
+      : [],
+  );
+  const filtered = filters.map(({ id, options }): ColumnDef<typeof features, T> => ({
+    id: `filter ${id}`,
+    accessorFn: () => "",
+    filterFn: (row, _, chosen) => !!options.find((option) => option.value === chosen)?.has(row.original),
+  }));
+  const table = useTable({
+    features,
+    data: rows,
+    columns: [{ id: "texts", accessorFn: (row: T) => texts(row).join("\n").toLowerCase() }, ...sortable, ...filtered],
+    getColumnCanGlobalFilter: (column) => column.id === "texts",
+    globalFilterFn: (row, id, search: string) => row.getValue<string>(id).includes(search),
+    state: {
+      sorting: [sort],
+      globalFilter: query.search?.trim().toLowerCase(),
+      columnFilters: filters.flatMap(({ id }) => (query[id] ? [{ id: `filter ${id}`, value: query[id] }] : [])),
+    },
+  });
+  return table.getRowModel().rows.map((row) => row.original);
+}
+
+export const sumOf = <T,>(rows: T[], value: (row: T) => string | Value | undefined) =>
+  rows.reduce((sum, row) => sum + BigInt(value(row) ?? 0), 0n);
+
+function totalOf<T>({ total, value, capability }: TableColumn<T>, rows: T[]): ReactNode {
+  if (typeof total === "function") return total(rows);
+  if (!total || !value || rows.every((row) => value(row) === undefined)) return null;
+  return <Amount capability={capability ?? "requests"} value={sumOf(rows, value)} />;
+}
+
+function cellsOf<T>(columns: TableColumn<T>[], row: T) {
+  return columns.map(({ value, capability }) => {
+    const v = value!(row);
+    if (v === undefined || typeof v === "string") return v;
+    return { number: capability ? typed(capability, v).replace("−", "-") : String(v) };
+  });
+}
+
+export function Table<T extends object>(props: Props<T>) {
+  const { account, query, set } = useAddress();
+  const { label, noun, rows: all, columns, filters = [], remainders = [], partsOf } = props;
+  const sortColumn =
+    columns.find((c) => c.sort && c.sort === query.sort) ?? columns.find((c) => c.sort === props.sortBy);
+  const by = sortColumn?.sort ?? props.sortBy;
+  const ascending = query.order ? query.order === "asc" : !sortColumn?.right;
+  const choose = (sort: string) => {
+    const reversed = ascending ? "desc" : "asc";
+    set({ sort, order: sort === by ? reversed : undefined }, { replace: true });
+  };
+  const found = useRows(props, { id: by, desc: !ascending });
+  const isNarrowed = !!query.search || filters.some(({ id }) => query[id]);
+  const counted = isNarrowed ? found : [...found, ...remainders];
+  const search = useDebouncedCallback((text: string) => set({ search: text }, { replace: true }), 200);
+  const exported = columns.filter((c) => c.value);
+  const save = useMutation<unknown, Problem>({
+    mutationFn: async () =>
+      props.save
+        ? props.save()
+        : saveCSV(`${account}-${label.toLowerCase()}.csv`, [
+            exported.map((c) => c.name),
+            ...counted.map((row) => cellsOf(exported, row)),
+          ]),
+  });
+  const shown = columns.filter((c) => !c.exportOnly);
+  const hasTotal = counted.length > 0 && shown.some((c) => c.total);
+  return (
+    <div className="table">
+      {!!all?.length && (
+        <div className="table-tools">
+          <TextInput
+            size="xs"
+            type="search"
+            aria-label={`Find a ${noun}`}
+            placeholder={`Find a ${noun}`}
+            leftSection={<IconSearch size={14} />}
+            defaultValue={query.search}
+            onChange={(e) => search(e.currentTarget.value)}
+          />
+          {filters.map((f) => (
+            <Select
+              key={f.id}
+              size="xs"
+              aria-label={f.label}
+              placeholder={f.all}
+              clearable
+              searchable={f.options.length > 10}
+              limit={100}
+              value={query[f.id] ?? null}
+              onChange={(v) => set({ [f.id]: v ?? undefined })}
+              data={f.options.map(({ value, label }) => ({ value, label }))}
+            />
+          ))}
+          <span className="note" aria-live="polite">
+            {isNarrowed && `${found.length.toLocaleString("en")} of `}
+            {count(all.length, noun)}
+          </span>
+          <Button
+            size="xs"
+            variant="default"
+            leftSection={<IconDownload size={14} />}
+            loading={save.isPending}
+            onClick={() => save.mutate()}
+          >
+            Export CSV
+          </Button>
+        </div>
+      )}
+      <Failure error={save.error} />
+      <Grid
+        {...props}
+        rows={all && counted.flatMap((row) => [row, ...(partsOf?.(row) ?? [])])}
+        columns={shown}
+        sorted={{ by, ascending, choose }}
+        empty={all?.length ? `No ${noun} matches` : props.empty}
+        footer={hasTotal ? shown.map((c, i) => (i === 0 ? "Total" : totalOf(c, counted))) : undefined}
+      />
+    </div>
+  );
+}

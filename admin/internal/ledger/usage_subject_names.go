@@ -1,0 +1,61 @@
+package ledger
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// maxSubjectNames bounds the names of one month. Callers choose them.
+const maxSubjectNames = 100
+
+func (h *Handlers) subjectNameRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/subjects", ID: "get-usage-subjects", Tag: "ledger",
+		Summary: "The subjects and tags that calls have named in this month or the last, by which usage can be grouped",
+		Reach:   api.OfAccount, Needs: "ledger:read"}, h.getUsageSubjects)
+}
+
+type usageSubjectsInput struct {
+	Account string `path:"account"`
+}
+
+func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput) (*api.Response[client.UsageSubjects], error) {
+	zone, index, err := h.AccountZone(in.Account)
+	if err != nil {
+		return nil, err
+	}
+	thisMonth, _ := fsm.BucketMonth.Period(zone, api.Now())
+	lastMonth, _ := fsm.BucketMonth.Period(zone, thisMonth-1)
+	names := []string{}
+	err = h.Machine().ReadLedger(ctx, in.Account, func(l *fsm.Ledger) error {
+		for _, month := range []int64{lastMonth, thisMonth} {
+			found, err := subjectNames(l, month)
+			if err != nil {
+				return err
+			}
+			names = append(names, found...)
+		}
+		return nil
+	})
+	slices.Sort(names)
+	return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: slices.Compact(names)}}, err
+}
+
+// subjectNames reads one sum of each subject of a month, and leaps over its other values.
+func subjectNames(l *fsm.Ledger, month int64) (names []string, err error) {
+	const afterColon = ";"
+	it, err := l.Sums(fsm.BucketMonth, fsm.SumBySubject, month, month+1)
+	if err != nil {
+		return nil, err
+	}
+	for from := ""; len(names) < maxSubjectNames && it.Seek(fsm.SumKey{Start: month, Value: from}); {
+		name, _, _ := strings.Cut(it.Key().Value, ":")
+		names, from = append(names, name), name+afterColon
+	}
+	return names, it.Close()
+}

@@ -1,0 +1,236 @@
+package portal
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/ledger"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// maxTeams bounds the teams of a report. What others have spent is in its remainder.
+const maxTeams = 2_000
+
+func (h *Handlers) teamSpendRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/team-spend", ID: "get-team-spend", Tag: "members",
+		Summary: "Report each team's leads, headcount, budget, spend and forecast, as far as the caller may read them",
+		Reach:   api.OfAccount, Needs: "entity:read", At: api.Anywhere}, h.getTeamSpend)
+}
+
+type teamSpendInput struct {
+	Account string `path:"account"`
+}
+
+func (h *Handlers) getTeamSpend(ctx context.Context, in *teamSpendInput) (*api.Response[client.TeamReport], error) {
+	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
+		return nil, api.Forbidden("an embedded view cannot read the report on teams")
+	}
+	r := &teamReport{h: h, account: in.Account, now: api.Now(), may: func(v *fsm.View, needs people.Permission, entity string) bool {
+		sees := api.Sees(ctx, v, in.Account, needs)
+		return sees == nil || sees(entity)
+	}}
+	index, err := h.View(func(v *fsm.View) error {
+		r.places = ledgerPlaces(ctx, v, in.Account)
+		return api.MustHaveAccount(v, in.Account)
+	})
+	if err != nil {
+		return nil, err
+	}
+	report, err := r.read(ctx)
+	return &api.Response[client.TeamReport]{Index: index, Body: report}, err
+}
+
+// teamReport reads the report on teams for one reader.
+type teamReport struct {
+	h       *Handlers
+	account string
+	now     int64
+	places  []string // whose ledger the reader may read; nil: the whole account's
+	may     func(v *fsm.View, needs people.Permission, entity string) bool
+
+	zone  string
+	teams map[string]*client.TeamSpend // their amounts are nil where the reader may not read those
+}
+
+func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error) {
+	if r.zone, _, err = r.h.ledger.AccountZone(r.account); err != nil {
+		return out, err
+	}
+	r.findTeams()
+	r.addPeople()
+	out.Items = []client.TeamSpend{}
+	if readsSome := r.places == nil || len(r.places) > 0; readsSome {
+		out.Remainder = &client.MonthSpend{}
+		if err := r.addSpend(ctx, out.Remainder); err != nil {
+			return out, err
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.teams)) {
+		t := r.teams[id]
+		hasSpent := t.Spend != nil && *t.Spend != client.MonthSpend{}
+		if !t.Archived || hasSpent {
+			out.Items = append(out.Items, *t)
+		}
+	}
+	return out, nil
+}
+
+func (r *teamReport) findTeams() {
+	r.teams = map[string]*client.TeamSpend{}
+	isTeam := func(e *fsm.Entity) bool { return e.Type == people.TypeTeam }
+	for after, more := "", true; more; more = after != "" && len(r.teams) < maxTeams {
+		r.h.Machine().View(func(v *fsm.View) {
+			var ids []string
+			ids, after = v.EntityIDs(r.account, after, isTeam)
+			for _, id := range ids {
+				if len(r.teams) < maxTeams && r.may(v, "entity:read", id) {
+					r.teams[id] = r.newTeam(v, v.Entity(r.account, id))
+				}
+			}
+		})
+	}
+}
+
+func (r *teamReport) newTeam(v *fsm.View, e *fsm.Entity) *client.TeamSpend {
+	t := &client.TeamSpend{ID: e.ID, Name: e.Name, Parent: e.Parent, Archived: e.Archived}
+	if r.may(v, "ledger:read", e.ID) {
+		t.Spend = &client.MonthSpend{}
+	}
+	if r.may(v, "member:read", e.ID) {
+		t.Leads = []string{}
+	}
+	if r.may(v, "assignment:read", e.ID) {
+		t.Budget = r.budgetOf(v, e.ID)
+	}
+	return t
+}
+
+// budgetOf returns a team's dollar budget for all its calls: the monthly one, or else the one that has the least left.
+func (r *teamReport) budgetOf(v *fsm.View, team string) *client.TeamBudget {
+	var all []*client.TeamBudget
+	for _, a := range v.Assignments(r.account, team) {
+		isForAllCalls := len(a.Models) == 0 && len(a.Scope) == 0 && a.Subject == ""
+		if a.Capability != fsm.CapUSD || a.Unlimited || !isForAllCalls {
+			continue
+		}
+		start, _ := a.Cadence.Period(r.now)
+		b := v.Budget(a, start)
+		all = append(all, &client.TeamBudget{Limit: b.Limit, Used: b.Used, Period: wire.Cadence(a.Cadence).Period(), Soft: a.Enforcement == fsm.Soft})
+	}
+	isMonthly := func(b *client.TeamBudget) bool { return b.Period == string(fsm.EveryMonth) }
+	if slices.ContainsFunc(all, isMonthly) {
+		all = slices.DeleteFunc(all, func(b *client.TeamBudget) bool { return !isMonthly(b) })
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return slices.MinFunc(all, func(a, b *client.TeamBudget) int { return cmp.Compare(a.Limit-a.Used, b.Limit-b.Used) })
+}
+
+// addPeople counts each member once in every team at or below which they have a role.
+func (r *teamReport) addPeople() {
+	var ids []string
+	r.h.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(r.account) })
+	for some := range slices.Chunk(ids, membersPerView) {
+		r.h.Machine().View(func(v *fsm.View) {
+			for _, id := range some {
+				if m := people.Of(v).Member(r.account, id); m != nil && !m.Removed && m.Status != people.Suspended {
+					r.addMember(v, m)
+				}
+			}
+		})
+	}
+	for _, t := range r.teams {
+		slices.Sort(t.Leads)
+	}
+}
+
+func (r *teamReport) addMember(v *fsm.View, m *people.Member) {
+	counted := map[string]bool{}
+	for _, g := range m.Grants {
+		if t := r.teams[g.Entity]; t != nil && t.Leads != nil && g.Role == people.TeamLead {
+			t.Leads = slices.Compact(append(t.Leads, api.MemberOrKeyName(v, r.account, m.ID)))
+		}
+		for e := v.Entity(r.account, g.Entity); e != nil; e = v.Entity(r.account, e.Parent) {
+			if t := r.teams[e.ID]; t != nil && !counted[e.ID] {
+				counted[e.ID] = true
+				t.People++
+			}
+		}
+	}
+}
+
+// addSpend gives the teams their amounts, and the remainder what they leave of the total.
+func (r *teamReport) addSpend(ctx context.Context, remainder *client.MonthSpend) error {
+	thisMonth, _ := fsm.BucketMonth.Period(r.zone, r.now)
+	lastMonth, _ := fsm.BucketMonth.Period(r.zone, thisMonth-1)
+	return cmp.Or(
+		r.addMonth(ctx, thisMonth, remainder, func(s *client.MonthSpend) *int64 { return &s.Month }),
+		r.addMonth(ctx, lastMonth, remainder, func(s *client.MonthSpend) *int64 { return &s.LastMonth }),
+		r.addForecasts(ctx, remainder),
+	)
+}
+
+func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *client.MonthSpend, field func(*client.MonthSpend) *int64) error {
+	total := fsm.UsageQuery{Capability: fsm.CapUSD}
+	byTeam := fsm.UsageQuery{Capability: fsm.CapUSD, GroupBy: []fsm.Dimension{fsm.ByEntity}, EntityType: people.TypeTeam}
+	month := []ledger.UsageSpan{{Bucket: fsm.BucketMonth, From: start, To: start + 1}}
+	rows, err := r.h.ledger.GroupsWithin(ctx, r.account, r.places, month, byTeam, total)
+	if err != nil {
+		return err
+	}
+	left := field(remainder)
+	for _, row := range rows[1] {
+		*left = saturate.Add(*left, row.Usage[0].Amount)
+	}
+	for _, row := range rows[0] {
+		if t := r.teams[row.Entity]; t != nil && t.Spend != nil {
+			*field(t.Spend) = row.Usage[0].Amount
+			*left = saturate.Sub(*left, row.Usage[0].Amount)
+		}
+	}
+	return nil
+}
+
+// addForecasts forecasts each team by itself, and the remainder from what the teams leave of each day.
+func (r *teamReport) addForecasts(ctx context.Context, remainder *client.MonthSpend) error {
+	daysOf := func(entity string) (ledger.Days, error) {
+		return r.h.ledger.RecentDays(ctx, r.account, r.zone, r.now, fsm.UsageQuery{Entity: entity, Capability: fsm.CapUSD})
+	}
+	places, left := r.places, ledger.Days{}
+	if places == nil {
+		places = []string{r.account}
+	}
+	for _, place := range places {
+		days, err := daysOf(place)
+		if err != nil {
+			return err
+		}
+		for start, amount := range days {
+			left[start] = saturate.Add(left[start], amount)
+		}
+	}
+	for id, t := range r.teams {
+		if t.Spend == nil {
+			continue
+		}
+		days, err := daysOf(id)
+		if err != nil {
+			return err
+		}
+		t.Spend.Forecast = days.Forecast(r.zone, r.now, t.Spend.Month).Total
+		for start, amount := range days {
+			left[start] = saturate.Sub(left[start], amount)
+		}
+	}
+	remainder.Forecast = left.Forecast(r.zone, r.now, remainder.Month).Total
+	return nil
+}
