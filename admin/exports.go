@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/keys"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/admin/internal/ops"
+	"github.com/bursar-dev/bursar/admin/internal/portal"
 	"github.com/bursar-dev/bursar/admin/internal/signin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -35,6 +36,8 @@ type (
 	CostReports = ledger.CostReports
 	// Spikes raises the alert spend.spike.
 	Spikes = ops.Spikes
+	// Summaries raises the alert summary.weekly.
+	Summaries = portal.Summaries
 )
 
 // SetupTTL is how long a setup link works.

@@ -76,3 +76,30 @@ type OtherSpend struct {
 	Today int64 `json:"today"`
 	Month int64 `json:"month"`
 }
+
+// WeeklySummary is the Details of the alert summary.weekly. Amounts are nano-dollars.
+type WeeklySummary struct {
+	From    string        `json:"from"`              // the Monday, as 2026-12-21
+	Through string        `json:"through"`           // the Sunday
+	Spent   int64         `json:"spent"`             // in that week
+	Before  int64         `json:"before"`            // in the week before
+	Teams   []TeamWeek    `json:"teams,omitempty"`   // the 15 that have spent most
+	Other   int64         `json:"other"`             // what those leave of Spent
+	Changes []SpendChange `json:"changes,omitempty"` // the five members and shared keys whose spend has changed most
+}
+
+// SpendChange is what a team, a member or a key has spent in a week, and in the one before.
+type SpendChange struct {
+	ID     string `json:"id"` // empty: callers who are no members
+	Name   string `json:"name,omitempty"`
+	Spent  int64  `json:"spent"`
+	Before int64  `json:"before"`
+}
+
+// TeamWeek is a team of a WeeklySummary. Its month is the one in which the summary is made.
+type TeamWeek struct {
+	SpendChange
+	Month    int64       `json:"month"`
+	Forecast int64       `json:"forecast"`
+	Budget   *TeamBudget `json:"budget,omitempty"`
+}

@@ -41,6 +41,8 @@ const (
 
 	EventPriceMissing = "price.missing" // since Version7
 	EventPriceChanged = "price.changed" // since Version7
+
+	EventWeeklySummary = "summary.weekly" // since Version8
 )
 
 // AlertEvents has every event that an alert can have.
@@ -48,7 +50,7 @@ var AlertEvents = []string{
 	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
-	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged,
+	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

@@ -19,4 +19,5 @@
 //	schedule.go    when a delivery is tried again
 //	link.go        the link to a request
 //	words.go       an alert as a person reads it
+//	summary.go     the same for a weekly summary
 package deliver

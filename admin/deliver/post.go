@@ -97,6 +97,9 @@ func (r *run) compose(l *letter) mail.Message {
 			break
 		}
 		fmt.Fprintf(&text, "%s  %s\n\n", alert.At.Format("2 Jan 15:04 MST"), line)
+		for _, p := range paragraphs(&alert) {
+			fmt.Fprintf(&text, "%s\n\n", p)
+		}
 		if alert.URL != "" {
 			fmt.Fprintf(&text, "Approve or deny: %s\n\n", alert.URL)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,6 +48,9 @@ func sentence(a *client.Alert, n Names) string {
 		resets = "; it resets on " + a.ResetsAt.Format("2 Jan 15:04 MST")
 	default: // a node handed on late what was used then
 		resets = ", in the period from " + a.PeriodStart.Format("2 Jan 15:04 MST")
+	}
+	if x := summaryOf(a); x != nil {
+		return summarySentence(x, n.Entity)
 	}
 	if text := creditSentence(a, n.Entity, amount); text != "" {
 		return text
@@ -154,13 +158,22 @@ var unescaped = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
 // slackMessage is the body of a call of Slack. It is plain text: in markup, Slack takes a bare @here or address in
 // a name for a mention or a link.
-func slackMessage(text, link string) map[string]any {
+func slackMessage(text, link string, paragraphs ...string) map[string]any {
 	const maxRunes = 500 // a section has at most 3,000 characters, and escaping may make five of one
+	const linesPerSection = 6
 	if runes := []rune(text); len(runes) > maxRunes {
 		text = string(runes[:maxRunes]) + "…"
 	}
 	text = unescaped.Replace(text)
-	blocks := []any{map[string]any{"type": "section", "text": map[string]any{"type": "plain_text", "text": text, "emoji": false}}}
+	section := func(text string) any {
+		return map[string]any{"type": "section", "text": map[string]any{"type": "plain_text", "text": text, "emoji": false}}
+	}
+	blocks := []any{section(text)}
+	for _, p := range paragraphs {
+		for lines := range slices.Chunk(strings.Split(p, "\n"), linesPerSection) {
+			blocks = append(blocks, section(unescaped.Replace(strings.Join(lines, "\n"))))
+		}
+	}
 	if link != "" {
 		markup := "<" + unescaped.Replace(link) + "|Approve or deny>"
 		blocks = append(blocks, map[string]any{"type": "section", "text": map[string]any{"type": "mrkdwn", "text": markup, "verbatim": true}})

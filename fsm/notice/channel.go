@@ -1,6 +1,7 @@
 package notice
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -54,8 +55,32 @@ func URLField(channel string) string    { return "channel/" + channel + "/url" }
 
 // wants reports whether the channel is told of an alert.
 func (c *Channel) wants(v fsm.ModuleView, a *fsm.Alert) bool {
+	if a.Event == fsm.EventWeeklySummary { // each place has its own
+		return c.names(a.Event) && c.place() == a.Entity
+	}
 	return c.Disabled == "" && slices.ContainsFunc(c.Events, func(p string) bool { return fsm.MatchEvent(p, a.Event) }) &&
 		(v.Within(a.Account, a.Entity, c.Entity) || isForLeads(v, a, c.Entity))
+}
+
+// names reports whether a channel asks for an event by its name or its group. That it asks for all is not enough.
+func (c *Channel) names(event string) bool {
+	return c.Disabled == "" && slices.ContainsFunc(c.Events, func(p string) bool { return p != "*" && fsm.MatchEvent(p, event) })
+}
+
+func (c *Channel) place() string { return cmp.Or(c.Entity, c.Account) }
+
+// Naming returns the places whose channels name an event, each once and in no order.
+func (s *State) Naming(event string) (places []fsm.EntityID) {
+	for account, lines := range s.accounts {
+		first := len(places)
+		for _, l := range lines {
+			place := fsm.EntityID{Account: account, ID: l.channel.place()}
+			if l.channel.names(event) && !slices.Contains(places[first:], place) {
+				places = append(places, place)
+			}
+		}
+	}
+	return places
 }
 
 // document is the channel in the audit trail, without its secrets.

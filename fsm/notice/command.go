@@ -25,8 +25,8 @@ type Command struct {
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
-	if c.Report != nil && firstVersionOf(c.Report.Alert.Event) == fsm.Version7 {
-		return fsm.Version7
+	if c.Report != nil && firstVersionOf(c.Report.Alert.Event) >= fsm.Version7 {
+		return firstVersionOf(c.Report.Alert.Event)
 	}
 	if c.Put != nil && c.Put.Concerned || c.Report != nil && c.Report.Alert.Event == fsm.EventSpike {
 		return fsm.Version5
@@ -58,6 +58,9 @@ type Test struct {
 
 // ReportEvery is how long the same is not reported again.
 const ReportEvery = time.Hour
+
+// summaryQuiet is the same for the summary of a week, which is due for seven days, give or take daylight saving.
+const summaryQuiet = 8 * 24 * time.Hour
 
 // Report adds an alert for something that happened outside of the log, as a provider that fails. It does
 // nothing if the same was reported less than ReportEvery ago, perhaps by another node.
@@ -110,18 +113,36 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	if v.Account(a.Account) == nil || !fsm.ValidEventPattern(a.Event) || len(a.Details) > 0 && !json.Valid(a.Details) {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the alert has no account or no event"}
 	}
-	what := a.Account + "\x00" + a.Event + "\x00" + a.Target
-	if at, known := s.reported[what]; known && v.Now() < at+ReportEvery.Milliseconds() {
+	if s.WasReported(a, v.Now()) {
 		return fsm.Plan{}, nil
 	}
+	at := v.Now()
+	if a.Event == fsm.EventWeeklySummary { // a time is forgotten ReportEvery after it
+		at += summaryQuiet.Milliseconds()
+	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
-		remember(t, s.reported, rowReported, map[string]int64{what: v.Now()}, v.Now()-ReportEvery.Milliseconds())
+		remember(t, s.reported, rowReported, map[string]int64{reportedAs(a): at}, v.Now()-ReportEvery.Milliseconds())
 		if len(a.Details) > 0 {
 			t.Alert(*a, json.RawMessage(a.Details))
 		} else {
 			t.Alert(*a, nil)
 		}
 	}}, nil
+}
+
+// reportedAs returns what tells a report from others.
+func reportedAs(a *fsm.Alert) string {
+	what := a.Account + "\x00" + a.Event + "\x00" + a.Target
+	if a.Event == fsm.EventWeeklySummary {
+		return what + "\x00" + a.Entity
+	}
+	return what
+}
+
+// WasReported reports whether a Report of an alert would do nothing at a time of the log.
+func (s *State) WasReported(a *fsm.Alert, now int64) bool {
+	at, known := s.reported[reportedAs(a)]
+	return known && now < at+ReportEvery.Milliseconds()
 }
 
 // remember adds times to those that a table has, and deletes those that are as old as old.

@@ -153,6 +153,8 @@ func firstVersionOf(pattern string) fsm.Version {
 		return fsm.Version6
 	case strings.HasPrefix(pattern, "price."):
 		return fsm.Version7
+	case strings.HasPrefix(pattern, "summary."):
+		return fsm.Version8
 	}
 	return fsm.Version1
 }

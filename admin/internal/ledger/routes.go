@@ -5,13 +5,12 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // Handlers serve this package's routes on one node.
 type Handlers struct {
 	*api.API
-	reports  *report.Reader
+	*Sums
 	rejected func(ctx context.Context, account string) []enforcer.NodeRejected
 
 	verifies   chan struct{} // has a place for each verification in progress
@@ -23,7 +22,7 @@ type Handlers struct {
 func New(a *api.API, c api.Config) *Handlers {
 	return &Handlers{
 		API:        a,
-		reports:    report.NewReader(c.Machine, c.Engine),
+		Sums:       NewSums(c.Machine, c.Engine),
 		rejected:   c.Rejected,
 		verifies:   make(chan struct{}, maxVerifications),
 		drafts:     make(chan struct{}, MaxDrafts),

@@ -5,9 +5,6 @@ import (
 	"context"
 	"math"
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -16,7 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func (h *Handlers) usageRoutes() {
@@ -88,60 +84,6 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	list := api.ListOf(rows, next, wire)
 	page := client.ListUsageSum{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
 	return &api.Response[client.ListUsageSum]{Index: index, Body: page}, nil
-}
-
-// UsageSource is a report.Source.
-type UsageSource report.Source
-
-// SourceWithin returns the source of report.Reader.Source for the events of some entities, of which none is below
-// another; nil: of the whole account. It has the rows of one place after another, so its reader must add them up.
-func (h *Handlers) SourceWithin(ctx context.Context, account string, places []string, q fsm.UsageQuery, others ...fsm.UsageQuery) UsageSource {
-	if places == nil {
-		return UsageSource(h.reports.Source(ctx, account, q, others...))
-	}
-	sources := make([]report.Source, len(places))
-	for i, place := range places {
-		narrowed := slices.Clone(others)
-		for j := range narrowed {
-			narrowed[j].Entity = place
-		}
-		q.Entity = place
-		sources[i] = h.reports.Source(ctx, account, q, narrowed...)
-	}
-	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
-		number, after, _ := strings.Cut(asked.After, " ")
-		i, _ := strconv.Atoi(number) // no cursor: the first place
-		if i >= len(places) {
-			return nil, "", nil
-		}
-		asked.Entity, asked.After = places[i], after
-		if rows, next, err = sources[i](asked); next == "" {
-			i++
-		}
-		return rows, strconv.Itoa(i) + " " + next, err
-	}
-}
-
-// GroupsWithin is report.Reader.Groups for the events of some places; see SourceWithin.
-func (h *Handlers) GroupsWithin(ctx context.Context, account string, places []string, spans []UsageSpan, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
-	if places == nil {
-		return h.reports.Groups(ctx, account, spans, queries...)
-	}
-	all := make([][]fsm.UsageRow, len(queries))
-	for _, place := range places {
-		narrowed := slices.Clone(queries)
-		for i := range narrowed {
-			narrowed[i].Entity = place
-		}
-		rows, err := h.reports.Groups(ctx, account, spans, narrowed...)
-		if err != nil {
-			return nil, err
-		}
-		for i := range rows {
-			all[i] = append(all[i], rows[i]...)
-		}
-	}
-	return all, nil
 }
 
 // minuteSpan fills in the ends that a request has left out. The span then ends with the present

@@ -59,12 +59,12 @@ func firstForecastDay(zone string, now int64) int64 {
 }
 
 // RecentDays returns the days of this month and those that a forecast needs, for the capability and the filters of a query.
-func (h *Handlers) RecentDays(ctx context.Context, account, zone string, now int64, q fsm.UsageQuery) (Days, error) {
+func (s *Sums) RecentDays(ctx context.Context, account, zone string, now int64, q fsm.UsageQuery) (Days, error) {
 	monthStart, monthEnd := fsm.BucketMonth.Period(zone, now)
 	days := Days{}
 	q.Bucket, q.Limit = fsm.BucketDay, fsm.MaxPage
 	spans := []UsageSpan{{Bucket: q.Bucket, From: min(firstForecastDay(zone, now), monthStart), To: monthEnd}}
-	return days, h.SourceWithin(ctx, account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+	return days, s.SourceWithin(ctx, account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
 		days[row.Bucket] = api.AmountsOf(row.Usage)[q.Capability]
 		return nil
 	})

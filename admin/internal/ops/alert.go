@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net/http"
 
@@ -78,9 +79,25 @@ func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
 				id = r.By
 			}
 			a.TargetName = api.MemberOrKeyName(v, x.Account, id)
+			if x.Event == fsm.EventWeeklySummary {
+				a.Details = namedSummary(v, x)
+			}
 		})
 		return a
 	}
+}
+
+// namedSummary returns the details of a summary with the present names of its spenders.
+func namedSummary(v *fsm.View, x *fsm.Alert) json.RawMessage {
+	var s client.WeeklySummary
+	if json.Unmarshal(x.Details, &s) != nil {
+		return x.Details
+	}
+	for i := range s.Changes {
+		s.Changes[i].Name = api.MemberOrKeyName(v, x.Account, s.Changes[i].ID)
+	}
+	details, _ := json.Marshal(s) // numbers and strings
+	return details
 }
 
 func wireAlert(x *fsm.Alert) client.Alert {

@@ -33,37 +33,34 @@ func (h *Handlers) getTeamSpend(ctx context.Context, in *teamSpendInput) (*api.R
 	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
 		return nil, api.Forbidden("an embedded view cannot read the report on teams")
 	}
-	r := &teamReport{h: h, account: in.Account, now: api.Now(), may: func(v *fsm.View, needs people.Permission, entity string) bool {
-		sees := api.Sees(ctx, v, in.Account, needs)
-		return sees == nil || sees(entity)
-	}}
-	index, err := h.View(func(v *fsm.View) error {
-		r.places = ledgerPlaces(ctx, v, in.Account)
-		return api.MustHaveAccount(v, in.Account)
-	})
+	zone, index, err := h.ledger.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
+	may := func(v *fsm.View, needs people.Permission, entity string) bool {
+		sees := api.Sees(ctx, v, in.Account, needs)
+		return sees == nil || sees(entity)
+	}
+	r := &teamReport{m: h.Machine(), sums: h.ledger.Sums, account: in.Account, zone: zone, now: api.Now(), may: may}
+	h.Machine().View(func(v *fsm.View) { r.places = ledgerPlaces(ctx, v, in.Account) })
 	report, err := r.read(ctx)
 	return &api.Response[client.TeamReport]{Index: index, Body: report}, err
 }
 
 // teamReport reads the report on teams for one reader.
 type teamReport struct {
-	h       *Handlers
+	m       *fsm.Machine
+	sums    *ledger.Sums
 	account string
+	zone    string
 	now     int64
 	places  []string // whose ledger the reader may read; nil: the whole account's
 	may     func(v *fsm.View, needs people.Permission, entity string) bool
 
-	zone  string
 	teams map[string]*client.TeamSpend // their amounts are nil where the reader may not read those
 }
 
 func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error) {
-	if r.zone, _, err = r.h.ledger.AccountZone(r.account); err != nil {
-		return out, err
-	}
 	r.findTeams()
 	r.addPeople()
 	out.Items = []client.TeamSpend{}
@@ -87,7 +84,7 @@ func (r *teamReport) findTeams() {
 	r.teams = map[string]*client.TeamSpend{}
 	isTeam := func(e *fsm.Entity) bool { return e.Type == people.TypeTeam }
 	for after, more := "", true; more; more = after != "" && len(r.teams) < maxTeams {
-		r.h.Machine().View(func(v *fsm.View) {
+		r.m.View(func(v *fsm.View) {
 			var ids []string
 			ids, after = v.EntityIDs(r.account, after, isTeam)
 			for _, id := range ids {
@@ -138,9 +135,9 @@ func (r *teamReport) budgetOf(v *fsm.View, team string) *client.TeamBudget {
 // addPeople counts each member once in every team at or below which they have a role.
 func (r *teamReport) addPeople() {
 	var ids []string
-	r.h.Machine().View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(r.account) })
+	r.m.View(func(v *fsm.View) { ids = people.Of(v).MemberIDs(r.account) })
 	for some := range slices.Chunk(ids, membersPerView) {
-		r.h.Machine().View(func(v *fsm.View) {
+		r.m.View(func(v *fsm.View) {
 			for _, id := range some {
 				if m := people.Of(v).Member(r.account, id); m != nil && !m.Removed && m.Status != people.Suspended {
 					r.addMember(v, m)
@@ -183,7 +180,7 @@ func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *clien
 	total := fsm.UsageQuery{Capability: fsm.CapUSD}
 	byTeam := fsm.UsageQuery{Capability: fsm.CapUSD, GroupBy: []fsm.Dimension{fsm.ByEntity}, EntityType: people.TypeTeam}
 	month := []ledger.UsageSpan{{Bucket: fsm.BucketMonth, From: start, To: start + 1}}
-	rows, err := r.h.ledger.GroupsWithin(ctx, r.account, r.places, month, byTeam, total)
+	rows, err := r.sums.GroupsWithin(ctx, r.account, r.places, month, byTeam, total)
 	if err != nil {
 		return err
 	}
@@ -203,7 +200,7 @@ func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *clien
 // addForecasts forecasts each team by itself, and the remainder from what the teams leave of each day.
 func (r *teamReport) addForecasts(ctx context.Context, remainder *client.MonthSpend) error {
 	daysOf := func(entity string) (ledger.Days, error) {
-		return r.h.ledger.RecentDays(ctx, r.account, r.zone, r.now, fsm.UsageQuery{Entity: entity, Capability: fsm.CapUSD})
+		return r.sums.RecentDays(ctx, r.account, r.zone, r.now, fsm.UsageQuery{Entity: entity, Capability: fsm.CapUSD})
 	}
 	places, left := r.places, ledger.Days{}
 	if places == nil {

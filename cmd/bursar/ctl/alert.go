@@ -28,6 +28,9 @@ func (r alertRow) says() string {
 	if x := new(client.Spike); r.Event == fsm.EventSpike && json.Unmarshal(r.Details, x) == nil {
 		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
 	}
+	if x := new(client.WeeklySummary); r.Event == fsm.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
+		return fmt.Sprintf("%s to %s: %s, after %s", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
+	}
 	if x := new(client.CreditAlert); r.Assignment != "" && json.Unmarshal(r.Details, x) == nil {
 		amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }
 		words := describeCredits(client.CreditBalance{CreditRemaining: &x.CreditRemaining, Overdraft: &x.Overdraft}, amount)

@@ -65,7 +65,7 @@ type channelSetCmd struct {
 	Webhook string   `names:"type url to" xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
 	Slack   string   `names:"type url to" xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
 	Email   []string `names:"type url to" xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
-	Events  []string `help:"Only these events, or groups such as budget.*. Default: all." placeholder:"EVENT"`
+	Events  []string `help:"Only these events, or groups such as budget.*. Default: all but summary.weekly." placeholder:"EVENT"`
 	Entity  string   `help:"Only alerts for this entity and its descendants."`
 	Disable bool     `names:"status" help:"Disable the channel until it is set again."`
 

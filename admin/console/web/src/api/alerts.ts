@@ -9,7 +9,7 @@ export type Alert = Schemas["Alert"];
 
 export const events: Record<string, string> = {
   "budget.*": "All budget events", "budget.threshold_reached": "Threshold reached", "budget.exhausted": "Budget exhausted", "budget.soft_limit_exceeded": "Soft limit exceeded", "budget.pace": "Budget forecast to run out",
-  "spend.spike": "Unusual spend", "request.*": "Budget requests", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
+  "spend.spike": "Unusual spend", "summary.weekly": "Weekly summary", "request.*": "Budget requests", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
   "reconciliation.*": "Cost report differs or fails", "trust.unsafe": "Unsafe trust", "price.*": "Prices missing or changed",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
 };
@@ -44,6 +44,8 @@ export function says(a: Alert, zone: string): string {
   }
   const standIn = a.event === "price.missing" && (a.details as { stand_in?: string } | undefined)?.stand_in;
   if (standIn) return `calls ${a.target}, which has no price yet and is charged as ${standIn}`;
+  const week = a.event === "summary.weekly" && (a.details as { from: string; spent: Amount; before: Amount });
+  if (week) return `spent ${show("usd", week.spent)} in the week from ${shortDate(`${week.from}T12:00Z`, "UTC")}, against ${show("usd", week.before)} the week before`;
   const spike = spikeOf(a);
   if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} on a usual day${spike.model ? `, most of all on ${spike.model}` : ""}`;
   return `${others[a.event] ?? a.event}${a.target_name ? `: ${a.target_name}` : ""}`;

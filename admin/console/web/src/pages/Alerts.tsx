@@ -71,7 +71,7 @@ function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
       {budget && !same && <Text size="sm" c="dimmed">The chart shows the current period; the alert is from an earlier one.</Text>}
       {a.assignment && chain.data && !budget && !a.subject && <Text size="sm" c="dimmed">The budget has been deleted.</Text>}
       {a.event === "price.missing" && <RefreshPrices />}
-      <Text size="sm">{a.event.startsWith("price.") ? <To page="prices">View the prices</To> : a.event === "key.owner_left" ? <To page="keys" q={{ owner: "left" }}>View the keys</To> : a.event === "trust.unsafe" ? <To page="settings" q={{ show: "trusts" }}>View the trusts</To> : spikeOf(a) ? <To {...placeOfSpike(a)}>View the spend</To> : <To page="budgets" q={placeOf(a)}>View budgets</To>}{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
+      <Text size="sm">{a.event.startsWith("price.") ? <To page="prices">View the prices</To> : a.event === "key.owner_left" ? <To page="keys" q={{ owner: "left" }}>View the keys</To> : a.event === "trust.unsafe" ? <To page="settings" q={{ show: "trusts" }}>View the trusts</To> : a.event === "summary.weekly" ? <To page="teams">View the teams</To> : spikeOf(a) ? <To {...placeOfSpike(a)}>View the spend</To> : <To page="budgets" q={placeOf(a)}>View budgets</To>}{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
       {!!a.also?.length && <Text size="sm" c="dimmed">It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Text>}
     </Beside>
   );

@@ -1,0 +1,94 @@
+package deliver
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// maxNameRunes keeps a line of a summary short, whatever a team is called.
+const maxNameRunes = 60
+
+// summaryOf returns the details of a weekly summary, or nil for another alert.
+func summaryOf(a *client.Alert) *client.WeeklySummary {
+	x := &client.WeeklySummary{}
+	if a.Event != fsm.EventWeeklySummary || json.Unmarshal(a.Details, x) != nil {
+		return nil
+	}
+	return x
+}
+
+func summarySentence(x *client.WeeklySummary, who string) string {
+	return fmt.Sprintf("%s spent %s from %s to %s, against %s the week before.", who, dollars(x.Spent), shortDay(x.From), shortDay(x.Through), dollars(x.Before))
+}
+
+// paragraphs returns what follows an alert's sentence. Only a summary has any.
+func paragraphs(a *client.Alert) (all []string) {
+	x := summaryOf(a)
+	if x == nil {
+		return nil
+	}
+	if len(x.Teams) > 0 {
+		lines := []string{"Teams"}
+		for _, t := range x.Teams {
+			lines = append(lines, changeLine(t.SpendChange)+". "+monthText(t))
+		}
+		if x.Other > 0 {
+			lines = append(lines, "- All other: "+dollars(x.Other))
+		}
+		all = append(all, strings.Join(lines, "\n"))
+	}
+	if len(x.Changes) > 0 {
+		lines := []string{"Largest changes"}
+		for _, c := range x.Changes {
+			lines = append(lines, changeLine(c))
+		}
+		all = append(all, strings.Join(lines, "\n"))
+	}
+	return all
+}
+
+func changeLine(c client.SpendChange) string {
+	name := []rune(strings.Join(strings.FieldsFunc(cmp.Or(c.Name, c.ID, "Callers who are no members"), unicode.IsControl), " "))
+	change := "up " + dollars(c.Spent-c.Before)
+	if c.Spent < c.Before {
+		change = "down " + dollars(c.Before-c.Spent)
+	} else if c.Spent == c.Before {
+		change = "unchanged"
+	}
+	return fmt.Sprintf("- %s: %s, %s", string(name[:min(len(name), maxNameRunes)]), dollars(c.Spent), change)
+}
+
+func monthText(t client.TeamWeek) string {
+	text := "This month " + dollars(t.Month)
+	isMonthly := t.Budget != nil && t.Budget.Period == string(fsm.EveryMonth)
+	if isMonthly {
+		text += " of " + dollars(t.Budget.Limit)
+	}
+	text += ", forecast " + dollars(t.Forecast)
+	if isMonthly && t.Forecast > t.Budget.Limit {
+		text += ", which is over budget"
+	}
+	return text + "."
+}
+
+// dollars writes nano-dollars in whole cents.
+func dollars(n int64) string {
+	const cent = 10_000_000
+	return client.FormatAmount(fsm.CapUSD, (n+n%cent)/cent*cent, 0)
+}
+
+// shortDay turns 2026-12-21 into 21 Dec.
+func shortDay(date string) string {
+	day, err := time.Parse(time.DateOnly, date)
+	if err != nil {
+		return date
+	}
+	return day.Format("2 Jan")
+}

@@ -1,0 +1,71 @@
+package ledger
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
+)
+
+// Sums reads sums of usage, for routes and for the leader's duties. It judges no caller.
+type Sums struct{ reports *report.Reader }
+
+// NewSums returns the sums of a machine's ledgers. engine may be nil.
+func NewSums(m *fsm.Machine, engine report.Engine) *Sums { return &Sums{report.NewReader(m, engine)} }
+
+// UsageSource is a report.Source.
+type UsageSource report.Source
+
+// SourceWithin returns the source of report.Reader.Source for the events of some entities, of which none is below
+// another; nil: of the whole account. It has the rows of one place after another, so its reader must add them up.
+func (s *Sums) SourceWithin(ctx context.Context, account string, places []string, q fsm.UsageQuery, others ...fsm.UsageQuery) UsageSource {
+	if places == nil {
+		return UsageSource(s.reports.Source(ctx, account, q, others...))
+	}
+	sources := make([]report.Source, len(places))
+	for i, place := range places {
+		narrowed := slices.Clone(others)
+		for j := range narrowed {
+			narrowed[j].Entity = place
+		}
+		q.Entity = place
+		sources[i] = s.reports.Source(ctx, account, q, narrowed...)
+	}
+	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+		number, after, _ := strings.Cut(asked.After, " ")
+		i, _ := strconv.Atoi(number) // no cursor: the first place
+		if i >= len(places) {
+			return nil, "", nil
+		}
+		asked.Entity, asked.After = places[i], after
+		if rows, next, err = sources[i](asked); next == "" {
+			i++
+		}
+		return rows, strconv.Itoa(i) + " " + next, err
+	}
+}
+
+// GroupsWithin is report.Reader.Groups for the events of some places; see SourceWithin.
+func (s *Sums) GroupsWithin(ctx context.Context, account string, places []string, spans []UsageSpan, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
+	if places == nil {
+		return s.reports.Groups(ctx, account, spans, queries...)
+	}
+	all := make([][]fsm.UsageRow, len(queries))
+	for _, place := range places {
+		narrowed := slices.Clone(queries)
+		for i := range narrowed {
+			narrowed[i].Entity = place
+		}
+		rows, err := s.reports.Groups(ctx, account, spans, narrowed...)
+		if err != nil {
+			return nil, err
+		}
+		for i := range rows {
+			all[i] = append(all[i], rows[i]...)
+		}
+	}
+	return all, nil
+}
