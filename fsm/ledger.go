@@ -125,9 +125,10 @@ const (
 	SumByMember  SumDimension = dimMember
 	SumBySubject SumDimension = dimSubject
 
-	SumByProvider     SumDimension = dimProvider // these three are within a place; see ledger_rollup_breakdown.go
+	SumByProvider     SumDimension = dimProvider // these four are within a place; see ledger_rollup_breakdown.go
 	SumByMemberWithin SumDimension = dimMemberIn
 	SumBySharedKey    SumDimension = dimSharedKey
+	SumBySessionOf    SumDimension = dimSessionOf
 )
 
 // SumKey identifies a sum among those of one bucket length and dimension.

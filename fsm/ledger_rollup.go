@@ -280,7 +280,7 @@ func appendRollupStart(dst []byte, start int64) []byte {
 // NUL in it is escaped.
 func appendRollupValue(dst []byte, place, value string) []byte {
 	if place != "" {
-		dst = append(append(dst, place...), 0, 0xff)
+		dst = append(appendRollupValue(dst, "", place), 0, 0xff)
 	}
 	for i := range len(value) {
 		if dst = append(dst, value[i]); value[i] == 0 {

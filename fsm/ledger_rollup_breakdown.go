@@ -13,6 +13,7 @@ import (
 //	member       within each place but the root, for which the dimension member stands
 //	shared key   of events with a key and no member
 //	uncertain    and unpriced; see ledger_uncertain.go
+//	session      whose place is the event's member, so that a member's own report reads no lines
 //
 // Beside them, one row outside the buckets has the latest call of each key, and of each member in each place.
 //
@@ -24,10 +25,14 @@ const (
 	dimProvider    = 'p'
 	dimMemberIn    = 'n'
 	dimSharedKey   = 'k'
+	dimSessionOf   = 'o'
 	dimUncertain   = 'q'
 	dimUnpriced    = 'u'
 	bucketLastCall = 'a' // in the place of a bucket's code
 )
+
+// SubjectSession is the subject that names a conversation.
+const SubjectSession = "session"
 
 // keyIDPrefix begins the id of each key.
 const keyIDPrefix = "key_"
@@ -53,18 +58,24 @@ func eachPlace(chain []string, f func(place string)) {
 }
 
 // origin is what breakdowns need of an event, besides its chain.
-type origin struct{ member, provider, sharedKey, childKey string }
+type origin struct{ member, provider, sharedKey, childKey, session string }
 
 func originOf(e *Event) origin {
 	o := origin{member: e.Member, provider: e.Metadata[MetadataProvider], sharedKey: e.SharedKey()}
 	if !slices.Contains(e.Chain, e.Key) {
 		o.childKey = e.Key
 	}
+	if e.Member != "" {
+		o.session = view(e.Subjects.Get(SubjectSession))
+	}
 	return o
 }
 
 // eachBreakdown calls f with the name of each row of amounts that usage of one origin belongs to.
 func (o origin) eachBreakdown(account string, chain []string, model string, f func(rollupName)) {
+	if o.session != "" {
+		f(rollupName{dimSessionOf, o.member, o.session, model})
+	}
 	eachPlace(chain, func(place string) {
 		if o.provider != "" {
 			f(rollupName{dimProvider, place, o.provider, model})

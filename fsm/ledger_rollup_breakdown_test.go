@@ -23,6 +23,9 @@ type breakdownRig struct {
 
 const breakdownZone = "Asia/Kathmandu"
 
+// bySession is the grouping whose place is a member.
+var bySession = BySubject(SubjectSession)
+
 var breakdownPlaces = []string{"acme", "eng", "web", "ops"}
 
 func (r *breakdownRig) withHistory(body Body) *Error {
@@ -52,6 +55,7 @@ func (r *breakdownRig) record() {
 			Usage: []Quantity{{CapRequests, 1}, {CapUSD, 100 + r.dice.Int64N(1e6)}},
 		}
 		copy(e.Hash[:], e.ID)
+		e.Subjects = Subjects(pick("", "session:s1\n", "session:s2\ntask:7\n"))
 		if e.Key = pick("", "key_1", "key_2"); e.Key != "" {
 			e.Chain = append([]string{e.Key}, e.Chain...)
 		}
@@ -157,12 +161,19 @@ func (r *breakdownRig) wantSums(by Dimension, place string, from int64) {
 			if by == BySpender {
 				value = map[bool]string{true: e.Key, false: normalValue(SubjectMember, e.Member)}[e.Member == ""]
 			}
-			if day >= from && slices.Contains(e.Chain, place) && (value != "" || by == ByProvider) {
+			isWithin := slices.Contains(e.Chain, place)
+			if by == bySession {
+				value, isWithin = string(e.Subjects.Get(SubjectSession)), normalValue(SubjectMember, e.Member) == place
+			}
+			if day >= from && isWithin && (value != "" || by == ByProvider) {
 				add(want, key{day, value, e.Model}, events, e.Usage)
 			}
 		})
 	}
 	q := UsageQuery{Bucket: BucketDay, From: from, To: period.MaxTime, GroupBy: []Dimension{by, ByModel}, Entity: place, Limit: 7}
+	if by == bySession {
+		q.Entity, q.Member = "", place
+	}
 	for source := NewUsageSource(r.m, q, false); ; {
 		rows, next, err := source(q)
 		if errors.Is(err, ErrConflict) && r.dropped() > 0 {
@@ -172,7 +183,7 @@ func (r *breakdownRig) wantSums(by Dimension, place string, from int64) {
 			r.t.Fatal(err)
 		}
 		for _, row := range rows {
-			add(got, key{row.Bucket, row.Provider + row.Member + row.Key, row.Model}, row.Events, row.Usage)
+			add(got, key{row.Bucket, row.Provider + row.Member + row.Key + row.Subject, row.Model}, row.Events, row.Usage)
 		}
 		if q.After = next; next == "" {
 			break
@@ -259,6 +270,7 @@ func TestBreakdownsAreTheSumsOfTheLinesThroughAnUpgrade(t *testing.T) {
 				steps[r.dice.IntN(len(steps))]()
 				place, from := breakdownPlaces[r.dice.IntN(4)], r.now-r.dice.Int64N(40*dayMS)
 				r.wantSums([]Dimension{ByProvider, BySpender, ByMember}[step%3], place, from)
+				r.wantSums(bySession, "ada", from)
 				r.wantDoubts(place, from)
 			}
 			for r.planPiece() {
@@ -298,6 +310,7 @@ func TestBrokenDownHistoryIsReadWithoutItsLines(t *testing.T) {
 	for _, by := range []Dimension{ByProvider, BySpender, ByMember} {
 		r.wantSums(by, "web", 1)
 	}
+	r.wantSums(bySession, "ada", 1)
 	r.wantDoubts("web", 0)
 	r.wantLastCalls()
 }

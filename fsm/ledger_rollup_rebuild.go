@@ -34,6 +34,7 @@ type SumOfHour struct {
 	Provider  string   `msgpack:"p,omitempty"`
 	SharedKey string   `msgpack:"k,omitempty"`
 	ChildKey  string   `msgpack:"h,omitempty"`
+	Session   string   `msgpack:"s,omitempty"`
 	Model     string   `msgpack:"m,omitempty"`
 	Rollup    []byte   `msgpack:"r"`
 }
@@ -80,7 +81,7 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 func (c *BreakDownLines) decode(tn *tenant) (sums []subtotal, doubtful []Line, err error) {
 	sums, doubtful = make([]subtotal, len(c.Sums)), make([]Line, len(c.Doubtful))
 	for i, x := range c.Sums {
-		sums[i] = subtotal{tn: tn, chain: x.Chain, model: x.Model, origin: origin{x.Member, x.Provider, x.SharedKey, x.ChildKey}, lastCall: x.LastCall}
+		sums[i] = subtotal{tn: tn, chain: x.Chain, model: x.Model, origin: origin{x.Member, x.Provider, x.SharedKey, x.ChildKey, x.Session}, lastCall: x.LastCall}
 		if err := sums[i].mergeStored(x.Rollup); err != nil {
 			return nil, nil, err
 		}
@@ -196,10 +197,13 @@ func (p *rebuildPiece) addShare(e *Event, events int64) {
 	o := originOf(e)
 	key := appendNumber(nil, uint64(max(hour, day)))
 	key = appendTexts(key, e.Chain)
-	key = appendTexts(key, []string{o.member, o.provider, o.sharedKey, o.childKey, e.Model})
+	key = appendTexts(key, []string{o.member, o.provider, o.sharedKey, o.childKey, o.session, e.Model})
 	s := p.open[string(key)]
 	if s == nil {
-		s = &openSum{SumOfHour: SumOfHour{At: e.At, Chain: e.Chain, Member: o.member, Provider: o.provider, SharedKey: o.sharedKey, ChildKey: o.childKey, Model: e.Model}}
+		s = &openSum{SumOfHour: SumOfHour{
+			At: e.At, Chain: e.Chain, Model: e.Model,
+			Member: o.member, Provider: o.provider, SharedKey: o.sharedKey, ChildKey: o.childKey, Session: o.session,
+		}}
 		p.open[string(key)] = s
 		p.bytes += len(key)
 	}

@@ -347,7 +347,7 @@ func (c *sumCheck) name(key []byte) string {
 	}
 	dimension := map[byte]Dimension{
 		dimEntity: ByEntity, dimType: ByEntityType, dimMember: ByMember, dimSubject: "subject",
-		dimProvider: ByProvider, dimMemberIn: ByMember, dimSharedKey: ByKey,
+		dimProvider: ByProvider, dimMemberIn: ByMember, dimSharedKey: ByKey, dimSessionOf: SubjectSession,
 	}[key[n-1]]
 	return fmt.Sprintf("the %s of %s by %s %q, model %q", bucket, timestamp(start), dimension, value, model)
 }

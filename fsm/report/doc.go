@@ -6,7 +6,7 @@
 // A usage query takes the cheapest of five ways, and all give the same sums:
 //
 //	stored sums   hours, days and months by one of entity, type, member and subject
-//	breakdowns    the same by provider, spender or member, within an entity
+//	breakdowns    the same by provider, spender or member within an entity, and by session within a member
 //	subtotals     cost centers: each segment has them
 //	lines         minutes, subjects combined with anything else, and times that the breakdowns still lack
 //	an Engine     in place of lines, where the archive has very many of them

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/modelname"
@@ -109,6 +110,9 @@ func storedPlan(account string, q fsm.UsageQuery) *plan {
 	if p, err := newPlan(account, &q); err == nil && isStored(p.dimension) {
 		return p
 	}
+	if p := sessionPlan(account, q); p != nil {
+		return p
+	}
 	place := cmp.Or(q.Entity, account)
 	q.Entity = ""
 	p, err := newPlan(account, &q)
@@ -120,6 +124,21 @@ func storedPlan(account string, q fsm.UsageQuery) *plan {
 		return nil
 	}
 	p.place = place
+	return p
+}
+
+// sessionPrefix begins the values of sessions among those of subjects.
+const sessionPrefix = fsm.SubjectSession + ":"
+
+// sessionPlan returns the plan of a query for one member's sessions, or nil for any other.
+func sessionPlan(account string, q fsm.UsageQuery) *plan {
+	member := q.Member
+	q.Member = ""
+	p, err := newPlan(account, &q)
+	if err != nil || member == "" || p.dimension != fsm.SumBySubject || !strings.HasPrefix(cmp.Or(p.value, p.stem), sessionPrefix) {
+		return nil
+	}
+	p.place = member
 	return p
 }
 
@@ -139,6 +158,10 @@ func (s *storedReader) read(l *fsm.Ledger, span Span) error {
 		return s.readSpenders(l, all)
 	case fsm.SumByMember:
 		all = s.membersOf(all)
+	case fsm.SumBySubject:
+		if s.place != "" {
+			return s.readSessions(l, all)
+		}
 	}
 	if s.value == "" {
 		all.Value, all.IsPrefix = s.stem, true
@@ -198,6 +221,24 @@ func (s *storedReader) readSpenders(l *fsm.Ledger, all fsm.SumRange) (err error)
 			k.Value = memberSpender + s.memberName(k.Value)
 			return s.named(k)
 		}))
+	}
+	return err
+}
+
+func (s *storedReader) readSessions(l *fsm.Ledger, all fsm.SumRange) (err error) {
+	sessions := []string{""}
+	if s.value != "" {
+		sessions = s.forms
+	}
+	all.Dimension = fsm.SumBySessionOf
+	for _, all.Place = range s.names.Stored(fsm.SubjectMember, s.place) {
+		for _, session := range sessions {
+			all.Value = strings.TrimPrefix(session, sessionPrefix)
+			err = cmp.Or(err, l.AddSums(all, func(k fsm.SumKey) (*fsm.Sum, error) {
+				k.Value = sessionPrefix + k.Value
+				return s.named(k)
+			}))
+		}
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // AnyMember is what a route needs that is for every caller with any right in the account.
@@ -47,6 +48,9 @@ func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) erro
 			entities = named
 		}
 	case "query":
+		if a.asksForOwnCalls(who, rights, rt, r) {
+			return nil
+		}
 		return a.judgeFilter(rights, rt, r, strings.Split(names, ","))
 	}
 	for _, id := range entities {
@@ -79,6 +83,17 @@ func owns(v *fsm.View, rights *people.Rights, rt *Route, id string) bool {
 	}
 	j := people.Of(v).Judge(v, rights, rt.Own, id)
 	return j.Allowed()
+}
+
+// asksForOwnCalls reports whether a member reads only their own calls, and may. The query is written anew, as in judgeFilter.
+func (a *API) asksForOwnCalls(who *Identity, rights *people.Rights, rt *Route, r *http.Request) (ok bool) {
+	query := r.URL.Query()
+	if !rt.Mine || who.Person() == nil || modelname.Fold(query.Get("member")) != modelname.Fold(who.Person().Email) {
+		return false
+	}
+	a.machine.View(func(v *fsm.View) { ok = holdsSomewhere(v, rights, rt.Own) })
+	r.URL.RawQuery = query.Encode()
+	return ok
 }
 
 // EntityOf returns the entity that an id stands for: that of the assignment with the id, or itself. For
@@ -126,7 +141,7 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 	var places []string
 	a.machine.View(func(v *fsm.View) { places = people.Of(v).Places(v, rights, rt.Needs) })
 	if len(places) == 0 {
-		return Forbidden("this needs %s, and none of your roles grants it; your own usage is on the console's Home, and in bursar key balance", rt.Needs)
+		return Forbidden("this needs %s, and none of your roles grants it; for your own calls, give your email as member", rt.Needs)
 	}
 	if len(places) > 1 {
 		return Forbidden("you may read this for parts of the account only; name one with ?%s=: %s", names[0], strings.Join(places, ", "))

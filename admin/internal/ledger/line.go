@@ -25,7 +25,7 @@ const MaxLedgerReads = 16
 func (h *Handlers) ledgerRoutes() {
 	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/ledger", ID: "list-ledger", Tag: "ledger",
 		Summary: "The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match",
-		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Own: people.KeyOwn}
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Own: people.KeyOwn, Mine: true}
 	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),

@@ -17,7 +17,7 @@ import (
 
 func (h *Handlers) usageRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
-		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.sumUsage)
+		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}, h.sumUsage)
 	h.Describe(func() {
 		h.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "spender", "provider", "model", "capability")
 	})

@@ -31,7 +31,7 @@ const noGroup = "None"
 func (h *Handlers) usageExportRoutes() {
 	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/export", ID: "get-usage-csv", Tag: "ledger",
 		Summary: "CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total",
-		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}
 	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),

@@ -24,7 +24,7 @@ const (
 
 func (h *Handlers) usageTopRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
-		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.TopUsage)
+		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}, h.TopUsage)
 	h.Describe(func() {
 		h.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "spender", "provider", "model", byTool)
 	})

@@ -216,3 +216,42 @@ func TestTheReportOnTeamsShowsEachReaderTheirPart(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberReadsTheirOwnCallsAndNobodyElses(t *testing.T) {
+	t.Parallel()
+	c := newRandomCompany(t, 2)
+	ada := c.Ada(people.Ordinary, "t0")
+	var own []fsm.Event
+	for i, e := range c.events[:20] {
+		e.ID, e.Member, e.Subjects = "own-"+e.ID, "Ada@acme.test", fmt.Appendf(nil, "session:s%d\n", i%3)
+		e.Usage = []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 7}}
+		own = append(own, e)
+	}
+	c.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: own}}})
+	const mine, before = "member=ada@acme.test", "&before_from=2020-01-01T00:00:00Z&before_to=2020-01-02T00:00:00Z"
+	for _, by := range []string{"model", "provider", "member", "spender", "key", "entity&entity_type=team", "subject:session", "subject:project"} {
+		query := mine + "&group_by=" + by
+		ranked, _ := c.ranked(ada, query+before)
+		if got := fmt.Sprint(ranked, c.listed(ada, query), c.exported(ada, query)); got != "140 140 140" {
+			t.Errorf("by %s: her ranking, list and export have %s, want 140", by, got)
+		}
+	}
+	for _, more := range []string{"group_by=entity", "group_by=entity_type", "group_by=entity&entity=o0", "entity_type=team", "group_by=subject:project&subject=project:a"} {
+		for _, sum := range admintest.Decoded[client.ListUsageSum](t, c.Call(ada, "GET", "/v1/accounts/acme/usage?bucket=month&"+mine+"&"+more, "").Body).Items {
+			if sum.Usage[fsm.CapUSD] > 140 {
+				t.Errorf("%s: she reads %+v", more, sum)
+			}
+		}
+	}
+	for query, want := range map[string]int{"": 20, "&subject=session:s0": 7, "&event_id=e1": 0} {
+		if lines := admintest.Decoded[client.List[client.LedgerLine]](t, c.get(ada, "ledger?"+mine+query)).Items; len(lines) != want {
+			t.Errorf("%q: she reads %d lines, want %d", query, len(lines), want)
+		}
+	}
+	for path, want := range map[string]int{
+		"ledger?member=m0@acme.test": 403, "ledger": 403, "usage/top?member=": 403,
+		"usage?" + mine + "&member=m0@acme.test": 400, "usage/forecast?" + mine: 400,
+	} {
+		admintest.WantStatus(t, path, c.Call(ada, "GET", "/v1/accounts/acme/"+path, ""), want)
+	}
+}

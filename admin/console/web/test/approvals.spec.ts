@@ -58,7 +58,7 @@ test("a member is found by name, and one button on their page stops their key", 
   await expect(page.getByText(email).first()).toBeVisible();
   await expect(page.getByRole("region", { name: "Recent calls" })).toContainText("laptop");
   await expect.poll(() => barriers(page)).toEqual([]);
-  await page.getByRole("button", { name: "Stop everything" }).click();
+  await page.getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await expect.poll(() => chat(key.secret)).toBe(401);
 });

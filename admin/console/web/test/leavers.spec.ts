@@ -11,10 +11,10 @@ test("suspending a member says what stops, stops it, and a key can be handed ove
   const page = await open(`/${account}/members`);
   const dialog = page.getByRole("dialog"), details = page.getByRole("complementary");
   await page.getByRole("row", { name: "Ada Lovelace" }).click();
-  await details.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("button", { name: "Suspend" }).click();
   await expect(dialog).toContainText("1 API key of their own stops");
   await dialog.getByRole("button", { name: "Suspend" }).click();
-  await expect(details.getByRole("button", { name: "Reinstate" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Reinstate" })).toBeVisible();
   expect(await verdict()).toBe("key_disabled");
 
   await page.getByRole("link", { name: "Keys", exact: true }).click();

@@ -5,7 +5,7 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   const email = `ada-${Date.now()}@acme.test`;
   const page = await open("/acme/members");
   await page.getByRole("button", { name: "Invite" }).first().click();
-  const dialog = page.getByRole("dialog"), details = page.getByRole("complementary");
+  const dialog = page.getByRole("dialog"), details = page.getByRole("main");
   await dialog.getByLabel("Email").fill(email);
   await dialog.getByRole("textbox", { name: "Name" }).fill("Ada");
   await dialog.getByRole("combobox", { name: "Role" }).click();

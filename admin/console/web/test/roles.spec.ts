@@ -11,11 +11,11 @@ const all = [...spend, "Keys", "Policies", "Members", "Teams", "Audit", "Stateme
 const roles = {
   owner: { at: "", demo: "acme", menu: ["Home", ...all] },
   auditor: { at: "", demo: "acme", menu: all },
-  finance: { at: "", demo: "acme", menu: ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Statements", "Prices"] },
+  finance: { at: "", demo: "acme", menu: ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Teams", "Statements", "Prices"] },
   org_admin: { at: "eng", demo: "acme-inc", menu: [...spend, "Members", "Teams", "Statements", "Prices"] },
   project_admin: { at: "search", demo: "chatbot", menu: ["Home", ...spend, "Keys", "Policies", "Members", "Teams", "Prices"] },
   team_lead: { at: "crawl", demo: "support", menu: ["Home", ...spend, "Keys", "Members", "Teams", "Prices"] },
-  member: { at: "search", demo: "chatbot", menu: ["Home", "Refusals", "Keys"] }, // and Approvals after a first request
+  member: { at: "search", demo: "chatbot", menu: ["Home", "Explore", "Ledger", "Refusals", "Keys"] }, // and Approvals after a first request
 };
 
 /** Goes to an address without loading the page again. */
@@ -124,7 +124,7 @@ const ledgerPages = ["Overview", "Explore", "Ledger", "Refusals", "Prices"];
 
 /** The menu of a role with one permission of a resource, or else with the one that is named. Any action includes reading. */
 const menus: Record<string, string[]> = {
-  "entity:read": [], entity: ["Overview", "Budgets"], assignment: ["Overview", "Budgets"], key: ["Keys"], "key:own": ["Home", "Refusals", "Keys"], policy: ["Policies"],
+  "entity:read": [], entity: ["Overview", "Budgets"], assignment: ["Overview", "Budgets"], key: ["Keys"], "key:own": ["Home", "Explore", "Ledger", "Refusals", "Keys"], policy: ["Policies"],
   member: ["Members"], role: ["Members"], ledger: ledgerPages, statement: ["Statements"], alert: ["Alerts"], request: ["Approvals"],
   provider: ["Prices", "Providers"], content: ["Policies", "Settings"], audit: ["Audit"], token: ["Settings"], account: ["Prices", "Settings"],
 };

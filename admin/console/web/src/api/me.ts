@@ -65,6 +65,12 @@ export function useScope(permission: string): string | undefined {
   return query.entity ?? (me.holds(permission) ? undefined : me.places(permission)[0]);
 }
 
+/** The email of a member who may read only their own calls. Undefined for everybody else. */
+export function useOwnCalls(): string | undefined {
+  const me = useMe();
+  return me.can("ledger:read") ? undefined : me.person?.email;
+}
+
 /** An entity with all those above it and their budgets. Nothing is asked where the caller may not read it. */
 export function useChain(id: string | null | undefined) {
   const may = useMay("entity:read", id ?? undefined);

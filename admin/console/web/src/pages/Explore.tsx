@@ -4,7 +4,7 @@ import { useMemo } from "react";
 import { tidy, useAddress } from "../address";
 import { brief, decimalsOf, dollars, nameOf } from "../api/amount";
 import { previous } from "../api/compare";
-import { useScope } from "../api/me";
+import { useOwnCalls, useScope } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { bucketsFor } from "../api/time";
 import { allGroups, toChart, top, topQuery, totalOf, type TopQuery } from "../api/top";
@@ -31,13 +31,15 @@ export function Explore() {
   const capabilities = useCapabilities();
   const span = useSpan("30d", "minute");
   const entity = useScope("ledger:read");
-  const { groups, within } = useGroups(!entity);
+  const member = useOwnCalls();
+  const { groups, within } = useGroups(member ? "member" : entity ? "part" : "account");
   const needsWholeAccount = query.by === "entity_type" || ofSubject(query.by ?? "");
-  const by = !query.by || (entity && needsWholeAccount) ? "model" : query.by;
+  const isOffered = member ? groups.some((g) => g.value === query.by) : !entity || !needsWholeAccount;
+  const by = query.by && isOffered ? query.by : "model";
   const then = within(by).find((g) => g.value === query.then)?.value;
   const capability = query.metric ?? "usd";
   const bucket = bucketsFor(span).find((b) => b === query.bucket) ?? span.bucket;
-  const filter = { entity, model: query.model };
+  const filter = { entity, member, model: query.model };
   const ask: TopQuery = { ...grouping(by), ...filter, capability, limit: allGroups, charted, series: true, bucket };
   const { data, error } = useAsk(["explore", ask, span.name, span.from], async (a) => {
     const before = previous(span, zone);
@@ -56,7 +58,7 @@ export function Explore() {
   const group = groups.find((g) => g.value === data?.by) ?? { value: data?.by ?? by, label: "Group" };
   return (
     <div className="page">
-      <Head title="Explore">
+      <Head title="Explore" note={member && "your own calls"}>
         <PlacePicker permission="ledger:read" />
         <EntityFilter />
         <Select
@@ -141,7 +143,7 @@ export function Explore() {
                   label={(m) => labelOf(data.by, m)}
                 />
               )}
-              {by !== "tool" && <ForecastTile {...filter} capability={capability} />}
+              {by !== "tool" && !member && <ForecastTile entity={entity} model={query.model} capability={capability} />}
             </div>
           </div>
           <section className="explore-table" aria-label="Table">

@@ -5,7 +5,7 @@ import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
 import { download, type Problem } from "../api/client";
 import { useLines, type LineFilter } from "../api/lines";
-import { useMe, useScope } from "../api/me";
+import { useMe, useOwnCalls, useScope } from "../api/me";
 import { ledger, useAccount, useAsk, whoOf, type Line } from "../api/queries";
 import { moment } from "../api/time";
 import { top } from "../api/top";
@@ -32,23 +32,24 @@ export function Ledger() {
   const me = useMe();
   const span = useSpan("30d");
   const entity = useScope("ledger:read");
-  const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event, entity } : {
-    entity, key: query.key, model: query.model, member: query.member, subject: query.subject, capability: query.capability,
+  const own = useOwnCalls();
+  const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event, entity, member: own } : {
+    entity, key: query.key, model: query.model, member: own ?? query.member, subject: query.subject, capability: query.capability,
     uncertain: query.flag === "uncertain" || undefined, unpriced: query.flag === "unpriced" || undefined, unattributed: query.flag === "unattributed" || undefined,
     from: span.from.toISOString(), to: span.to?.toISOString(),
-  }), [query.event, entity, query.key, query.model, query.member, query.subject, query.capability, query.flag, span]);
+  }), [query.event, entity, own, query.key, query.model, query.member, query.subject, query.capability, query.flag, span]);
   const { lines, error, more, looking } = useLines(filter, !span.to && !query.event);
-  const models = useAsk(["models", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, limit: 50 }), { refetchInterval: false });
+  const models = useAsk(["models", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, member: own, limit: 50 }), { refetchInterval: false });
   // A colleague's link may name a line that is far down the list by now.
   const named = (l: Line) => String(l.seq) === query.line;
   const listed = lines?.find(named);
-  const far = useAsk(["line", query.line], (a) => ledger(a, { entity, after: String(Number(query.line) + 1), limit: 1 }), { enabled: Number(query.line) > 0 && !!lines && !listed, refetchInterval: false });
+  const far = useAsk(["line", query.line], (a) => ledger(a, { entity, member: own, after: String(Number(query.line) + 1), limit: 1 }), { enabled: Number(query.line) > 0 && !!lines && !listed, refetchInterval: false });
   const open = query.line ? listed ?? far.data?.items.find(named) : query.event ? lines?.at(-1) : undefined;
   const shared = lines?.some((l) => l.parts) ? filter.model : undefined;
   const columns = useMemo(() => columnsOf(zone, shared), [zone, shared]);
   return (
     <div className="page fill">
-      <Head title="Ledger">
+      <Head title="Ledger" note={own && "your own calls"}>
         {query.event ? <Button variant="default" onClick={() => set({ event: undefined, line: undefined })}>Event {query.event.slice(0, 30)} · show all</Button> : (
           <>
             <PlacePicker permission="ledger:read" />
@@ -63,7 +64,7 @@ export function Ledger() {
         )}
         <Export account={account} filter={filter} />
       </Head>
-      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></Button></div>)}
+      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && query[name] !== own && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></Button></div>)}
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
       <WriteOffOffer error={error} />
       <div className={open ? "split open" : "split"}>
@@ -112,7 +113,7 @@ const columnsOf = (zone: string, model?: string): Column<Line>[] => [
 function NoCalls({ filtered }: { filtered: boolean }) {
   const me = useMe();
   if (filtered) return <>No calls match. <To page="ledger">Show all</To></>;
-  return <div className="empty"><span>No call has been recorded yet.</span>{me.dataPlane && <FirstStep to="call" />}</div>;
+  return <div className="empty"><span>No call has been recorded yet.</span>{me.dataPlane && me.can("ledger:read") && <FirstStep to="call" />}</div>;
 }
 
 /** The lines that the page shows, all of them, as a file. */

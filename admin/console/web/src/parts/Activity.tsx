@@ -33,10 +33,10 @@ export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
   );
 }
 
-export function RecentCalls({ of: { calls } }: { of: Activity }) {
+export function RecentCalls({ of: { calls, member } }: { of: Activity }) {
   if (!calls.length) return null;
   return (
-    <Card title="Recent calls">
+    <Card title="Recent calls" tools={<To page="ledger" q={{ member: member.email }} size="sm">All calls</To>}>
       <div className="table-scroll"><table aria-label="Recent calls">
         <thead><tr><th scope="col">Model</th><th scope="col" className="text">When</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
         <tbody>{calls.map((c) => (

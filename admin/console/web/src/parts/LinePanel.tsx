@@ -4,7 +4,7 @@ import { useState } from "react";
 import { To } from "../address";
 import { decimalsOf, parseAmount, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
-import { useMe, useScope } from "../api/me";
+import { useMe, useOwnCalls, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
 import { date, moment } from "../api/time";
@@ -23,7 +23,8 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const me = useMe();
   const [correcting, setCorrecting] = useState(false);
   const entity = useScope("ledger:read");
-  const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id, entity }), { refetchInterval: false });
+  const member = useOwnCalls();
+  const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id, entity, member }), { refetchInterval: false });
   const corrections = others.data?.items.filter((l) => l.seq !== line.seq) ?? [];
   return (
     <Beside title={<>{line.usage.usd === undefined ? "No price" : <Amount capability="usd" value={line.usage.usd} />}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>

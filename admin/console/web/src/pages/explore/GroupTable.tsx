@@ -23,7 +23,7 @@ type Props = {
   span: Span;
   bucket: Bucket;
   capability: string;
-  filter: { entity?: string; model?: string };
+  filter: { entity?: string; member?: string; model?: string };
   /** Of the groups that the chart has. Their parts are shown at first. */
   colours: string[];
 };

@@ -45,25 +45,28 @@ function useSubjects(enabled: boolean): Group[] {
 }
 
 /** The groups, and those that can divide one. Subjects and levels have sums for the whole account only. */
-export function useGroups(wholeAccount: boolean) {
+export function useGroups(reach: "account" | "part" | "member") {
+  const wholeAccount = reach === "account";
   const models = [
     { value: "model", label: "Model" },
     { value: "tool", label: "Tool" },
   ];
   const levels = [...useTypes().map((t) => ({ value: t.id, label: t.name || t.id })), { value: "key", label: "Key" }];
   const isTaken = (g: Group) => levels.some((level) => level.label.toLowerCase() === g.label.toLowerCase());
-  const others = [
+  const ofOthers = [
     ...levels,
     { value: "member", label: "Member" },
     { value: "spender", label: "Spender" },
     ...useSubjects(wholeAccount).map((g) => (isTaken(g) ? { ...g, label: `${g.label} tag` } : g)),
     ...(wholeAccount ? [{ value: "entity_type", label: "Level" }] : []),
   ];
+  const others = reach === "member" ? [{ value: "subject:session", label: "Session" }] : ofOthers;
   /** The node has sums of each group by model, and of an entity by what hangs below it. */
   function within(by: string): Group[] {
     const level = levels.findIndex((l) => l.value === by);
     if (by === "provider") return [];
     return ofModels(by) ? others : [...models, ...(level < 0 ? [] : levels.slice(level + 1))];
   }
-  return { groups: [...models, ...others, { value: "provider", label: "Provider" }], within };
+  const providers = reach === "member" ? [] : [{ value: "provider", label: "Provider" }];
+  return { groups: [...models, ...others, ...providers], within };
 }

@@ -15,6 +15,7 @@ import { Amount } from "../../parts/Amount";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
 import { ChangeLimitButton } from "../../parts/ChangeLimit";
+import { EntityMenu } from "../../parts/EntityMenu";
 import { Failure, Waiting } from "../../parts/Say";
 import { AddMembers } from "../../tasks/AddMembers";
 import { EachMember } from "../../tasks/limits";
@@ -29,6 +30,7 @@ export function Team({ id }: { id: string }) {
   const members = useTeamMembers(id);
   const seesMembers = me.can("member:read");
   const mayAdd = useMay("member:write", id);
+  const mayChange = useMay("entity:write", id);
   const [adding, setAdding] = useState(false);
   const team = chain.data?.items.at(-1), parent = chain.data?.items.at(-2), all = members.data?.items ?? [];
   const leads = all.filter((m) => isLead(m, id)).map((m) => nameOfMember(m.member));
@@ -38,6 +40,7 @@ export function Team({ id }: { id: string }) {
       <Head title={name} note={parent && `Part of ${parent.name || parent.id}${!seesMembers ? "" : leads.length ? ` · Led by ${leads.join(", ")}` : " · No lead"}`}>
         {team && <ChangeLimitButton of={{ entity: id, name }} />}
         {team && mayAdd && <Button onClick={() => setAdding(true)}>Add members</Button>}
+        {team && mayChange && <EntityMenu of={team} />}
       </Head>
       <Failure error={chain.error ?? members.error} />
       {!team && !chain.error && <section className="card"><Waiting /></section>}
