@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -18,7 +19,6 @@ const (
 	demoCallTimeout = time.Minute // a busy machine takes many seconds for the first ones
 	demoMaxAnswer   = 1 << 20
 	demoAccount     = "acme"
-	demoBatch       = 1_000 // events of one request
 )
 
 // demoTenant makes the account that a dev cluster starts with, through the
@@ -26,18 +26,20 @@ const (
 type demoTenant struct {
 	url, token string
 	data       *client.Client
-	first      []string  // data plane of one node: what it is sent stands in the ledger in that order
-	since      time.Time // the day on which the account was made
+	first      string           // data plane of one node
+	since      time.Time        // the day on which the account was made
+	staff      *company.Company // its generated people, whom devCompany adds
 }
 
-// ensure makes the account unless it has assignments, and records its calls up to now. Every step
+// ensure makes the account unless it has assignments, and records its named callers' calls up to now. Every step
 // may be repeated, so the next run completes one that was cut short. After that, it does not touch
 // what the user has changed.
-func (d *demoTenant) ensure(ctx context.Context, password string) error {
+func (d *demoTenant) ensure(ctx context.Context, password string, size company.Size) error {
 	today := time.Now().UTC().Truncate(24 * time.Hour)
 	if d.since = d.madeOn(ctx); d.since.IsZero() {
 		d.since = today
 	}
+	d.staff = company.New(demoAccount, d.since, size)
 	if d.complete(ctx) {
 		return d.record(ctx, demoCalls(d.since, d.recordedUntil(ctx, today), time.Now()))
 	}
@@ -54,14 +56,10 @@ func (d *demoTenant) ensure(ctx context.Context, password string) error {
 	if err := d.record(ctx, slices.Concat(demoHistory(d.since), demoCalls(d.since, time.Time{}, governed), demoOddities(d.since))); err != nil {
 		return err
 	}
-	if err := d.put(ctx, "/v1/accounts/"+demoAccount+"/assignments", demoAssignments(d.since)); err != nil {
+	if err := d.put(ctx, "/v1/accounts/"+demoAccount+"/assignments", demoAssignments(d.staff)); err != nil {
 		return err
 	}
-	if err := d.record(ctx, demoCalls(d.since, governed, time.Now())); err != nil {
-		return err
-	}
-	closed := client.FinalizeStatement{Month: demoClosedMonth(d.since).Format("2006-01")}
-	return d.call(ctx, http.MethodPost, "/v1/accounts/"+demoAccount+"/statements", closed, nil)
+	return d.record(ctx, demoCalls(d.since, governed, time.Now()))
 }
 
 // setUp does the setup of a real install, which makes the account, its owner and the entity types. An account with an
@@ -122,20 +120,7 @@ func (d *demoTenant) recordedUntil(ctx context.Context, today time.Time) time.Ti
 
 // record sends calls that may have been recorded before. Each counts once.
 func (d *demoTenant) record(ctx context.Context, events []client.Event) error {
-	if len(events) == 0 {
-		return nil
-	}
-	one, err := client.New(client.Options{Endpoints: d.first, Token: d.token, IngestTimeout: demoCallTimeout, IngestTryTimeout: demoCallTimeout})
-	if err != nil {
-		return err
-	}
-	defer one.Close()
-	for begin := 0; begin < len(events); begin += demoBatch {
-		if _, err := one.Ingest(ctx, events[begin:min(begin+demoBatch, len(events))]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return company.Record(ctx, d.first, d.token, events)
 }
 
 // call makes one call of the control plane and decodes its answer.

@@ -1,46 +1,39 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"hash/fnv"
-	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 )
 
-// The calls of the demo company depend only on time. The day and the caller's name determine the
-// moment, the id and the amounts of each call. So the same calls can be recorded again after a
-// restart, and count once.
+// This file has the calls of the demo's named entities. They are recorded before the welcome, and again after a
+// restart: each counts once.
 
 // demoDays is how far back the calls begin, before the day on which the account was made.
 const demoDays = 21
 
 // demoCaller is an entity that calls models.
 type demoCaller struct {
-	entity        string
-	calls         int // on a working day
-	model         string
-	input, output int // tokens of an ordinary call
-	cached        int // percent of the input, from a cache
-	onlyBefore    bool
-	early         bool // it is in demoHistory, too
+	company.Service // its name is the entity's id
+	onlyBefore      bool
+	early           bool // it is in demoHistory, too
 }
 
 // alice and her agent make no calls after the first day. What they have left is for the commands
 // that `dev` prints.
 var demoCallers = []demoCaller{
-	{entity: "alice", calls: 24, model: "gpt-4o", input: 2_500, output: 700, cached: 40, onlyBefore: true},
-	{entity: "triage-agent", calls: 30, model: "gpt-4o-mini", input: 1_500, output: 300, cached: 60, onlyBefore: true},
-	{entity: "bob", calls: 22, model: "claude-sonnet-4-5", input: 16_000, output: 1_900, onlyBefore: true},
-	{entity: "carol", calls: 18, model: "gpt-4.1", input: 30_000, output: 1_500, cached: 20, early: true},
-	{entity: "index-agent", calls: 26, model: "gpt-4o-mini", input: 60_000, output: 900},
-	{entity: "editor", calls: 22, model: "claude-sonnet-4-5", input: 12_000, output: 2_400, cached: 30},
-	{entity: "translator", calls: 14, model: "gpt-4o", input: 7_000, output: 5_500, early: true},
-	{entity: "analyst", calls: 12, model: "claude-sonnet-4-5", input: 38_000, output: 2_600, cached: 10},
-	{entity: "summary-agent", calls: 16, model: "gpt-4.1", input: 22_000, output: 1_000, early: true},
+	{Service: company.Service{Name: "alice", Calls: 24, Model: "gpt-4o", Input: 2_500, Output: 700, Cached: 40}, onlyBefore: true},
+	{Service: company.Service{Name: "triage-agent", Calls: 30, Model: "gpt-4o-mini", Input: 1_500, Output: 300, Cached: 60}, onlyBefore: true},
+	{Service: company.Service{Name: "bob", Calls: 22, Model: "claude-sonnet-4-5", Input: 16_000, Output: 1_900}, onlyBefore: true},
+	{Service: company.Service{Name: "carol", Calls: 18, Model: "gpt-4.1", Input: 30_000, Output: 1_500, Cached: 20}, early: true},
+	{Service: company.Service{Name: "index-agent", Calls: 26, Model: "gpt-4o-mini", Input: 60_000, Output: 900}},
+	{Service: company.Service{Name: "editor", Calls: 22, Model: "claude-sonnet-4-5", Input: 12_000, Output: 2_400, Cached: 30}},
+	{Service: company.Service{Name: "translator", Calls: 14, Model: "gpt-4o", Input: 7_000, Output: 5_500}, early: true},
+	{Service: company.Service{Name: "analyst", Calls: 12, Model: "claude-sonnet-4-5", Input: 38_000, Output: 2_600, Cached: 10}},
+	{Service: company.Service{Name: "summary-agent", Calls: 16, Model: "gpt-4.1", Input: 22_000, Output: 1_000}, early: true},
 }
 
 // demoCalls returns the calls of [from, to) in the order of time. since is the day on which the account was made.
@@ -54,8 +47,8 @@ func demoCalls(since, from, to time.Time) []client.Event {
 			if c.onlyBefore && !day.Before(since) {
 				continue
 			}
-			for _, e := range c.day(day) {
-				if c.entity == "bob" { // until his budget is used up
+			for _, e := range c.Events(demoAccount, day) {
+				if c.Name == "bob" { // until his budget is used up
 					cost := e.Usage["input_tokens"]*3_000 + e.Usage["output_tokens"]*15_000
 					if cost > bob {
 						continue
@@ -68,7 +61,7 @@ func demoCalls(since, from, to time.Time) []client.Event {
 			}
 		}
 	}
-	slices.SortFunc(events, byTime)
+	slices.SortFunc(events, company.ByTime)
 	return events
 }
 
@@ -85,42 +78,11 @@ func demoHistory(since time.Time) (events []client.Event) {
 	for day := demoClosedMonth(since); day.Before(since.AddDate(0, 0, -demoDays)); day = day.AddDate(0, 0, 1) {
 		for i := range demoCallers {
 			if c := &demoCallers[i]; c.early {
-				events = append(events, c.day(day)...)
+				events = append(events, c.Events(demoAccount, day)...)
 			}
 		}
 	}
-	slices.SortFunc(events, byTime)
-	return events
-}
-
-func byTime(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) }
-
-// day returns the caller's calls of one day, most of them in working hours.
-func (c *demoCaller) day(day time.Time) []client.Event {
-	name := fnv.New64a()
-	name.Write([]byte(c.entity)) // never fails
-	r := rand.New(rand.NewPCG(uint64(day.Unix()), name.Sum64()))
-	n := c.calls * (80 + r.IntN(40)) / 100
-	if w := day.Weekday(); w == time.Saturday || w == time.Sunday {
-		n /= 5
-	}
-	events := make([]client.Event, n)
-	for i := range events {
-		at := day.Add(8*time.Hour + time.Duration(r.IntN(10*3600))*time.Second)
-		if r.IntN(8) == 0 {
-			at = day.Add(time.Duration(r.IntN(24*3600)) * time.Second)
-		}
-		around := func(n int) int64 { return int64(n) * int64(40+r.IntN(60)+r.IntN(60)) / 100 }
-		input, output := around(c.input), around(c.output)
-		usage := client.Usage{"requests": 1, "input_tokens": input, "output_tokens": output}
-		if c.cached > 0 {
-			usage["cached_tokens"] = input * int64(c.cached) / 100
-		}
-		events[i] = client.Event{
-			ID: fmt.Sprintf("demo-%s-%s-%d", day.Format(time.DateOnly), c.entity, i+1), Account: demoAccount, Entities: []string{c.entity},
-			Usage: usage, Model: c.model, At: at,
-		}
-	}
+	slices.SortFunc(events, company.ByTime)
 	return events
 }
 

@@ -3,12 +3,13 @@ package main
 import (
 	"time"
 
+	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 )
 
-// This file has the content of the demo account: a small company, its budgets, and the prices of
-// the demo model.
+// This file has the content of the demo account: the entities that the tour and the manual name, their
+// budgets, and the prices of the demo model. Package company generates the rest.
 
 // demoSince is the key in the organization's metadata for the day on which the account was made.
 const demoSince = "demo_since"
@@ -61,7 +62,7 @@ const (
 )
 
 // demoAssignments gives every level a budget. Each counts what its period has used before.
-func demoAssignments(since time.Time) client.Assignments {
+func demoAssignments(staff *company.Company) client.Assignments {
 	budget := func(entity, capability string, limit int64, every, enforcement string) client.Assignment {
 		return client.Assignment{
 			Entity: entity, Capability: capability, Limit: &limit,
@@ -70,10 +71,10 @@ func demoAssignments(since time.Time) client.Assignments {
 		}
 	}
 	bob := budget("bob", "usd", demoBobsLimit, "month", "hard")
-	begin := since.AddDate(0, 0, -demoDays) // so that its month begins with the first of his calls, whatever the date
+	begin := staff.Since.AddDate(0, 0, -demoDays) // so that its month begins with the first of his calls, whatever the date
 	bob.Cadence.Anchor = &begin
 	return client.Assignments{Assignments: []client.Assignment{
-		budget("acme-inc", "usd", 500*demoDollar, "month", "hard"),
+		budget("acme-inc", "usd", 500*demoDollar+staff.Budget, "month", "hard"),
 		budget("chatbot", "usd", 150*demoDollar, "month", "hard"),
 		budget("search", "usd", 200*demoDollar, "month", "soft"),
 		budget("writing", "usd", 48*demoDollar, "month", "hard"),

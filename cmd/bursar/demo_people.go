@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -30,26 +30,8 @@ const demoTeam = "developers"
 
 type demoPerson struct{ email, name, role, entity string }
 
-// join invites the person, accepts, and calls then, if it is set, while they are signed in. The error matches
-// client.ErrConflict if they are a member already.
-func (p demoPerson) join(ctx context.Context, root *client.Admin, control, password string, then func(own *client.Admin) error) error {
-	m, err := root.InviteMember(ctx, demoAccount, client.Member{Email: p.email, Name: p.name, Roles: []client.HeldRole{{Role: p.role, Entity: p.entity}}})
-	if err != nil {
-		return fmt.Errorf("inviting %s: %w", p.email, err)
-	}
-	if m.Invitation == nil { // a member who had another role
-		return nil
-	}
-	secret := m.Invitation.Link[strings.LastIndexByte(m.Invitation.Link, '/')+1:]
-	own, _, err := client.Acceptance{Token: secret, Name: p.name, Password: password}.Accept(ctx, []string{control})
-	if err != nil {
-		return fmt.Errorf("accepting the invitation of %s: %w", p.email, err)
-	}
-	defer own.Close()
-	if then != nil {
-		err = then(own)
-	}
-	return errors.Join(err, own.SignOut(ctx))
+func (p demoPerson) member() client.Member {
+	return client.Member{Email: p.email, Name: p.name, Roles: []client.HeldRole{{Role: p.role, Entity: p.entity}}}
 }
 
 // demoEverybody is the id of the default that gives each member a daily budget.
@@ -60,7 +42,7 @@ func demoDefaults() []client.Default {
 		return []client.Budget{{Capability: "usd", Limit: &limit, Cadence: client.Cadence{Every: "day"}, AlertThresholds: []int{80, 100}}}
 	}
 	return []client.Default{
-		{ID: demoEverybody, Subject: "member", Budgets: daily(20 * demoDollar), ApprovalLimits: map[string]int64{"usd": 50 * demoDollar}},
+		{ID: demoEverybody, Subject: "member", Budgets: daily(company.DailyLimit), ApprovalLimits: map[string]int64{"usd": 50 * demoDollar}},
 		{ID: "each-agent", Type: "agent", Budgets: daily(5 * demoDollar)},
 		{ID: "each-customer", Under: "chatbot", Subject: "end_user", Budgets: daily(demoDollar / 2)},
 	}
@@ -91,6 +73,7 @@ func (d *demoTenant) populate(ctx context.Context, password string) error {
 	if _, err := root.BindPolicy(ctx, demoAccount, policy.ID, client.Bindings{Entities: []string{"writing"}}); err != nil {
 		return err
 	}
+	install := company.Install{Root: root, Control: d.url, Password: password}
 	errs := make([]error, len(demoStaff))
 	var joining sync.WaitGroup
 	for i, p := range demoStaff {
@@ -99,7 +82,7 @@ func (d *demoTenant) populate(ctx context.Context, password string) error {
 			then = func(own *client.Admin) error { return d.spendAndAsk(ctx, own) }
 		}
 		joining.Go(func() {
-			if err := p.join(ctx, root, d.url, password, then); !errors.Is(err, client.ErrConflict) {
+			if err := install.Join(ctx, demoAccount, p.member(), then); !errors.Is(err, client.ErrConflict) {
 				errs[i] = err
 			}
 		})

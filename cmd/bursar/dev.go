@@ -18,6 +18,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
@@ -32,12 +33,17 @@ type devCmd struct {
 	DataDir  string `help:"Where the state is kept, which survives a restart. Default: bursar/dev in the user's cache directory." placeholder:"DIR" type:"path"`
 	Quiet    bool   `help:"Generate no demo traffic while it runs. The demo account's history is still recorded."`
 	BasePort int    `help:"First of 30 ports: data planes from here, control planes 10 above, peers and gossip 20 above. The gateway is 10 below, and the demo's services 9 below." default:"7070"`
+	People   int    `help:"Generated people of the demo company, who join in the background. Only the first start of a data directory reads it." default:"300"`
+	Calls    int    `help:"About how many calls they have made in two months. Only the first start reads it. Default: about 700 a person." placeholder:"N"`
 }
+
+func (c *devCmd) size() company.Size { return company.Size{People: c.People, Calls: c.Calls} }
 
 // Help implements kong's HelpProvider.
 func (*devCmd) Help() string {
 	return `Runs real nodes in one process on loopback, with a demo account, and prints a sign-in link, a first call,
-and a script that tours the features. Nothing needs an account elsewhere.
+and a script that tours the features. Nothing needs an account elsewhere. The company's generated people
+and their history are added in the background; a line on standard error says when they are complete.
 
 Ctrl-C stops gracefully, a second Ctrl-C at once. Remove the data directory to start afresh.`
 }
@@ -69,7 +75,7 @@ func (c *devCmd) Validate() error {
 	if c.BasePort+devGatewayOffset < 1 || c.BasePort+devPorts > 1<<16 {
 		return fmt.Errorf("--base-port %d: choose %d to %d", c.BasePort, 1-devGatewayOffset, 1<<16-devPorts)
 	}
-	return nil
+	return c.size().Validate()
 }
 
 // Run runs the cluster until ctx ends.
@@ -112,10 +118,14 @@ func (c *devCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 		return errors.Join(err, stopped())
 	}
 	defer data.Close()
-	demo := &demoTenant{url: "http://" + nodes[0].AdminAddr(), token: token, data: data, first: dataPlanes(nodes)[:1]}
+	demo := &demoTenant{url: "http://" + nodes[0].AdminAddr(), token: token, data: data, first: dataPlanes(nodes)[0]}
+	generated, err := c.openCompany(ctx, demo)
+	if err != nil {
+		return errors.Join(err, stopped())
+	}
 	password, err := c.firstPassword()
 	if err == nil {
-		err = demo.ensure(ctx, password)
+		err = demo.ensure(ctx, password, generated.state.Size)
 	}
 	if err != nil {
 		if ctx.Err() != nil {
@@ -151,6 +161,13 @@ func (c *devCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 	c.welcome(k.Stdout, token, key, owner)
 	mails.open.Store(true)
 	var busy sync.WaitGroup
+	busy.Go(func() {
+		complete := generated.fill(ctx, password, k.Stderr, log)
+		mails.complete.Store(true)
+		if complete && !c.Quiet {
+			generated.keepRecording(ctx)
+		}
+	})
 	if !c.Quiet {
 		busy.Go(func() { demo.keepBusy(ctx) })
 		busy.Go(func() { tour.take(ctx) })

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/bursar-dev/bursar/bench/company"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
@@ -47,7 +49,7 @@ func (c *devCmd) ensureOwner(ctx context.Context, control, token, password strin
 		return "", err
 	}
 	defer a.Close()
-	err = demoOwner.join(ctx, a, control, password, nil)
+	err = company.Install{Root: a, Control: control, Password: password}.Join(ctx, demoAccount, demoOwner.member(), nil)
 	if errors.Is(err, client.ErrConflict) {
 		return "", nil // he is there, and has another password
 	}
@@ -99,15 +101,18 @@ func staffLine() string {
 	return "or as " + strings.Join(names, " ")
 }
 
-// outbox prints mails once it is open. Those of the start are Bursar's own affair.
+// outbox prints mails once it is open. Those of the start are Bursar's own affair, and so are
+// the invitations of the generated people.
 type outbox struct {
-	to   io.Writer
-	open atomic.Bool
+	to       io.Writer
+	open     atomic.Bool
+	complete atomic.Bool // the generated people have joined
 }
 
 // Write implements io.Writer.
 func (o *outbox) Write(b []byte) (int, error) {
-	if !o.open.Load() {
+	generated := !o.complete.Load() && bytes.Contains(b, []byte("@"+company.Domain))
+	if !o.open.Load() || generated {
 		return len(b), nil
 	}
 	return o.to.Write(b)

@@ -14,7 +14,7 @@
 //	serve.go, outside.go      the flags of a node; its public URL and mail
 //	gateway*.go               a gateway by itself, and what its callers may reach
 //	edge.go, roots.go         flags of both: TLS, proxies, draining, failing open; whom the process trusts
-//	dev*.go, demo*.go         three nodes in one process, and the company that they begin with
+//	dev*.go, demo*.go         three nodes in one process, and the company that they begin with; bench/company generates its people
 //	archive_flags.go          the flags of sealing and of the ledger's archive
 //	backup.go, restore*.go, salvage.go   everything out of a cluster, and into a new one
 //	backups.go                encrypted backups on a schedule, by package cluster/backup

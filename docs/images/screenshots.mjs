@@ -1,4 +1,5 @@
-// Takes the manual's screenshots from the demo that `bursar dev` serves. After `npm ci` in admin/console/web:
+// Takes the manual's screenshots from the demo that `bursar dev` serves, once it says that the company is complete.
+// After `npm ci` in admin/console/web:
 //
 //   BURSAR_TOKEN=bt_… node docs/images/screenshots.mjs
 //

@@ -35,7 +35,8 @@ func Browse(t *testing.T, which ...string) {
 		NotInstalled(t, "no Chromium here: install it, or say where it is in CHROMIUM")
 	}
 	port := FreeDevPorts(t)
-	dev := StartDev(t, DataDir(t), port, 3)
+	// With the teams' shared keys, these are more than 50 spenders and keys in any 14 days.
+	dev := StartDev(t, DataDir(t), port, 3, "--people", "48", "--calls", "4000")
 	_, token := PastedLines(dev.Stdout.String())
 	defer dev.Stop(syscall.SIGINT, DevStopTimeout+5*time.Second)
 

@@ -17,12 +17,30 @@ const (
 	DevStopTimeout   = 10 * time.Second
 )
 
-// StartDev runs `bursar dev` and returns it once it has printed its welcome.
-func StartDev(t *testing.T, dir string, port, nodes int) *Process {
+// StartDev runs `bursar dev` and returns it once its company is complete, after which it records nothing by itself.
+// The company has no generated people, unless flags has --people.
+func StartDev(t *testing.T, dir string, port, nodes int, flags ...string) *Process {
+	t.Helper()
+	p := LaunchDev(t, dir, port, nodes, flags...)
+	const within = 5 * ReadyWithin // a busy node allows one sign-in a second, or fewer
+	Eventually(t, within, func() error {
+		if !p.Running() || strings.Contains(p.Logged(), "the demo company is incomplete") {
+			t.Fatalf("the company will not be complete\n%s", p.Tail())
+		}
+		if !strings.Contains(p.Logged(), "The demo company is complete") {
+			return fmt.Errorf("the company is not complete yet\n%s", p.Tail())
+		}
+		return nil
+	})
+	return p
+}
+
+// LaunchDev is StartDev that returns at the welcome, while the company is still being added.
+func LaunchDev(t *testing.T, dir string, port, nodes int, flags ...string) *Process {
 	t.Helper()
 	NotShort(t) // with the race detector, making the demo account takes most of a minute
-	p := Launch(t, filepath.Join(t.TempDir(), "log"), nil, "dev",
-		"--data-dir", dir, "--base-port", strconv.Itoa(port), "--nodes", strconv.Itoa(nodes), "--quiet")
+	args := []string{"dev", "--data-dir", dir, "--base-port", strconv.Itoa(port), "--nodes", strconv.Itoa(nodes), "--quiet"}
+	p := Launch(t, filepath.Join(t.TempDir(), "log"), []string{"BURSAR_PEOPLE=0"}, append(args, flags...)...)
 	Eventually(t, ReadyWithin, func() error {
 		if !p.Running() {
 			t.Fatalf("ended with code %d\n%s", p.Cmd.ProcessState.ExitCode(), p.Tail())

@@ -4,7 +4,7 @@ import { amountIn, ask, day, expect, ingest, signIn, test } from "./console";
 test("the overview's numbers are the API's, to the unit", async ({ open, page }) => {
   const [from, to] = [day(-1).toISOString(), day(0).toISOString()];
   await page.clock.setSystemTime(Date.parse(to) + 12 * 3_600_000); // midnight does not pass in the page
-  await open("/acme/overview?range=yesterday");
+  await open("/acme/overview?range=yesterday&who=user");
   const { total } = await ask(`/v1/accounts/acme/usage/top?from=${from}&to=${to}`);
   await expect(amountIn(page, "Spend")).toHaveAttribute("value", String(total.usage.usd));
   await expect(amountIn(page, "Calls")).toHaveAttribute("value", String(total.events));
