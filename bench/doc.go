@@ -42,6 +42,7 @@
 //	scale*.go        what a node costs with a million entities; process_*.go: memory and processor time of it
 //	idle.go          what nodes cost while nothing calls them
 //	growth*.go       what a cluster costs as its ledger grows
+//	console.go       what the console's requests cost; company/: the generated company that they are about
 //	overload.go      more than a cluster can do
 //	scenes.go        checks while something else goes on in the cluster
 //	gateway*.go      what a gateway adds to a call

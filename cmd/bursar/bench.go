@@ -30,6 +30,7 @@ type benchCmd struct {
 	Proxy    benchProxyCmd    `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
 	Scale    benchScaleCmd    `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
 	Ledger   benchLedgerCmd   `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
+	Console  benchConsoleCmd  `cmd:"" help:"Measure the CPU time of the console's requests for a company of 2,000 people."`
 	Overload benchOverloadCmd `cmd:"" help:"Measure how nodes behave under overload."`
 	Idle     benchIdleCmd     `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -80,6 +82,7 @@ func TestBenchmarksOfTheirOwnNodesEndByThemselves(t *testing.T) {
 	runBench(t, nil, e2e.ExitUsage, "overload", "--steps", "20")
 	runBench(t, nil, e2e.ExitUsage, "overload", "--scene", "backup")
 	runBench(t, nil, e2e.ExitUsage, "scale", "--entities", "5000000")
+	runBench(t, nil, e2e.ExitUsage, "console", "--people", "0")
 	if e2e.Long() {
 		out = runBench(t, nil, e2e.ExitDone, "overload", "--nodes", "3", "--scene", "slow-follower,stopped-follower,backup", "--entities", "10", "--each", "1s", "--rounds", "1")
 		if !strings.Contains(out, "stopped-follower / quiet: p50") {
@@ -90,6 +93,21 @@ func TestBenchmarksOfTheirOwnNodesEndByThemselves(t *testing.T) {
 			if !strings.Contains(out, want) {
 				t.Errorf("no %q in\n%s", want, out)
 			}
+		}
+	}
+}
+
+// The command fails if a request of its table is refused, or if the ledger lacks one of the company's events.
+func TestConsoleBenchmarkMeasuresBothRoles(t *testing.T) {
+	e2e.NotShort(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("a request's CPU time can be measured on Linux only")
+	}
+	t.Parallel()
+	out := runBench(t, nil, e2e.ExitDone, "console", "--people", "2", "--calls", "300", "--rounds", "1")
+	for _, role := range []string{"owner", "team_lead"} {
+		if !regexp.MustCompile(`Members +` + role + ` +\d`).MatchString(out) {
+			t.Errorf("no figure for %s in\n%s", role, out)
 		}
 	}
 }
