@@ -32,7 +32,8 @@ var pageRequests = []struct{ name, path, scope string }{
 	{"Explore: by team", "/usage/top?group_by=entity&entity_type=team&limit=5000&charted=8&bucket=day&{30 days}&{before}", "entity"},
 	{"Keys: spend", "/usage/top?group_by=key&limit=5000&{month}", "entity"},
 	{"Keys: list", "/keys?limit=1000", ""},
-	{"Members", "/member-spend?limit=200", ""},
+	{"Members", "/member-spend?sort_by=name&limit=5000", ""},
+	{"Teams", "/team-spend", ""},
 }
 
 // pageRanges gives the times of pageRequests as on the last day of a history that ends at a midnight.

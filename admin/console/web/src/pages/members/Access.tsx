@@ -22,7 +22,9 @@ import { WhatEnds } from "./WhatEnds";
 type Member = Schemas["Member"];
 
 /** The roles that were granted by hand, as they are written. */
-const granted = (held: Held[]) => ({ roles: held.filter((r) => !r.source).map(({ role, entity }) => ({ role, entity })) });
+const granted = (held: Held[]) => ({
+  roles: held.filter((r) => !r.source).map(({ role, entity }) => ({ role, entity })),
+});
 
 export function Access({ of: m }: { of: Member }) {
   const { zone } = useAccount();
@@ -32,25 +34,73 @@ export function Access({ of: m }: { of: Member }) {
   const [giving, setGiving] = useState(false);
   const held = m.roles ?? [];
   const name = nameOfMember(m);
-  const put = useChange((to: Held[], a) => edit(["accounts", a, "members", m.id!, "roles"], granted(held), granted(to)));
+  const put = useChange((to: Held[], a) =>
+    edit(["accounts", a, "members", m.id!, "roles"], granted(held), granted(to)),
+  );
   const own = m.id === me.member;
   const writes = own ? me.holds("member:write") : me.can("member:write"); // nobody appoints themselves below the account
-  const since = m.invitation ? `the invitation expires ${fromNow(m.invitation.expires_at)}` : m.created_at && `since ${date(m.created_at, zone)}`;
-  const addressOf = (entity: string) => (teams?.some((t) => t.id === entity) ? { page: "teams", q: { team: entity } } : { page: "budgets", q: { entity } });
+  const since = m.invitation
+    ? `the invitation expires ${fromNow(m.invitation.expires_at)}`
+    : m.created_at && `since ${date(m.created_at, zone)}`;
+  const addressOf = (entity: string) =>
+    teams?.some((t) => t.id === entity) ? { page: "teams", q: { team: entity } } : { page: "budgets", q: { entity } };
   return (
-    <Card title="Roles" note={since} tools={writes && <Button variant="light" size="compact-xs" onClick={() => setGiving(true)}>Add role</Button>}>
+    <Card
+      title="Roles"
+      note={since}
+      tools={
+        writes && (
+          <Button variant="light" size="compact-xs" onClick={() => setGiving(true)}>
+            Add role
+          </Button>
+        )
+      }
+    >
       <dl className="parts">
         {held.map((r) => (
           <div key={`${r.role} ${r.entity} ${r.source}`}>
-            <dt><b>{nameOfRole(roles, r.role)}</b> at <To {...addressOf(r.entity)} size="sm"><Name id={r.entity} /></To></dt>
-            <dd>{r.source ? <small>managed by {r.source}</small> : writes && <Button size="compact-xs" variant="subtle" color="gray" aria-label={`Remove the role ${nameOfRole(roles, r.role)} at ${r.entity}`} loading={put.isPending} onClick={() => put.mutate(held.filter((h) => h !== r))}>Remove role</Button>}</dd>
+            <dt>
+              <b>{nameOfRole(roles, r.role)}</b> at{" "}
+              <To {...addressOf(r.entity)} size="sm">
+                <Name id={r.entity} />
+              </To>
+            </dt>
+            <dd>
+              {r.source ? (
+                <small>managed by {r.source}</small>
+              ) : (
+                writes && (
+                  <Button
+                    size="compact-xs"
+                    variant="subtle"
+                    color="gray"
+                    aria-label={`Remove the role ${nameOfRole(roles, r.role)} at ${r.entity}`}
+                    loading={put.isPending}
+                    onClick={() => put.mutate(held.filter((h) => h !== r))}
+                  >
+                    Remove role
+                  </Button>
+                )
+              )}
+            </dd>
           </div>
         ))}
       </dl>
-      {!held.length && <Text size="sm" c="dimmed">None: {name} sees nothing here.</Text>}
+      {!held.length && (
+        <Text size="sm" c="dimmed">
+          None: {name} sees nothing here.
+        </Text>
+      )}
       <Failure error={put.error} />
       <Explain member={m.id!} name={name} />
-      {giving && <GiveRole name={name} close={() => setGiving(false)} give={(r) => put.mutateAsync([...held, r])} error={put.error} />}
+      {giving && (
+        <GiveRole
+          name={name}
+          close={() => setGiving(false)}
+          give={(r) => put.mutateAsync([...held, r])}
+          error={put.error}
+        />
+      )}
     </Card>
   );
 }
@@ -65,29 +115,67 @@ export function EndAccess({ of: m }: { of: Member }) {
   const resume = useChange((_: void) => take(api.POST("/v1/accounts/{account}/members/{id}/resume", request)));
   const suspend = useChange((_: void) => take(api.POST("/v1/accounts/{account}/members/{id}/suspend", request)));
   const signOut = useChange((_: void) => take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", request)));
-  const remove = useChange((_: void) => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)), () => set({ person: undefined, member: undefined }));
+  const remove = useChange(
+    (_: void) => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)),
+    () => set({ person: undefined, member: undefined }),
+  );
   if (!me.can("member:write") || m.read_only || m.id === me.member) return null;
   const name = nameOfMember(m);
   const roles = m.roles?.length ?? 0;
   const path = `/v1/accounts/${account}/members/${m.id}`;
-  const same = (what: string) => ({ cli: `member ${what} ${quote(account)} ${m.id}`, call: { method: "POST", path: `${path}/${what}` } });
+  const same = (what: string) => ({
+    cli: `member ${what} ${quote(account)} ${m.id}`,
+    call: { method: "POST", path: `${path}/${what}` },
+  });
   return (
     <Group gap={8}>
-      {m.status === "suspended" && <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>Reinstate</Button>}
-      {m.status === "active" && <Button variant="default" onClick={() => setDoing("sign-out")}>Sign out</Button>}
-      {m.status === "active" && <Button variant="light" color="red" onClick={() => setDoing("suspend")}>Suspend</Button>}
-      <Button variant="light" color="red" onClick={() => setDoing("remove")}>Remove</Button>
+      {m.status === "suspended" && (
+        <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>
+          Reinstate
+        </Button>
+      )}
+      {m.status === "active" && (
+        <Button variant="default" onClick={() => setDoing("sign-out")}>
+          Sign out
+        </Button>
+      )}
+      {m.status === "active" && (
+        <Button variant="light" color="red" onClick={() => setDoing("suspend")}>
+          Suspend
+        </Button>
+      )}
+      <Button variant="light" color="red" onClick={() => setDoing("remove")}>
+        Remove
+      </Button>
       <Failure error={resume.error} />
       {doing === "suspend" && (
         <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={suspend} same={same("suspend")}>
           <WhatEnds member={m} /> Reinstating {name} brings back their roles, keys and logins.
         </Confirm>
       )}
-      {doing === "sign-out" && <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={same("sign-out")}>Every session, login and personal token for this account ends at once, on every node. {name} may sign in again.</Confirm>}
+      {doing === "sign-out" && (
+        <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={same("sign-out")}>
+          Every session, login and personal token for this account ends at once, on every node. {name} may sign in
+          again.
+        </Confirm>
+      )}
       {doing === "remove" && (
-        <Confirm title={`Remove ${name}?`} action="Remove" close={done} change={remove} same={{ ...same("remove"), call: { method: "DELETE", path } }}>
+        <Confirm
+          title={`Remove ${name}?`}
+          action="Remove"
+          close={done}
+          change={remove}
+          same={{ ...same("remove"), call: { method: "DELETE", path } }}
+        >
           {m.status !== "invited" && <WhatEnds member={m} />}
-          {roles ? <><b>{count(roles, "role is", "roles are")}</b> removed</> : "The invitation is canceled"}. A new invitation brings back no role or key. What {name} has changed stays in the audit trail, by name.
+          {roles ? (
+            <>
+              <b>{count(roles, "role is", "roles are")}</b> removed
+            </>
+          ) : (
+            "The invitation is canceled"
+          )}
+          . A new invitation brings back no role or key. What {name} has changed stays in the audit trail, by name.
         </Confirm>
       )}
     </Group>
