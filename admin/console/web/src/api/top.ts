@@ -29,11 +29,11 @@ export const nameOfItem = (i: Pick<TopItem, "id" | "name" | "owner">, none: stri
 export const totalOf = (t: Top) => t.overall ?? t.total;
 
 /** Rows for what the items of a ranking leave of its total: the groups that it does not list, and what is in none. */
-export function remaindersOf(t: Top): TopItem[] {
+export function remaindersOf(t: Top, none = "None"): TopItem[] {
   const rows: TopItem[] = [];
-  if (t.remainder) rows.push({ ...t.remainder, name: Number(t.remainder.events) < 0 ? "Counted in two groups" : "None" });
+  if (t.remainder) rows.push({ ...t.remainder, name: Number(t.remainder.events) < 0 ? "Counted in two groups" : none });
   if (t.groups > t.items.length) rows.unshift({ ...less(totalOf(t), [...t.items, ...rows]), name: count(t.groups - t.items.length, "other") });
-  else if (!t.groups && !rows.length && Number(totalOf(t).events)) rows.push({ ...totalOf(t), name: "None" });
+  else if (!t.groups && !rows.length && Number(totalOf(t).events)) rows.push({ ...totalOf(t), name: none });
   return rows;
 }
 

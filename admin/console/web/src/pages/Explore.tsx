@@ -42,8 +42,8 @@ export function Explore() {
   const filter = { entity, member, model: query.model };
   const ask: TopQuery = { ...grouping(by), ...filter, capability, limit: allGroups, charted, series: true, bucket };
   const { data, error } = useAsk(["explore", ask, span.name, span.from], async (a) => {
-    const before = previous(span, zone);
-    return { ...(await top(a, span, { ...ask, before })), by, comparedWith: before.label };
+    const before = by === "subject:session" ? undefined : previous(span, zone); // a session does not come again
+    return { ...(await top(a, span, { ...ask, before })), by, comparedWith: before?.label ?? "" };
   });
   const chart = useMemo(
     () => data && toChart(data, span, zone, capability, "None", bucket),

@@ -44,6 +44,9 @@ function useSpend(keys: Key[] | undefined): { rows?: Used[]; remainders: Used[] 
   return { rows, remainders: left && Number(left.events) ? [{ name: "Other calls", usd: left.usage.usd ?? 0, calls: left.events }] : [] };
 }
 
+/** Active keys come first, by their last call or else their creation. */
+const latestFirst = (a: Key, b: Key) => Number(b.status === "active") - Number(a.status === "active") || (b.last_used_at ?? b.created_at ?? "").localeCompare(a.last_used_at ?? a.created_at ?? "");
+
 function filtersOf(keys: Key[]): Filter<Used>[] {
   const owners = new Map(keys.flatMap((k) => (k.owner ? [[k.owner.id, k.owner.name || k.owner.email] as const] : [])));
   const idleSince = Date.now() - idleDays * 86_400_000;
@@ -74,7 +77,7 @@ export function Keys() {
       after = page.next;
     }
   });
-  const { rows, remainders } = useSpend(keys.data?.items.toReversed()); // of keys that were never used, the newest come first
+  const { rows, remainders } = useSpend(keys.data?.items.toSorted(latestFirst));
   const listed = keys.data?.items.find((k) => k.id === query.key);
   const far = useAsk(["key", query.key], (account) => take(api.GET("/v1/accounts/{account}/keys/{id}", { params: { path: { account, id: query.key! } } })), { enabled: !!query.key && !listed && !!keys.data?.more, placeholderData: undefined });
   const open = listed ?? far.data;
@@ -86,7 +89,7 @@ export function Keys() {
         {makes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
       </Head>
       <div className={open ? "split open" : "split"}>
-        <Table label="Keys" noun="key" rows={rows} remainders={remainders} error={keys.error} columns={columnsOf(zone)} sortBy="last_used"
+        <Table label="Keys" noun="key" rows={rows} remainders={remainders} error={keys.error} columns={columnsOf(zone)} phone={{ second: (k) => k.id && [k.owner ? k.owner.name || k.owner.email : "Shared", k.status !== "active" && k.status].filter(Boolean).join(" · ") }}
           filters={me.can("key:read") ? filtersOf(keys.data?.items ?? []) : []} texts={(k) => [k.name, k.id, k.hint, k.entity, k.owner?.name, k.owner?.email]}
           id={(k) => k.id ?? ""} selected={(k) => !!k.id && k.id === query.key} onSelect={(k) => set({ key: k?.id }, { replace: !!query.key })}
           empty={query.entity ? "There are no keys here" : (
@@ -105,11 +108,11 @@ export function Keys() {
 }
 
 const columnsOf = (zone: string): TableColumn<Used>[] => [
-  { name: "Name", sort: "name", value: (k) => k.name, width: "minmax(6rem, 1.6fr)", cell: (k) => <><b className={k.id ? "who" : "dim"}>{k.name}</b> {k.parent && <small>child of <Name id={k.parent} /> </small>}<small><code>{k.hint}</code></small></> },
+  { name: "Name", sort: "name", value: (k) => k.name, width: "minmax(6rem, 2fr)", cell: (k) => <><b className={k.id ? "who" : "dim"}>{k.name}</b> {k.parent && <small>child of <Name id={k.parent} /> </small>}<small><code>{k.hint}</code></small></> },
   { name: "ID", width: "", exportOnly: true, value: (k) => k.id },
   { name: "Owner", sort: "owner", value: (k) => k.owner?.email, width: "minmax(5rem, 1.4fr)", mid: true, cell: (k) => (k.owner ? <><OwnerLeft of={k} />{k.owner.name || k.owner.email}</> : k.id && <span className="dim">Shared</span>) },
   { name: "Charged to", sort: "entity", value: (k) => k.entity, width: "minmax(6rem, 1fr)", wide: true, cell: (k) => <Name id={k.entity} /> },
-  { name: "Status", sort: "status", value: (k) => k.status, width: "6.2rem", cell: (k) => k.id && <Status of={k.status} /> },
+  { name: "Status", sort: "status", value: (k) => k.status, width: "6.2rem", mid: true, cell: (k) => k.id && <Status of={k.status} /> },
   { name: "Last used", sort: "last_used", value: (k) => k.last_used_at ?? undefined, width: "8rem", right: true, wide: true, cell: (k) => (k.last_used_at ? <span title={moment(k.last_used_at, zone)}>{fromNow(k.last_used_at)}</span> : k.id && <span className="dim">Never</span>) },
   { name: "Calls", sort: "calls", value: (k) => k.calls, total: true, width: "5rem", right: true, wide: true, cell: (k) => <Amount capability="requests" value={k.calls} /> },
   { name: "This month", sort: "month", value: (k) => k.usd, capability: "usd", total: true, width: "6.5rem", right: true, cell: (k) => <Amount capability="usd" value={k.usd} /> },

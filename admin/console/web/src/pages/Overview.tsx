@@ -129,16 +129,16 @@ function Spenders({ span }: { span: Span }) {
               </To>
             </li>
           ))}
-          <Rest data={data} />
+          <Rest data={data} level={levels.find((l) => l.value === data.who)?.label ?? ""} />
         </ol>
       )}
     </Card>
   );
 }
 
-function Rest({ data }: { data: Top }) {
+function Rest({ data, level }: { data: Top; level: string }) {
   if (!data.items.length) return <Text size="sm" c="dimmed">No spend is attributed at this level.</Text>;
-  return remaindersOf(data).map((rest) => <li key={rest.name} className="ranking-rest"><span>{rest.name}</span><Amount capability="usd" value={rest.usage.usd ?? 0} /></li>);
+  return remaindersOf(data, `No ${level.toLowerCase()}`).map((rest) => <li key={rest.name} className="ranking-rest"><span>{rest.name}</span><Amount capability="usd" value={rest.usage.usd ?? 0} /></li>);
 }
 
 /** The budgets that are fullest, and when they will be full if it goes on so. */

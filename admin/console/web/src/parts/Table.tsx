@@ -46,7 +46,8 @@ type GridProps<T> = Omit<ComponentProps<typeof Grid<T>>, "columns" | "sorted" | 
 type Props<T> = GridProps<T> & {
   noun: string;
   columns: TableColumn<T>[];
-  sortBy: string;
+  /** Until the reader chooses. Without it, the rows keep their order. */
+  sortBy?: string;
   /** The texts in which a search looks. */
   texts: (row: T) => (string | null | undefined)[];
   filters?: Filter<T>[];
@@ -94,7 +95,7 @@ function useRows<T extends object>(props: Props<T>, sort: { id: string; desc: bo
     getColumnCanGlobalFilter: (column) => column.id === "texts",
     globalFilterFn: (row, id, search: string) => row.getValue<string>(id).includes(search),
     state: {
-      sorting: [sort],
+      sorting: sort.id ? [sort] : [],
       globalFilter: query.search?.trim().toLowerCase(),
       columnFilters: filters.flatMap(({ id }) => (query[id] ? [{ id: `filter ${id}`, value: query[id] }] : [])),
     },
@@ -123,8 +124,8 @@ export function Table<T extends object>(props: Props<T>) {
   const { account, query, set } = useAddress();
   const { label, noun, rows: all, columns, filters = [], remainders = [], partsOf } = props;
   const sortColumn =
-    columns.find((c) => c.sort && c.sort === query.sort) ?? columns.find((c) => c.sort === props.sortBy);
-  const by = sortColumn?.sort ?? props.sortBy;
+    columns.find((c) => c.sort && c.sort === query.sort) ?? columns.find((c) => c.sort && c.sort === props.sortBy);
+  const by = sortColumn?.sort ?? "";
   const ascending = query.order ? query.order === "asc" : !sortColumn?.right;
   const choose = (sort: string) => {
     const reversed = ascending ? "desc" : "asc";

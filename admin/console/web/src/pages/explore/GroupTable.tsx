@@ -58,7 +58,11 @@ export function GroupTable({ of, by, then, span, bucket, capability, filter, col
     colour: colours[rank],
     lines: item.id ? lines(only(by.value, item)) : undefined,
   }));
-  const remainders = remaindersOf(of).map((item): Row => ({ ...item, key: `rest ${item.name}`, label: item.name }));
+  const remainders = remaindersOf(of, `No ${by.label.toLowerCase()}`).map((item): Row => ({
+    ...item,
+    key: `rest ${item.name}`,
+    label: item.name,
+  }));
   function partsOf(row: Row): Row[] {
     const found = parts[open.findIndex((item) => keyOf(item) === row.key)]?.data;
     return [...(found?.items ?? []), ...(found ? remaindersOf(found) : [])].map((part) => ({
