@@ -112,11 +112,15 @@ export function EndAccess({ of: m }: { of: Member }) {
   const [doing, setDoing] = useState<"suspend" | "sign-out" | "remove">();
   const done = () => setDoing(undefined);
   const request = { params: { path: { account, id: m.id! } } };
-  const resume = useChange((_: void) => take(api.POST("/v1/accounts/{account}/members/{id}/resume", request)));
-  const suspend = useChange((_: void) => take(api.POST("/v1/accounts/{account}/members/{id}/suspend", request)));
-  const signOut = useChange((_: void) => take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", request)));
-  const remove = useChange(
-    (_: void) => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)),
+  const resume = useChange<void, unknown>(() => take(api.POST("/v1/accounts/{account}/members/{id}/resume", request)));
+  const suspend = useChange<void, unknown>(() =>
+    take(api.POST("/v1/accounts/{account}/members/{id}/suspend", request)),
+  );
+  const signOut = useChange<void, unknown>(() =>
+    take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", request)),
+  );
+  const remove = useChange<void, unknown>(
+    () => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)),
     () => set({ person: undefined, member: undefined }),
   );
   if (!me.can("member:write") || m.read_only || m.id === me.member) return null;
