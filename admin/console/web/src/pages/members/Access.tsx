@@ -74,7 +74,7 @@ export function Access({ of: m }: { of: Member }) {
                     size="compact-xs"
                     variant="subtle"
                     color="gray"
-                    aria-label={`Remove the role ${nameOfRole(roles, r.role)} at ${r.entity}`}
+                    aria-label={`Remove role ${nameOfRole(roles, r.role)} at ${r.entity}`}
                     loading={put.isPending}
                     onClick={() => put.mutate(held.filter((h) => h !== r))}
                   >
