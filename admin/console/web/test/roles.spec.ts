@@ -48,6 +48,8 @@ async function everyView(page: Page, menu: string[], settled: () => Promise<void
       for (let i = 0, n = await views.count(); i < Math.max(1, n); i++) {
         if (i > 0) await views.nth(i).dispatchEvent("click").then(settled); // a page opens with its first
         await visit();
+        const rowLedAway = (await page.locator("#main h1").textContent()) !== name; // a person has a page of their own
+        if (rowLedAway) await goTo(page, href).then(settled);
       }
     }
   }
