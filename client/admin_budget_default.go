@@ -101,6 +101,7 @@ type SimulatedDefault struct {
 // StoppedSpender is an entity, or a value of a subject, that used more than a proposed limit.
 type StoppedSpender struct {
 	Spender string `json:"spender" doc:"an entity's id, a member's email, or a subject's value"`
+	Name    string `json:"name,omitempty" doc:"of an entity"`
 	Periods int    `json:"periods" doc:"in how many it used more than the limit"`
 	Max     int64  `json:"max" doc:"the most that it used in one period"`
 	Excess  int64  `json:"excess" doc:"what it used beyond the limit, in all periods"`

@@ -103,6 +103,8 @@ type Kin struct {
 
 	ThisMonth map[string]int64 `json:"this_month" nullable:"false" doc:"what it and everything below it have used since the month began in the account's time zone, with or without a budget"`
 
+	EventsThisMonth int64 `json:"events_this_month,omitempty" doc:"in how many events"`
+
 	Budgets []Balance `json:"budgets" nullable:"false" doc:"the balance of each of its budgets; empty: it has no budget of its own"`
 }
 

@@ -81,6 +81,12 @@ func (a *Admin) MemberSpends(ctx context.Context, account string, f MemberSpendQ
 	return pages[MemberSpend](ctx, a, accountPath(account)+"/member-spend", q)
 }
 
+// SpendOfNoMember returns what all of MemberSpends leave of the total, such as the spend of shared keys, or nil.
+func (a *Admin) SpendOfNoMember(ctx context.Context, account string) (*OtherSpend, error) {
+	page, err := get[ListMemberSpend](ctx, a, accountPath(account)+"/member-spend"+a.query(url.Values{"limit": {"1"}}))
+	return page.Remainder, err
+}
+
 // RequestSpend is what the holder of a request's budget has spent, by model, in the request's capability.
 type RequestSpend struct {
 	Today Top `json:"today"`

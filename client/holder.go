@@ -166,6 +166,9 @@ type Owner struct {
 type Spend struct {
 	Today Usage `json:"today" nullable:"false"`
 	Month Usage `json:"month" nullable:"false"`
+
+	EventsToday int64 `json:"events_today,omitempty"`
+	EventsMonth int64 `json:"events_month,omitempty"`
 }
 
 // HomeKey is a member's key with what it has spent and what remains.

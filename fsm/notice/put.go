@@ -75,6 +75,9 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		if len(c.To) == 0 && !c.Concerned || len(c.To) > MaxPeople {
 			f.Add("to", "has %d addresses; give 1 to %d", len(c.To), MaxPeople)
 		}
+		if len(c.To) == 0 && c.Concerned && c.names(fsm.EventWeeklySummary) {
+			f.Add("to", "is empty, and %s concerns no single member; give the addresses of its readers", fsm.EventWeeklySummary)
+		}
 		if c.URL != "" {
 			f.Add("url", "does not go with type email; leave it out")
 		}

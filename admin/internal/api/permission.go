@@ -140,8 +140,11 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 	}
 	var places []string
 	a.machine.View(func(v *fsm.View) { places = people.Of(v).Places(v, rights, rt.Needs) })
-	if len(places) == 0 {
+	if len(places) == 0 && rt.Mine {
 		return Forbidden("this needs %s, and none of your roles grants it; for your own calls, give your email as member", rt.Needs)
+	}
+	if len(places) == 0 {
+		return Forbidden("this needs %s, and none of your roles grants it", rt.Needs)
 	}
 	if len(places) > 1 {
 		return Forbidden("you may read this for parts of the account only; name one with ?%s=: %s", names[0], strings.Join(places, ", "))

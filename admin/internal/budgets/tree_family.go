@@ -74,7 +74,7 @@ func (h *Handlers) family(ctx context.Context, account, id string, read func() (
 		may := api.Sees(ctx, v, account, "assignment:read")
 		for i := range out.Body.Items {
 			if x := &out.Body.Items[i]; may != nil && !may(x.ID) { // of those above his part, the caller sees their names
-				x.Budgets, x.ThisMonth, x.Children = []client.Balance{}, map[string]int64{}, 0
+				x.Budgets, x.ThisMonth, x.EventsThisMonth, x.Children = []client.Balance{}, map[string]int64{}, 0, 0
 			}
 		}
 	})
@@ -92,6 +92,7 @@ func (h *Handlers) addThisMonth(account, zone string, items []client.Kin) error 
 			return err
 		}
 		for _, r := range rows {
+			items[i].EventsThisMonth = r.Events
 			for _, u := range r.Usage {
 				items[i].ThisMonth[u.Capability] = u.Amount
 			}

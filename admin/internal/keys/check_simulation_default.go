@@ -60,6 +60,9 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 	if !budget.Unlimited {
 		h.addStopped(&out, d, history.Stopped(budget.Limit))
 	}
+	if usual.Spenders == 0 {
+		out.Warnings = append(out.Warnings, "Nothing in this time would have counted against the budget. Check the type or the subject, and the models.")
+	}
 	if !exact {
 		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone+", so an hour's usage counts in the period in which the hour begins.")
 	}
@@ -167,9 +170,17 @@ func (h *Handlers) addStopped(out *client.SimulatedDefault, d *fsm.Default, pass
 				out.StoppedPeriods += s.Periods
 				out.Excess = saturate.Add(out.Excess, s.Excess)
 				if len(out.Items) < maxSimulatedItems {
-					out.Items = append(out.Items, client.StoppedSpender(s))
+					out.Items = append(out.Items, wireStopped(v, d, s))
 				}
 			}
 		})
 	}
+}
+
+func wireStopped(v *fsm.View, d *fsm.Default, s whatif.Stopped) client.StoppedSpender {
+	x := client.StoppedSpender{Spender: s.Spender, Periods: s.Periods, Max: s.Max, Excess: s.Excess}
+	if e := v.Entity(d.Account, s.Spender); e != nil && d.Type != "" {
+		x.Name = e.Name
+	}
+	return x
 }

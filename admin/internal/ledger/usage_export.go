@@ -25,8 +25,11 @@ import (
 	"github.com/bursar-dev/bursar/internal/amount"
 )
 
-// noGroup names the row of what is in no group.
-const noGroup = "None"
+// The names of the row of what the groups leave of the total.
+const (
+	noGroup   = "None"
+	twoGroups = "Counted in two groups"
+)
 
 func (h *Handlers) usageExportRoutes() {
 	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/export", ID: "get-usage-csv", Tag: "ledger",
@@ -126,15 +129,37 @@ func (h *Handlers) exportUsage(ctx context.Context, in *exportUsageInput) (*api.
 	})
 }
 
+// capabilityOf returns the capability that a query names, if the caller may know of it.
+func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *fsm.Capability, err error) {
+	h.Machine().View(func(v *fsm.View) { capability = v.Capability(id) })
+	if capability == nil || api.Caller(ctx).Screen().Hides(id) {
+		return nil, api.InvalidField("capability", "is %q, which is not defined; choose one such as usd or tokens", api.Shown(id))
+	}
+	return capability, nil
+}
+
+func (x *usageExport) checkLevel(l level) error {
+	if l.by == fsm.ByCapability {
+		return api.InvalidField("group_by", "has capability, but an export has the amounts of one; choose it with capability")
+	}
+	isKnown := l.entityType == "" || l.entityType == fsm.TypeKey
+	x.h.Machine().View(func(v *fsm.View) { isKnown = isKnown || v.EntityType(l.entityType) != nil })
+	if !isKnown {
+		return api.InvalidField("group_by", "has the level %q, which is not an entity type; choose one such as team or project", api.Shown(l.entityType))
+	}
+	return nil
+}
+
 func (x *usageExport) check(ctx context.Context) error {
-	var capability *fsm.Capability
-	x.h.Machine().View(func(v *fsm.View) { capability = v.Capability(x.in.Capability) })
-	if capability == nil || api.Caller(ctx).Screen().Hides(x.in.Capability) {
-		return api.InvalidField("capability", "is %q, which is not defined; choose one such as usd or tokens", api.Shown(x.in.Capability))
+	capability, err := x.h.capabilityOf(ctx, x.in.Capability)
+	if err != nil {
+		return err
 	}
 	x.decimals = int(capability.Decimals)
-	if slices.ContainsFunc(x.levels, func(l level) bool { return l.by == fsm.ByCapability }) {
-		return api.InvalidField("group_by", "has capability, but an export has the amounts of one; choose it with capability")
+	for _, l := range x.levels {
+		if err := x.checkLevel(l); err != nil {
+			return err
+		}
 	}
 	if len(x.levels) < 2 {
 		return nil
@@ -284,7 +309,11 @@ func (x *usageExport) name(ctx context.Context, g *client.TopItem) {
 func (x *usageExport) row(group, part *client.TopItem, start string) (cells []string) {
 	if len(x.levels) > 0 {
 		name := group.Name
-		if group.ID == nil {
+		switch {
+		case group.ID != nil:
+		case group.Events < 0:
+			name = twoGroups
+		default:
 			name = noGroup
 		}
 		cells = append(cells, statement.Inert(api.OrEmpty(group.ID)), statement.Inert(name))

@@ -34,6 +34,9 @@ func (h *Handlers) getForecast(ctx context.Context, in *forecastInput) (*api.Res
 	if err != nil {
 		return nil, err
 	}
+	if _, err := h.capabilityOf(ctx, in.Capability); err != nil {
+		return nil, err
+	}
 	now := api.Now()
 	days, err := h.RecentDays(ctx, in.Account, zone, now, fsm.UsageQuery{Entity: in.Entity, Model: in.Model, Capability: in.Capability})
 	monthStart, _ := fsm.BucketMonth.Period(zone, now)
@@ -78,21 +81,19 @@ func (d Days) Forecast(zone string, now, soFar int64) client.Forecast {
 	for start := firstForecastDay(zone, now); start < today; _, start = fsm.BucketDay.Period(zone, start) {
 		whole = append(whole, max(0, d[start]))
 	}
-	daily := usualDay(whole, max(0, d[today]))
+	daily := usualDay(whole)
 	return client.Forecast{SoFar: soFar, Daily: daily, Total: saturate.Add(soFar, share(daily, monthEnd-now, api.DayMS))}
 }
 
 // usualDay returns the mean of some days, from the first that has usage. The highest counts as the second highest, so
-// that one spike does not become every future day. Without any such day, today stands for one.
-func usualDay(days []int64, today int64) int64 {
+// that one spike does not become every future day. A single day cannot be told from a spike, and gives 0.
+func usualDay(days []int64) int64 {
 	begin := slices.IndexFunc(days, func(amount int64) bool { return amount > 0 })
-	if begin < 0 {
-		return today
+	if begin < 0 || begin == len(days)-1 {
+		return 0
 	}
 	days = slices.Sorted(slices.Values(days[begin:]))
-	if n := len(days); n > 1 {
-		days[n-1] = days[n-2]
-	}
+	days[len(days)-1] = days[len(days)-2]
 	var sum int64
 	for _, amount := range days {
 		sum = saturate.Add(sum, amount)

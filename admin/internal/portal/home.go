@@ -155,11 +155,13 @@ func (h *Handlers) spendOf(ctx context.Context, account string, places []string,
 	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
 	var zone string
 	h.Machine().View(func(v *fsm.View) { zone = v.Account(account).Timezone })
+	events := map[fsm.Every]*int64{fsm.EveryDay: &out.EventsToday, fsm.EveryMonth: &out.EventsMonth}
 	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
 		q.Bucket = fsm.Bucket(every)
 		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
 		span := []ledger.UsageSpan{{Bucket: q.Bucket, From: q.From, To: q.To}}
 		err := h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, span, q, func(row *fsm.UsageRow) error {
+			*events[every] += row.Events
 			for _, u := range row.Usage {
 				into[u.Capability] += u.Amount
 			}

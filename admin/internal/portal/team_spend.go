@@ -71,11 +71,7 @@ func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.teams)) {
-		t := r.teams[id]
-		hasSpent := t.Spend != nil && *t.Spend != client.MonthSpend{}
-		if !t.Archived || hasSpent {
-			out.Items = append(out.Items, *t)
-		}
+		out.Items = append(out.Items, *r.teams[id])
 	}
 	return out, nil
 }
@@ -88,11 +84,17 @@ func (r *teamReport) findTeams() {
 			var ids []string
 			ids, after = v.EntityIDs(r.account, after, isTeam)
 			for _, id := range ids {
-				if len(r.teams) < maxTeams && r.may(v, "entity:read", id) {
-					r.teams[id] = r.newTeam(v, v.Entity(r.account, id))
-				}
+				r.add(v, id)
 			}
 		})
+	}
+}
+
+// add gives the report a team that it lacks, if the reader may see it.
+func (r *teamReport) add(v *fsm.View, id string) {
+	e := v.Entity(r.account, id)
+	if e != nil && r.teams[id] == nil && len(r.teams) < maxTeams && r.may(v, "entity:read", id) {
+		r.teams[id] = r.newTeam(v, e)
 	}
 }
 
@@ -189,6 +191,7 @@ func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *clien
 		*left = saturate.Add(*left, row.Usage[0].Amount)
 	}
 	for _, row := range rows[0] {
+		r.m.View(func(v *fsm.View) { r.add(v, row.Entity) }) // an archived team is found by its spend
 		if t := r.teams[row.Entity]; t != nil && t.Spend != nil {
 			*field(t.Spend) = row.Usage[0].Amount
 			*left = saturate.Sub(*left, row.Usage[0].Amount)

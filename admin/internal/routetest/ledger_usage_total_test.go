@@ -255,3 +255,32 @@ func TestAMemberReadsTheirOwnCallsAndNobodyElses(t *testing.T) {
 		admintest.WantStatus(t, path, c.Call(ada, "GET", "/v1/accounts/acme/"+path, ""), want)
 	}
 }
+
+func TestAnArchivedTeamKeepsItsRowWhileItHasSpend(t *testing.T) {
+	t.Parallel()
+	c := newRandomCompany(t, 1)
+	c.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"spent","type":"team"},{"id":"idle","type":"team"}]}`)
+	e := c.events[0]
+	e.ID, e.At, e.Chain = "last", api.Now(), []string{"spent", "acme"}
+	c.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+	if kin := admintest.Decoded[client.List[client.Kin]](t, c.get(c.Root, "entities/spent/chain")).Items; kin[1].EventsThisMonth != 1 {
+		t.Errorf("an event without requests counts as %d", kin[1].EventsThisMonth)
+	}
+	c.Must("POST", "/v1/accounts/acme/entities/spent/archive", "")
+	c.Must("POST", "/v1/accounts/acme/entities/idle/archive", "")
+	teams := admintest.Decoded[client.TeamReport](t, c.get(c.Root, "team-spend")).Items
+	archived := slices.DeleteFunc(teams, func(x client.TeamSpend) bool { return !x.Archived })
+	if len(archived) != 1 || archived[0].ID != "spent" || archived[0].Spend.Month != e.Usage[0].Amount {
+		t.Errorf("the archived teams are %+v", archived)
+	}
+}
+
+func TestAReportRefusesNamesThatWouldMatchNothing(t *testing.T) {
+	t.Parallel()
+	c := newRandomCompany(t, 1)
+	for _, path := range []string{"usage/export?group_by=entity:nope", "usage/export?capability=nope", "usage/forecast?capability=nope"} {
+		admintest.WantStatus(t, path, c.Call(c.Root, "GET", "/v1/accounts/acme/"+path, ""), 400)
+	}
+	toNobody := `{"type":"email","to_concerned":true,"events":["summary.weekly"]}`
+	admintest.WantStatus(t, "a summary for nobody", c.Call(c.Root, "PUT", "/v1/accounts/acme/channels/none", toNobody), 400)
+}

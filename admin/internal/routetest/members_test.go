@@ -56,7 +56,7 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 		t.Errorf("the ledger for somebody with two projects: %d %s", r.Status, r.Body)
 	}
 	member := w.Holding(people.Ordinary, "search")
-	if r := w.Call(member, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), "your own usage is on") {
+	if r := w.Call(member, "GET", "/v1/accounts/acme/ledger", ""); r.Status != 403 || !strings.Contains(string(r.Body), "for your own calls, give your email as member") {
 		t.Errorf("the ledger for a member: %d %s", r.Status, r.Body)
 	}
 }
@@ -151,7 +151,7 @@ func TestMeSaysWhatTheCallerMayDo(t *testing.T) {
 	w := admintest.NewWalk(t)
 	member := w.Ada(people.Ordinary, "search")
 	admintest.SameJSON(t, w.Call(member, "GET", "/v1/me", ""), `{"factors":[],"person":{"email":"ada@acme.test","name":"Ada"},"accounts":[{"account":"acme","member":"mem_test","roles":[{"role":"member","entity":"search"}],
-		"permissions":{"search":["request:write","key:own"]},"menus":["home","refusals","keys","requests"]}]}`)
+		"permissions":{"search":["request:write","key:own"]},"menus":["home","explore","ledger","refusals","keys","requests"]}]}`)
 	if r := w.Must("GET", "/v1/me", ""); r.JSON["token"] == nil {
 		t.Errorf("a token: %s", r.Body)
 	}

@@ -974,6 +974,7 @@ export type Kin = {
   "children": Integer;
   "created_at"?: string;
   "depth": Integer;
+  "events_this_month"?: Integer;
   "id": string;
   "name": string;
   "parent": string | null;
@@ -2234,6 +2235,8 @@ export type Sink = {
 };
 
 export type Spend = {
+  "events_month"?: Integer;
+  "events_today"?: Integer;
   "month": Record<string, Integer>;
   "today": Record<string, Integer>;
 };
@@ -2346,6 +2349,7 @@ export type StatementUsage = {
 export type StoppedSpender = {
   "excess": Integer;
   "max": Integer;
+  "name"?: string;
   "periods": Integer;
   "spender": string;
 };

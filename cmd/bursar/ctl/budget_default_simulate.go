@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -69,7 +70,7 @@ func (s *Conn) printSimulatedDefault(ctx context.Context, x *client.DefaultSimul
 		return nil
 	}
 	return writeTable(s.Out, []column[client.StoppedSpender]{
-		{title: "STOPPED", cell: func(r client.StoppedSpender) string { return r.Spender }},
+		{title: "STOPPED", cell: func(r client.StoppedSpender) string { return strings.TrimSpace(r.Spender + " " + r.Name) }},
 		{title: "PERIODS", number: true, cell: func(r client.StoppedSpender) string { return strconv.Itoa(r.Periods) }},
 		{title: "HIGHEST", number: true, cell: func(r client.StoppedSpender) string { return amount(r.Max) }},
 		{title: "OVER THE LIMIT", number: true, cell: func(r client.StoppedSpender) string { return amount(r.Excess) }},

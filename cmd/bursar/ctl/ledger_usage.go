@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -29,7 +30,7 @@ type usageCmd struct {
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
-	Output string   `short:"o" help:"table, json, or csv: all rows, in dollars or of --capability." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	Output string   `short:"o" help:"table, json, or csv: all rows, in dollars or of --capability, and cut at the hours of --from and --to." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
 
@@ -64,6 +65,9 @@ func (c *usageCmd) columns() []column[usageRow] {
 
 // Run implements kong's command.
 func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.Output == outputCSV && c.Limit != 0 {
+		return errors.New("--limit does not go with -o csv, which has all rows; leave it out")
+	}
 	if c.Output != outputCSV { // there the first grouping is divided by the second
 		slices.Sort(c.By)
 	}

@@ -39,7 +39,19 @@ var memberSpendColumns = []column[client.MemberSpend]{
 
 func (c *memberSpendCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, memberSpendColumns).all(s.MemberSpends(ctx, c.Account, client.MemberSpendQuery{Search: c.Search, SortBy: c.SortBy, Order: c.Order}))
+		rows, err := client.Collect(s.MemberSpends(ctx, c.Account, client.MemberSpendQuery{Search: c.Search, SortBy: c.SortBy, Order: c.Order}))
+		if err != nil || c.Search != "" {
+			return table(s, memberSpendColumns).list(rows, err)
+		}
+		other, err := s.SpendOfNoMember(ctx, c.Account)
+		if err != nil || other == nil {
+			return table(s, memberSpendColumns).list(rows, err)
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, client.ListMemberSpend{Items: append([]client.MemberSpend{}, rows...), Remainder: other})
+		}
+		last := client.MemberSpend{Member: client.Member{Name: "Shared keys and others"}, Today: &other.Today, Month: &other.Month}
+		return table(s, memberSpendColumns).list(append(rows, last), nil)
 	})
 }
 

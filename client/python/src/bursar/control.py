@@ -149,6 +149,8 @@ KeyPlace = TypedDict("KeyPlace", {
 })
 
 Spend = TypedDict("Spend", {
+    "events_month": NotRequired[int],
+    "events_today": NotRequired[int],
     "month": dict[str, int],
     "today": dict[str, int],
 })
@@ -1197,6 +1199,7 @@ Kin = TypedDict("Kin", {
     "children": int,
     "created_at": NotRequired[str],
     "depth": int,
+    "events_this_month": NotRequired[int],
     "id": str,
     "name": str,
     "parent": str | None,
@@ -2476,6 +2479,7 @@ Simulated = TypedDict("Simulated", {
 StoppedSpender = TypedDict("StoppedSpender", {
     "excess": int,
     "max": int,
+    "name": NotRequired[str],
     "periods": int,
     "spender": str,
 })

@@ -38,8 +38,8 @@ export function Home() {
           <Boundary name="Warnings"><Warnings budgets={budgets} shared={activity?.pending_requests[0]} /></Boundary>
           <div className="tiles">
             <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>
-            <Spent name="Spent today" usage={data.spend.today} />
-            <Spent name="Spent this month" usage={data.spend.month} />
+            <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
+            <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
           <div className="columns">
             <div className="stack">

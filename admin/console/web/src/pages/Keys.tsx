@@ -36,9 +36,9 @@ function useSpend(keys: Key[] | undefined): { rows?: Used[]; remainders: Used[] 
   const all = ranked && ranked.groups === ranked.items.length && me.places("ledger:read").length === 1; // a key that is not ranked has spent nothing
   const items = new Map(ranked?.items.map((item) => [item.id, item]));
   const rows = keys?.map((k): Used => {
-    const item = items.get(k.id!), mine = own?.find((x) => x.key.id === k.id)?.spend.month;
+    const item = items.get(k.id!), mine = own?.find((x) => x.key.id === k.id)?.spend;
     if (item) return { ...k, usd: item.usage.usd ?? 0, calls: item.events };
-    return mine ? { ...k, usd: mine.usd ?? 0, calls: mine.requests ?? 0 } : all && !k.parent ? { ...k, usd: 0, calls: 0 } : k;
+    return mine ? { ...k, usd: mine.month.usd ?? 0, calls: mine.events_month ?? 0 } : all && !k.parent ? { ...k, usd: 0, calls: 0 } : k;
   });
   const left = ranked && keys?.length && me.can("key:read") ? less(ranked.total, keys.flatMap((k) => items.get(k.id!) ?? [])) : undefined;
   return { rows, remainders: left && Number(left.events) ? [{ name: "Other calls", usd: left.usage.usd ?? 0, calls: left.events }] : [] };

@@ -1,6 +1,7 @@
 // The account's teams as one report: who leads each, its budget, its spend and where that is heading.
 import { useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
+import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { brief } from "../api/amount";
 import { count } from "../api/words";
@@ -29,6 +30,7 @@ function List() {
   const rest = data?.remainder;
   const hasRest = !!rest && !!data.items.length && Object.values(rest).some((amount) => Number(amount) !== 0);
   const restName = Number(rest?.month) < 0 ? "Counted in two teams" : "Outside teams";
+  const seesLeads = useMe().can("member:read");
   return (
     <div className="page fill">
       <Head title="Teams">
@@ -41,7 +43,7 @@ function List() {
           rows={data?.items.map((t) => ({ ...t, name: t.name || t.id }))}
           remainders={hasRest ? [{ name: restName, spend: rest }] : []}
           error={error}
-          columns={columns}
+          columns={columns.filter((c) => c.sort !== "lead" || seesLeads)}
           sortBy="name"
           filters={[pace]}
           texts={(t) => [t.name, t.id, ...(t.leads ?? [])]}
@@ -149,6 +151,8 @@ const columns: TableColumn<Row>[] = [
     mid: true,
     cell: (t) => <span className={t.budget ? undefined : "dim"}>{budgetText(t)}</span>,
   },
+  { name: "Budget", width: "", exportOnly: true, capability: "usd", value: (t) => t.budget?.limit },
+  { name: "Budget period", width: "", exportOnly: true, value: (t) => t.budget?.period },
   {
     name: "% used",
     sort: "used",

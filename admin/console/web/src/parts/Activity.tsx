@@ -14,8 +14,8 @@ import { Chart } from "../charts";
 import { Amount } from "./Amount";
 import { Card } from "./Card";
 
-export function Spent({ name, usage }: { name: string; usage: Record<string, number> }) {
-  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><Amount short capability="usd" value={usage.usd ?? 0} /></strong><span className="note">{count(Number(usage.requests ?? 0), "call")}</span></section>;
+export function Spent({ name, usage, calls = 0 }: { name: string; usage: Record<string, number>; calls?: number }) {
+  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><Amount short capability="usd" value={usage.usd ?? 0} /></strong><span className="note">{count(Number(calls), "call")}</span></section>;
 }
 
 export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {

@@ -55,7 +55,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
           )}
           <Group gap="lg" className="facts">
             <div><small>Spent this month</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability={main} value={self.this_month[main] ?? 0} /></To></b></div>
-            {shown.includes("requests") && <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="requests" value={self.this_month.requests ?? 0} /></To></b></div>}
+            {shown.includes("requests") && <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="requests" value={self.events_this_month ?? 0} /></To></b></div>}
             {shown.includes("tokens") && <div><small>Tokens</small><b><Amount short capability="tokens" value={self.this_month.tokens ?? 0} /></b></div>}
           </Group>
           {me.can("ledger:read") && <RefusedLately id={id} />}

@@ -13,7 +13,7 @@ function Forecast({ entity, model, capability = "usd" }: Props) {
     <section className="tile" aria-label="Month-end forecast">
       <h2>Month-end forecast</h2>
       <strong><Amount short capability={capability} value={data?.total} /></strong>
-      <span className="note" title="This month so far, plus a usual day for each remaining one: the average of the last 14, without the highest’s excess">{data && `at ${brief(capability, data.daily)}/day`}</span>
+      <span className="note" title="This month so far, plus a usual day for each remaining one: the average of the last 14, without the highest’s excess">{data && (Number(data.daily) ? `at ${brief(capability, data.daily)}/day` : "Too few days with usage for a rate")}</span>
     </section>
   );
 }

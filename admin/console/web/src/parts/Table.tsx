@@ -55,7 +55,7 @@ type Props<T> = GridProps<T> & {
   remainders?: T[];
   /** Rows that follow a row, and are part of it. */
   partsOf?: (row: T) => T[];
-  /** Takes the place of the export of the rows that are shown. */
+  /** Exports all rows, in place of those that are shown. */
   save?: () => Promise<unknown>;
 };
 
@@ -185,7 +185,7 @@ export function Table<T extends object>(props: Props<T>) {
             loading={save.isPending}
             onClick={() => save.mutate()}
           >
-            Export CSV
+            {props.save && isNarrowed ? "Export all" : "Export CSV"}
           </Button>
         </div>
       )}

@@ -35,8 +35,8 @@ export function Person({ id }: { id: string }) {
         <>
           <div className="tiles">
             <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>
-            <Spent name="Spent today" usage={data.spend.today} />
-            <Spent name="Spent this month" usage={data.spend.month} />
+            <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
+            <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
           <div className="columns">
             <div className="stack">

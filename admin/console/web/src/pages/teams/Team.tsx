@@ -82,9 +82,9 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
       <section className="tile" aria-label="Spent this month">
         <h2>Spent this month</h2>
         <strong><To plain page="ledger" q={{ entity: team.id, range: "month" }}><Amount short capability="usd" value={team.this_month.usd ?? 0} /></To></strong>
-        <span className="note">{count(Number(team.this_month.requests ?? 0), "call")}</span>
+        <span className="note">{count(Number(team.events_this_month ?? 0), "call")}</span>
       </section>
-      <section className="tile" aria-label="People"><h2>People</h2><strong>{members ?? "–"}</strong></section>
+      {members !== undefined && <section className="tile" aria-label="People"><h2>People</h2><strong>{members}</strong></section>}
     </div>
   );
 }
