@@ -41,5 +41,6 @@ var reportBugs = []bug{
 		old:    "span.From++",
 		new:    "span.From += 0",
 		test:   "TestEveryGroupingTableAndExportHasTheLedgersTotal",
+		in:     "admin/internal/routetest",
 	},
 }
