@@ -43,7 +43,7 @@ function Console({ token, invitation: invited, setup, reset }: { token?: string;
       setState(token || (await session.resume()) ? "in" : "out");
     })().catch((e: Problem) => { setProblem(e.code ? e : silent); setState("out"); });
   }, [token]);
-  const enter = () => { queries.clear(); setProblem(undefined); setInvitation(undefined); setState("in"); };
+  const enter = () => { session.begin(); queries.clear(); setProblem(undefined); setInvitation(undefined); setState("in"); };
   if (state === "asking") return null;
   if (resetting) return <ResetPassword token={resetting} back={() => { setResetting(undefined); setState("out"); }} />;
   if (invitation) return <Accept invitation={invitation} then={enter} />;

@@ -79,7 +79,7 @@ test("finance bills in Australian dollars, and is warned until there is a rate",
   await page.getByRole("button", { name: "Invoice settings" }).click();
   await dialog.getByLabel("Currency").fill("eur"); // the rate of AUD must not stay
   await dialog.getByRole("button", { name: "Save" }).click();
-  await expect(dialog.getByText("EUR has no exchange rate")).toBeVisible();
+  await expect(dialog.getByText("EUR has no exchange rate").first()).toBeVisible();
 });
 
 test("an entity gets a cost center and keeps its other metadata", async ({ open }) => {

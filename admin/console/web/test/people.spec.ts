@@ -40,8 +40,7 @@ test("somebody who is invited signs in, and comes in again with a second factor"
   await page.getByRole("button", { name: "Sign in" }).click();
   await page.getByLabel("Code").fill(recovery[0]!);
   await page.getByRole("button", { name: "Sign in" }).click();
-  await expect(page.getByRole("heading", { level: 1 })).toBeVisible();
-  await expect(page.getByLabel("Email")).toHaveCount(0);
+  await expect(page.getByRole("main")).toContainText("Authenticator app");
   expect(faults.filter((f) => !/status of 401/.test(f))).toEqual([]); // the browser reports the question for the code
 });
 

@@ -13,6 +13,7 @@ export const node = new URL("..", document.baseURI).href.replace(/\/$/, "");
 // The token lives in this variable and nowhere else. A cookie that no script can read stands for it after a reload.
 let bearer = "";
 let signedOut = () => {};
+let signIns = 0; // a 401 of a request from before the latest says nothing of the present session
 let renew: (() => Promise<string>) | undefined; // in a page of somebody else's: gets the next token
 
 // Without a leader the node cannot confirm that it is up to date. It then answers from its own replica, if asked to.
@@ -26,13 +27,14 @@ const reach = (request: Request) => fetch(request).catch(() => {
 /** Reads numbers that a double cannot hold as bigint. */
 async function exactFetch(request: Request): Promise<Response> {
   if (stale && request.method === "GET") request = new Request(`${request.url}${request.url.includes("?") ? "&" : "?"}consistency=stale`, { headers: request.headers });
+  const askedAfter = signIns;
   const again = renew && new Request(request.clone(), { credentials: "omit" });
   let answer = await reach(again?.clone() ?? request);
   if (answer.status === 401 && again && renew) {
     bearer = await renew();
     again.headers.set("Authorization", `Bearer ${bearer}`);
     answer = await reach(again);
-  } else if (answer.status === 401) signedOut();
+  } else if (answer.status === 401 && askedAfter === signIns) signedOut();
   if (!answer.ok || answer.status === 204) return answer;
   // The library calls json only where there is a length, and else JSON.parse, which rounds.
   const text = await answer.text();
@@ -76,6 +78,7 @@ async function knock(path: string, body?: unknown): Promise<unknown> {
 /** Signing in, and what holds it across a reload: a cookie that no script can read. */
 export const session = {
   onEnd(then: () => void) { signedOut = then; },
+  begin() { signIns++; },
   /** Whether the browser is signed in already. */
   async resume(): Promise<boolean> {
     const answer = await fetch(`${node}/console/session`, { headers: headers() });
