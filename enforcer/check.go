@@ -115,7 +115,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if c.identifiesKey() {
 		c.asked = true
 	}
-	if e.refusesNames(c, d, sc) {
+	if sc.refusesMember(c, d, ap) || e.refusesNames(c, d, sc) {
 		return nil
 	}
 	if sc.guarded {

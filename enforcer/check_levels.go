@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // level is one entity as calls see it. A call walks level by level from the entity that it names to
@@ -115,6 +116,8 @@ type accountPlans struct {
 	levels        *lookup[level] // entities that exist
 	pools         *lookup[pool]  // by entity and subject
 	unprovisioned *lookup[level] // names that calls have used although no such entity exists
+
+	stopped map[string]bool // see people.State.StoppedEmails; never changed
 }
 
 // maxUnprovisioned bounds the names that are kept although no such entity exists. Beyond it, a new
@@ -169,6 +172,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 			return
 		}
 		p = &accountPlans{id: a.ID, frozen: a.Frozen, pseudonyms: a.Pseudonyms != nil, levels: newLookup[level](), unprovisioned: newLookup[level](), pools: newLookup[pool]()}
+		p.stopped = people.Of(v).StoppedEmails(a.ID)
 		// Stored under the view, so the forget that follows a later change cannot come first.
 		if ref == nil {
 			ref = c.accounts.put(a.ID, nil)

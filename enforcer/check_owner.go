@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
@@ -90,6 +91,20 @@ func (sc *scratch) ownerLeft(code Code) string {
 		}
 	}
 	return ""
+}
+
+// refusesMember reports whether a call names a member who is suspended or removed, and says so in the decision. A member's
+// own key is judged by its status.
+func (sc *scratch) refusesMember(c *Call, d *Decision, ap *accountPlans) bool {
+	if len(ap.stopped) == 0 || len(sc.owner()) > 0 {
+		return false
+	}
+	sc.name = policy.FoldInto(sc.name[:0], c.Member)
+	if !ap.stopped[string(sc.name)] {
+		return false
+	}
+	d.Code, d.Detail = CodeMemberBlocked, "the member that it names is suspended or removed"
+	return true
 }
 
 // identifiesKey reports whether a check only asks whose a key is, as gateways do: it uses nothing and

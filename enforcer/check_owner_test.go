@@ -225,3 +225,32 @@ func TestAskingWhoseAKeyIsListsNoRefusal(t *testing.T) {
 		}
 	}
 }
+
+func TestACallThatNamesASuspendedOrRemovedMemberIsRefused(t *testing.T) {
+	t.Parallel()
+	n := newEvesNode(t)
+	n.commit(people.Body(people.AcceptInvitation{Invitation: [32]byte{1}, SignIn: people.SignIn{Proof: people.Proof{Person: "per_eve"}}}))
+	check := func(member string) string {
+		return fmt.Sprintf(`{"account":"acme","entities":["team"],"member":%q,"usage":{"requests":1},"reserve_ttl_ms":60000}`, member)
+	}
+	running, _ := n.post("/v1/check", check("eve@acme.test")).json["reservation"].(string)
+	suspend := people.SetStatus{By: people.Cluster, Account: "acme", Member: "mem_eve", Suspended: true}
+	resume := people.SetStatus{By: people.Cluster, Account: "acme", Member: "mem_eve"}
+	remove := people.RemoveMember{By: people.Cluster, Account: "acme", Member: "mem_eve"}
+	invite := people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_again", Person: people.Person{ID: "per_again", Email: "eve@acme.test"},
+		Invitation: people.Invitation{Digest: [32]byte{2}, ExpiresAt: fsm.Forever},
+	}
+	for i, change := range []fsm.Body{people.Body(suspend), people.Body(resume), people.Body(remove), people.Body(invite)} {
+		n.commit(change)
+		wantRefused := i%2 == 0
+		begun := n.post("/v1/check", check("EVE@acme.test"))
+		grown := n.post("/v1/reservations/"+running+"/extend", `{"ttl_ms":60000,"add":{"tokens":1}}`)
+		if (begun.code() == "member_blocked") != wantRefused || (grown.code() == "member_blocked") != wantRefused {
+			t.Errorf("after change %d: a new call gets %s, and a running one %s", i, begun.text, grown.text)
+		}
+		if other := n.post("/v1/check", check("bob@acme.test")); other.json["allowed"] != true {
+			t.Errorf("after change %d: a colleague gets %s", i, other.text)
+		}
+	}
+}

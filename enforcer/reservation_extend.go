@@ -330,6 +330,9 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 		d.Code = code
 		return nil
 	}
+	if sc.refusesMember(c, d, ap) {
+		return nil
+	}
 	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err
 	}

@@ -223,6 +223,9 @@ func (x *Txn) Refuse(action, account, target, reason string, count uint64, detai
 // looks at the entity again.
 func (x *Txn) Touch(account, entity string) { x.t.changes.tree(account, entity) }
 
+// TouchAccount is Touch for what the module says of a whole account. Every node then compiles the account again.
+func (x *Txn) TouchAccount(account string) { x.t.changes.account(account) }
+
 // TouchTokens makes every node forget the tokens that it has recognised.
 func (x *Txn) TouchTokens() { x.t.changes.c.Tokens = true }
 

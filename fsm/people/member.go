@@ -275,6 +275,9 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	if old != nil && !slices.Equal(old.Grants, m.Grants) {
 		t.TouchTokens() // roles decide whether and where a member's trusted tokens spend
 	}
+	if old.isStopped() != m.isStopped() {
+		t.TouchAccount(m.Account) // see StoppedEmails
+	}
 	if old != nil && (old.Status != m.Status || old.Removed != m.Removed) {
 		t.MemberStatusChanged(m.Account, m.ID)
 	}

@@ -2,6 +2,7 @@ package people
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -59,4 +60,19 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.E
 		return forbidden("member %q was suspended from above; resuming or removing them, or handing over their keys, needs member:write at %q or higher", m.ID, from[0].ID)
 	}
 	return nil
+}
+
+// isStopped reports whether a member is suspended or removed. m may be nil.
+func (m *Member) isStopped() bool { return m != nil && (m.Status == Suspended || m.Removed) }
+
+// StoppedEmails returns the emails of an account's suspended and removed members, in lower case. An entry that changes
+// them touches the account.
+func (s *State) StoppedEmails(account string) map[string]bool {
+	stopped := map[string]bool{}
+	for _, m := range s.in(account).members {
+		if m.isStopped() {
+			stopped[strings.ToLower(s.Person(m.Person).Email)] = true
+		}
+	}
+	return stopped
 }

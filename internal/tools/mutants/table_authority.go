@@ -3,6 +3,15 @@ package main
 // authorityBugs let a key spend what is not its own, or a role undo what was set from above.
 var authorityBugs = []bug{
 	{
+		name:   "authority: nodes do not hear of a suspension",
+		breaks: "a suspended member goes on spending through an application",
+		file:   "fsm/people/member.go",
+		old:    "if old.isStopped() != m.isStopped() {",
+		new:    "if false {",
+		test:   "TestACallThatNamesASuspendedOrRemovedMemberIsRefused",
+		in:     "enforcer",
+	},
+	{
 		name:   "authority: a prepaid key charges whom it names",
 		breaks: "one customer spends another's credits",
 		file:   "enforcer/check_named.go",
