@@ -28,13 +28,16 @@ func (c *Channel) recipients(v fsm.ModuleView, a *fsm.Alert) []string {
 	return to
 }
 
-// concerned returns the members whom an alert is for: the one whose budget or spike it is about, those who may decide a new
-// request, or the one whose request was decided. An item may be nil.
+// concerned returns the members whom an alert is for: the one whose budget or spike it is about, those in charge of a
+// place whose budget it is, those who may decide a new request, or the one whose request was decided. An item may be nil.
 func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	s := people.Of(v)
 	if a.Budget != nil {
 		if k := access.Of(v).Key(a.Account, a.Entity); k != nil && a.Budget.Subject == "" {
 			return []*people.Member{s.Member(a.Account, k.Member)}
+		}
+		if a.Budget.Subject == "" && v.Version() >= fsm.Version8 { // old entries must write the same deliveries
+			return inCharge(v, a.Account, a.Entity)
 		}
 		return []*people.Member{request.MemberOfSubject(v, a.Account, a.Budget.Subject)}
 	}
@@ -48,6 +51,33 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	default:
 		return []*people.Member{s.Member(a.Account, r.By), s.Member(a.Account, r.KeyOwner)}
 	}
+}
+
+// placeTypes are the entities that somebody is in charge of. A vendor's thousands of customers are not among them.
+var placeTypes = []string{people.TierAccount, people.TierOrg, people.TierProject, people.TypeTeam}
+
+// inCharge returns the leads of a place, and then those who can raise its budget.
+func inCharge(v fsm.ModuleView, account, place string) []*people.Member {
+	if e := v.Entity(account, place); e == nil || !slices.Contains(placeTypes, e.Type) {
+		return nil
+	}
+	s, raises := people.Of(v), people.Write("assignment")
+	leadsPlace := func(g people.Grant) bool {
+		role := s.Role(account, g.Role)
+		return g.Entity == place && role != nil && slices.Contains(role.Permissions, people.RequestApprove)
+	}
+	var all []*people.Member
+	for _, m := range s.Holding(account, people.RequestApprove) {
+		if slices.ContainsFunc(m.Grants, leadsPlace) {
+			all = append(all, m)
+		}
+	}
+	for _, m := range s.Holding(account, raises) {
+		if j := s.Judge(v, m.Rights(), raises, place); j.Allowed() && !slices.Contains(all, m) {
+			all = append(all, m)
+		}
+	}
+	return all[:min(len(all), request.MaxApprovers)]
 }
 
 // requestOf returns the request that an alert is about, or nil.

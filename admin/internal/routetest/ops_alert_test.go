@@ -8,6 +8,8 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func TestAlertsAreListedForAnEntityWithAllBelowIt(t *testing.T) {
@@ -84,5 +86,41 @@ func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
 	c := admintest.Decoded[client.List[client.Channel]](t, w.Must("GET", "/v1/accounts/acme/channels", "").Body).Items[0]
 	if c.Status != "active" || !strings.Contains(c.Failing, "--smtp-url") || !c.ToConcerned {
 		t.Errorf("%+v", c)
+	}
+}
+
+func TestAPlacesSpentBudgetConcernsItsLeadsAndThoseWhoCanRaiseIt(t *testing.T) {
+	t.Parallel()
+	for place, want := range map[string]string{
+		"web":    "lead search owner",
+		"search": "search eng owner",
+		"acme":   "owner",
+		"alice":  "",
+	} {
+		w := admintest.NewWalk(t)
+		w.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
+		w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"web","type":"team","parent":"search"},{"id":"ops","type":"team","parent":"search"}]}`)
+		names := map[string]string{}
+		for _, m := range [][3]string{
+			{"lead", people.TeamLead, "web"}, {"other lead", people.TeamLead, "ops"}, {"member", people.Ordinary, "web"},
+			{"search", people.ProjectAdmin, "search"}, {"zebra", people.ProjectAdmin, "zebra"}, {"eng", people.OrgAdmin, "eng"},
+			{"auditor", people.Auditor, "acme"}, {"owner", people.Owner, "acme"},
+		} {
+			id := w.NewMember("acme", people.Grant{Role: m[1], Entity: m[2]})
+			names[strings.TrimPrefix(id, "mem_")+"@acme.test"] = m[0]
+		}
+		w.Must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true,"events":["budget.exhausted"]}`)
+		w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"`+place+`","capability":"usd","limit":5,"cadence":"month"}]}`)
+		w.Settle("all", w.Assignment(place, "usd"), 5)
+		deliveries, _, err := notice.List(w.Machine, "acme", "people", "", 10)
+		var told []string
+		for _, d := range deliveries {
+			for _, address := range d.Left {
+				told = append(told, names[address])
+			}
+		}
+		if got := strings.Join(told, " "); err != nil || got != want {
+			t.Errorf("%s: %q are told, %v; want %q", place, got, err, want)
+		}
 	}
 }
