@@ -66,11 +66,19 @@ type refusals struct {
 	lastTry  atomic.Int64 // when a check with an Event was last refused
 }
 
-// refusedOf has the refused checks of one account. latest is a ring.
+// refusedOf has the refused checks of one account.
 type refusedOf struct {
-	last   int64
-	latest []Refusal
-	next   int
+	last     int64
+	latest   []*Refusal     // the oldest first
+	byCaller map[string]int // how many of them each has
+}
+
+// caller returns the key of a refused call, or else the first entity that it named.
+func (x *Refusal) caller() string {
+	if x.Key == "" && len(x.Entities) > 0 {
+		return x.Entities[0]
+	}
+	return x.Key
 }
 
 func (r *refusals) add(account string, x Refusal) {
@@ -84,7 +92,7 @@ func (r *refusals) add(account string, x Refusal) {
 		if r.accounts == nil {
 			r.accounts = map[string]*refusedOf{}
 		}
-		of = new(refusedOf)
+		of = &refusedOf{byCaller: map[string]int{}}
 		r.accounts[account] = of
 	}
 	of.last = x.At
@@ -92,25 +100,35 @@ func (r *refusals) add(account string, x Refusal) {
 		r.lastTry.Store(x.At)
 		of.drop(x.Event)
 	}
-	if len(of.latest) < maxRefusalsKept {
-		of.latest = append(of.latest, x)
-		return
+	if len(of.latest) == maxRefusalsKept {
+		of.makeRoom()
 	}
-	of.latest[of.next] = x
-	of.next = (of.next + 1) % maxRefusalsKept
+	of.latest = append(of.latest, &x)
+	of.byCaller[x.caller()]++
+}
+
+// makeRoom removes the oldest refusal of the caller who has most, so that one key cannot push out the others'.
+func (of *refusedOf) makeRoom() {
+	most := 0
+	for _, n := range of.byCaller {
+		most = max(most, n)
+	}
+	of.remove(slices.IndexFunc(of.latest, func(x *Refusal) bool { return of.byCaller[x.caller()] == most }))
+}
+
+func (of *refusedOf) remove(i int) {
+	caller := of.latest[i].caller()
+	of.latest = slices.Delete(of.latest, i, i+1)
+	if of.byCaller[caller]--; of.byCaller[caller] == 0 {
+		delete(of.byCaller, caller)
+	}
 }
 
 // drop removes the refusal of an earlier try of a call, which has waited or asked for less since.
 func (of *refusedOf) drop(event string) {
-	i := slices.IndexFunc(of.latest, func(x Refusal) bool { return x.Event == event && !x.Observed })
-	if i < 0 {
-		return
+	if i := slices.IndexFunc(of.latest, func(x *Refusal) bool { return x.Event == event && !x.Observed }); i >= 0 {
+		of.remove(i)
 	}
-	oldestFirst := (i - of.next + len(of.latest)) % len(of.latest)
-	slices.Reverse(of.latest[:of.next]) // rotates the ring to start at 0
-	slices.Reverse(of.latest[of.next:])
-	slices.Reverse(of.latest)
-	of.latest, of.next = slices.Delete(of.latest, oldestFirst, oldestFirst+1), 0
 }
 
 // passed forgets that a call was refused before it passed. It takes no lock while no such call is being refused.
@@ -163,9 +181,7 @@ func (r *refusals) find(q *RefusalsRequest) (reply RefusalsReply) {
 	if of == nil {
 		return reply
 	}
-	for i := range of.latest {
-		// The latest one is before next.
-		x := &of.latest[(of.next-1-i+2*len(of.latest))%len(of.latest)]
+	for _, x := range slices.Backward(of.latest) {
 		if len(reply.Refusals) == q.Limit {
 			break
 		}
@@ -326,6 +342,9 @@ func (f *firstRefusals) note(c *Call, d *Decision) {
 	if len(c.name()) > 0 && d.Requested <= by.Limit-by.Used-d.Standing { // a gateway waits for the other calls, and asks again
 		return
 	}
+	if left := by.Limit - by.Used; d.Requested > left && left > by.Limit/2 {
+		return // the call is too large, and the one alert of this limit must be left for when it runs out
+	}
 	x := fsm.NoteRefusal{Budget: fsm.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, Limit: by.Limit}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -377,7 +396,7 @@ func (r *refusals) stillRefused(x *firstRefusal) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	of := r.accounts[x.account]
-	return of != nil && slices.ContainsFunc(of.latest, func(listed Refusal) bool {
+	return of != nil && slices.ContainsFunc(of.latest, func(listed *Refusal) bool {
 		by := listed.DeniedBy
 		return by != nil && !listed.Observed && by.Assignment.Num == x.Budget.Assignment && by.Limit == x.Limit && (listed.Event == "" || by.Requested > by.Limit-by.Used-by.Standing)
 	})

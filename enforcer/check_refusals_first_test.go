@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -38,10 +39,12 @@ func TestABudgetAlertsOnceAtItsFirstRefusal(t *testing.T) {
 
 func TestACallThatPassesAtASmallerTryRaisesNoAlert(t *testing.T) {
 	onSim(t, 10, func(t *testing.T, s *sim, _ uint64) {
+		mustDo(t, s.node(1).ingest("most", 6, ""))
+		time.Sleep(time.Second)
 		for want, call := range []struct {
 			event string
 			tries []int64
-		}{{"passes", []int64{11, 9}}, {"refused", []int64{12, 11}}} {
+		}{{"passes", []int64{5, 3}}, {"refused", []int64{6, 5}}} {
 			for _, amount := range call.tries {
 				_, err := s.node(1).checkAs(func(c *Call) { c.Usage[0].Amount, c.OnExpiry = amount, []byte(call.event) })
 				mustDo(t, err)
@@ -49,6 +52,22 @@ func TestACallThatPassesAtASmallerTryRaisesNoAlert(t *testing.T) {
 			time.Sleep(2 * smallerTryWithin)
 			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != want {
 				t.Fatalf("after the call that %s: %d alerts, %v", call.event, len(alerts), err)
+			}
+		}
+	})
+}
+
+func TestAnOversizedCallLeavesTheAlertForWhenTheBudgetRunsOut(t *testing.T) {
+	onSim(t, 10, func(t *testing.T, s *sim, _ uint64) {
+		for want, used := range []int64{1, 8} {
+			mustDo(t, s.node(1).ingest(fmt.Sprint("e", want), used, ""))
+			time.Sleep(time.Second)
+			if d, err := s.node(2).check(10, 60_000); err != nil || d.Allowed {
+				t.Fatalf("%s, %v", d.Code, err)
+			}
+			time.Sleep(time.Second)
+			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != want {
+				t.Fatalf("after %d more were used: %d alerts, %v", used, len(alerts), err)
 			}
 		}
 	})

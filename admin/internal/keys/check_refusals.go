@@ -60,8 +60,29 @@ func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest)
 			key := access.Of(v).Key(q.Account, x.Key)
 			return see != nil && (key == nil || !who.Is(key.Member)) && !slices.ContainsFunc(append([]string{x.Key}, x.Entities...), see)
 		})
+		for i := 0; i < len(all) && see != nil; i++ {
+			hideForeignCause(v, q.Account, &all[i].Refusal, see)
+		}
 	})
 	return all[:min(len(all), limit)]
+}
+
+// hideForeignCause takes a budget or a policy out of a refusal if the reader would learn of it only because a call has
+// named its entity. What is above a key, or above an entity that the reader sees, limits the reader's own part.
+func hideForeignCause(v *fsm.View, account string, x *enforcer.Refusal, see func(entity string) bool) {
+	holder := x.BoundTo
+	if x.DeniedBy != nil {
+		holder = x.DeniedBy.Assignment.Entity
+	}
+	if holder == "" || holder == account || see(holder) {
+		return
+	}
+	isAboveKey := x.Key != "" && v.Within(account, x.Key, holder)
+	isAboveSeen := slices.ContainsFunc(x.Entities, func(named string) bool { return see(named) && v.Within(account, named, holder) })
+	if !isAboveKey && !isAboveSeen {
+		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
+		x.Detail = "A limit or a policy of an entity that the call named has refused it."
+	}
 }
 
 // WireRefusal converts a check that a node has refused.

@@ -215,3 +215,25 @@ func TestWrongFallbacksAreRefusedByTheirField(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusalShowsNoBudgetOfAnotherProjectThatACallHasNamed(t *testing.T) {
+	t.Parallel()
+	w := admintest.NewWalk(t)
+	key := w.Must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).JSON["id"].(string)
+	w.Refusals = nil
+	for _, holder := range []string{"search", "eng", "zebra"} {
+		by := &enforcer.Denied{Assignment: w.Assignment("zebra", "tokens"), Limit: 321, ResetsAt: fsm.Forever}
+		by.Assignment.Entity = holder
+		x := enforcer.Refusal{Code: enforcer.CodeBudgetExhausted, Key: key, Entities: []string{"zebra"}, DeniedBy: by}
+		w.Refusals = append(w.Refusals, enforcer.NodeRefusal{Node: 1, Refusal: x})
+	}
+	for _, c := range []struct {
+		token string
+		want  int
+	}{{w.Root, 3}, {w.Holding(people.ProjectAdmin, "search"), 2}} {
+		r := w.Call(c.token, "GET", "/v1/accounts/acme/refusals", "")
+		if got := strings.Count(string(r.Body), `"limit":321`); got != c.want || len(r.Items("code")) != 3 {
+			t.Errorf("%d budgets are shown, want %d: %s", got, c.want, r.Body)
+		}
+	}
+}
