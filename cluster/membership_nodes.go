@@ -66,12 +66,14 @@ func (t *nodeTable) wasRemoved(name string) bool {
 	return t.named(name) == nil && slices.ContainsFunc(t.nodes, func(n fsm.Node) bool { return n.Name == name })
 }
 
-// caller returns the number of the node with a name, or why its requests are refused.
-func (t *nodeTable) caller(name string) (fsm.NodeNum, error) {
-	if n := t.named(name); n != nil {
+// caller returns the number of a calling node, or why its requests are refused.
+func (t *nodeTable) caller(from peer.Caller) (fsm.NodeNum, error) {
+	if n := t.named(from.Name); n != nil {
 		return n.Num, nil
 	}
-	if t.wasRemoved(name) {
+	// A replica that is behind may know of a removal, and not yet of the node that has taken the name.
+	isSuccessor := from.Number != 0 && t.node(from.Number) == nil
+	if t.wasRemoved(from.Name) && !isSuccessor {
 		return 0, peer.ErrRemoved
 	}
 	return 0, peer.ErrUnknownNode

@@ -143,7 +143,7 @@ func (t *Port) accept(conn *trackedConn) {
 		}
 		return
 	}
-	t.Serve(t.ctx, secure, Caller{Name: h.Name, Run: h.Run, lane: p})
+	t.Serve(t.ctx, secure, Caller{Name: h.Name, Run: h.Run, Number: h.Number, lane: p})
 	conn.Close()
 }
 

@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 const (
@@ -27,6 +29,9 @@ const (
 type Caller struct {
 	Name string
 	Run  string
+
+	Number fsm.NodeNum // as in its Hello
+
 	lane Purpose // what its connection is for
 
 }
