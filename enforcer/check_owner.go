@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -99,7 +100,7 @@ func (sc *scratch) refusesMember(c *Call, d *Decision, ap *accountPlans) bool {
 	if len(ap.stopped) == 0 || len(sc.owner()) > 0 {
 		return false
 	}
-	sc.name = policy.FoldInto(sc.name[:0], c.Member)
+	sc.name = policy.FoldInto(sc.name[:0], bytes.TrimSpace(c.Member))
 	if !ap.stopped[string(sc.name)] {
 		return false
 	}

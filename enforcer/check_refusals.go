@@ -68,17 +68,9 @@ type refusals struct {
 
 // refusedOf has the refused checks of one account.
 type refusedOf struct {
-	last     int64
-	latest   []*Refusal     // the oldest first
-	byCaller map[string]int // how many of them each has
-}
-
-// caller returns the key of a refused call, or else the first entity that it named.
-func (x *Refusal) caller() string {
-	if x.Key == "" && len(x.Entities) > 0 {
-		return x.Entities[0]
-	}
-	return x.Key
+	last   int64
+	latest []*Refusal     // the oldest first
+	byKey  map[string]int // how many of them each has; calls without a key count as one
 }
 
 func (r *refusals) add(account string, x Refusal) {
@@ -92,7 +84,7 @@ func (r *refusals) add(account string, x Refusal) {
 		if r.accounts == nil {
 			r.accounts = map[string]*refusedOf{}
 		}
-		of = &refusedOf{byCaller: map[string]int{}}
+		of = &refusedOf{byKey: map[string]int{}}
 		r.accounts[account] = of
 	}
 	of.last = x.At
@@ -104,23 +96,23 @@ func (r *refusals) add(account string, x Refusal) {
 		of.makeRoom()
 	}
 	of.latest = append(of.latest, &x)
-	of.byCaller[x.caller()]++
+	of.byKey[x.Key]++
 }
 
-// makeRoom removes the oldest refusal of the caller who has most, so that one key cannot push out the others'.
+// makeRoom removes the oldest refusal of the key that has most, so that one key cannot push out the others'.
 func (of *refusedOf) makeRoom() {
 	most := 0
-	for _, n := range of.byCaller {
+	for _, n := range of.byKey {
 		most = max(most, n)
 	}
-	of.remove(slices.IndexFunc(of.latest, func(x *Refusal) bool { return of.byCaller[x.caller()] == most }))
+	of.remove(slices.IndexFunc(of.latest, func(x *Refusal) bool { return of.byKey[x.Key] == most }))
 }
 
 func (of *refusedOf) remove(i int) {
-	caller := of.latest[i].caller()
+	key := of.latest[i].Key
 	of.latest = slices.Delete(of.latest, i, i+1)
-	if of.byCaller[caller]--; of.byCaller[caller] == 0 {
-		delete(of.byCaller, caller)
+	if of.byKey[key]--; of.byKey[key] == 0 {
+		delete(of.byKey, key)
 	}
 }
 
@@ -342,8 +334,10 @@ func (f *firstRefusals) note(c *Call, d *Decision) {
 	if len(c.name()) > 0 && d.Requested <= by.Limit-by.Used-d.Standing { // a gateway waits for the other calls, and asks again
 		return
 	}
-	if left := by.Limit - by.Used; d.Requested > left && left > by.Limit/2 {
-		return // the call is too large, and the one alert of this limit must be left for when it runs out
+	left := by.Limit - by.Used
+	wouldNeverFit := left > 0 && d.Requested > by.Limit
+	if left > by.Limit/2 || wouldNeverFit {
+		return // the one alert of this limit must be left for when it runs out
 	}
 	x := fsm.NoteRefusal{Budget: fsm.BudgetKey{Assignment: by.Assignment.Num, Start: by.Start}, Limit: by.Limit}
 	f.mu.Lock()

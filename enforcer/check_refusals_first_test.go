@@ -59,15 +59,18 @@ func TestACallThatPassesAtASmallerTryRaisesNoAlert(t *testing.T) {
 
 func TestAnOversizedCallLeavesTheAlertForWhenTheBudgetRunsOut(t *testing.T) {
 	onSim(t, 10, func(t *testing.T, s *sim, _ uint64) {
-		for want, used := range []int64{1, 8} {
-			mustDo(t, s.node(1).ingest(fmt.Sprint("e", want), used, ""))
+		for i, c := range []struct {
+			used, asked int64
+			alerts      int
+		}{{1, 10, 0}, {5, 11, 0}, {3, 2, 1}} {
+			mustDo(t, s.node(1).ingest(fmt.Sprint("e", i), c.used, ""))
 			time.Sleep(time.Second)
-			if d, err := s.node(2).check(10, 60_000); err != nil || d.Allowed {
+			if d, err := s.node(2).check(c.asked, 60_000); err != nil || d.Allowed {
 				t.Fatalf("%s, %v", d.Code, err)
 			}
 			time.Sleep(time.Second)
-			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != want {
-				t.Fatalf("after %d more were used: %d alerts, %v", used, len(alerts), err)
+			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != c.alerts {
+				t.Fatalf("%+v: %d alerts, %v", c, len(alerts), err)
 			}
 		}
 	})

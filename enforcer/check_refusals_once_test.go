@@ -34,15 +34,15 @@ func TestTriesOfOneCallAreListedAsOneRefusalAtMost(t *testing.T) {
 func TestOneKeyDoesNotPushOutTheRefusalsOfOthers(t *testing.T) {
 	var r refusals
 	r.add("acme", Refusal{Key: "quiet"})
-	r.add("acme", Refusal{Entities: []string{"service"}})
 	for i := range 2 * maxRefusalsKept {
+		r.add("acme", Refusal{Entities: []string{strconv.Itoa(i)}})
 		r.add("acme", Refusal{At: int64(i), Key: "looping"})
 	}
 	got := r.find(&RefusalsRequest{Account: "acme", Limit: 1000}).Refusals
 	if len(got) != maxRefusalsKept || got[0].At != 2*maxRefusalsKept-1 {
 		t.Fatalf("%d refusals; the latest is %+v", len(got), got[0])
 	}
-	if oldest := got[len(got)-2:]; oldest[0].caller() != "service" || oldest[1].caller() != "quiet" {
-		t.Errorf("the oldest are %+v", oldest)
+	if oldest := got[len(got)-1]; oldest.Key != "quiet" {
+		t.Errorf("the oldest is %+v", oldest)
 	}
 }

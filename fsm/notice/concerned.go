@@ -56,7 +56,10 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 // placeTypes are the entities that somebody is in charge of. A vendor's thousands of customers are not among them.
 var placeTypes = []string{people.TierAccount, people.TierOrg, people.TierProject, people.TypeTeam}
 
-// inCharge returns the leads of a place, and then those who can raise its budget.
+// maxInCharge bounds the leads who are told of a budget, and also those who can raise it.
+const maxInCharge = 20
+
+// inCharge returns the leads of a place who may read its budget, and then those who can raise it. Some may be both.
 func inCharge(v fsm.ModuleView, account, place string) []*people.Member {
 	if e := v.Entity(account, place); e == nil || !slices.Contains(placeTypes, e.Type) {
 		return nil
@@ -66,18 +69,22 @@ func inCharge(v fsm.ModuleView, account, place string) []*people.Member {
 		role := s.Role(account, g.Role)
 		return g.Entity == place && role != nil && slices.Contains(role.Permissions, people.RequestApprove)
 	}
-	var all []*people.Member
+	may := func(m *people.Member, p people.Permission) bool {
+		j := s.Judge(v, m.Rights(), p, place)
+		return j.Allowed()
+	}
+	var leads, raisers []*people.Member
 	for _, m := range s.Holding(account, people.RequestApprove) {
-		if slices.ContainsFunc(m.Grants, leadsPlace) {
-			all = append(all, m)
+		if len(leads) < maxInCharge && slices.ContainsFunc(m.Grants, leadsPlace) && may(m, people.Read("assignment")) {
+			leads = append(leads, m)
 		}
 	}
 	for _, m := range s.Holding(account, raises) {
-		if j := s.Judge(v, m.Rights(), raises, place); j.Allowed() && !slices.Contains(all, m) {
-			all = append(all, m)
+		if len(raisers) < maxInCharge && may(m, raises) {
+			raisers = append(raisers, m)
 		}
 	}
-	return all[:min(len(all), request.MaxApprovers)]
+	return append(leads, raisers...)
 }
 
 // requestOf returns the request that an alert is about, or nil.

@@ -63,7 +63,14 @@ func (s *State) MayEndSuspension(v fsm.ModuleView, by *Rights, m *Member) *fsm.E
 }
 
 // isStopped reports whether a member is suspended or removed. m may be nil.
-func (m *Member) isStopped() bool { return m != nil && (m.Status == Suspended || m.Removed) }
+func (m *Member) isStopped() bool {
+	if m == nil {
+		return false
+	}
+	// Any lead can invite any address and cancel that, which must not stop its calls elsewhere.
+	wasOnlyInvited := m.Removed && m.InvitedAs != nil
+	return !wasOnlyInvited && (m.Status == Suspended || m.Removed)
+}
 
 // StoppedEmails returns the emails of an account's suspended and removed members, in lower case. An entry that changes
 // them touches the account.

@@ -100,11 +100,12 @@ func TestAPlacesSpentBudgetConcernsItsLeadsAndThoseWhoCanRaiseIt(t *testing.T) {
 		w := admintest.NewWalk(t)
 		w.Must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
 		w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"web","type":"team","parent":"search"},{"id":"ops","type":"team","parent":"search"}]}`)
+		w.Must("PUT", "/v1/accounts/acme/roles/approver", `{"tier":"project","permissions":["request:approve"]}`) // it may not read budgets
 		names := map[string]string{}
 		for _, m := range [][3]string{
 			{"lead", people.TeamLead, "web"}, {"other lead", people.TeamLead, "ops"}, {"member", people.Ordinary, "web"},
 			{"search", people.ProjectAdmin, "search"}, {"zebra", people.ProjectAdmin, "zebra"}, {"eng", people.OrgAdmin, "eng"},
-			{"auditor", people.Auditor, "acme"}, {"owner", people.Owner, "acme"},
+			{"approver", "approver", "search"}, {"auditor", people.Auditor, "acme"}, {"owner", people.Owner, "acme"},
 		} {
 			id := w.NewMember("acme", people.Grant{Role: m[1], Entity: m[2]})
 			names[strings.TrimPrefix(id, "mem_")+"@acme.test"] = m[0]
