@@ -96,7 +96,7 @@ type span struct {
 // the largest.
 const maxOffset = 16 * HourMS
 
-// span returns the span that contains at.
+// span returns the span that contains at. The loops that go from span to span end only because from ≤ at < until.
 func (z *zone) span(at int64) span {
 	s := span{from: -1 << 63, until: Forever}
 	if z.loc == nil {
@@ -111,6 +111,11 @@ func (z *zone) span(at int64) span {
 	}
 	if !until.IsZero() {
 		s.until = until.UnixMilli()
+	}
+	// Where a zone follows a yearly rule, ZoneBounds ends every year after 365 days, also when it is asked
+	// about a leap year's 366th: https://go.dev/issue/81583.
+	if s.until <= at {
+		s.until += DayMS
 	}
 	return s
 }

@@ -36,6 +36,14 @@ var planBugs = []bug{
 		test:   "TestPeriodsWithACount",
 	},
 	{
+		name:   "plans: a leap year's last day is in no span of its zone",
+		breaks: "one budget sends every replica into an endless loop",
+		file:   "fsm/period/zone.go",
+		old:    "if s.until <= at {",
+		new:    "if false {",
+		test:   "TestPeriodsOfEveryZoneAroundEveryNewYearAndClockChange",
+	},
+	{
 		name:   "plans: a raise with an id is forgotten",
 		breaks: "a request that is repeated raises twice",
 		file:   "fsm/budget_raise.go",
