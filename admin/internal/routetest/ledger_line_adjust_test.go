@@ -3,6 +3,7 @@ package routetest
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -82,7 +83,8 @@ func TestAModelIsPricedAnewPageByPage(t *testing.T) {
 		p.Priced(fmt.Sprint("evt-", i), "gpt", int64(i), 0, 0)
 	}
 	p.Priced("other", "claude", 1, 0, 0)
-	p.Must("PUT", "/v1/prices?effective_at=2026-01-01T00:00:00Z", `{"gpt":{"input_cost_per_token":0.000000002}}`)
+	lastYear := time.Now().UTC().AddDate(-1, 0, 0).Format(time.RFC3339)
+	p.Must("PUT", "/v1/prices?effective_at="+lastYear, `{"gpt":{"input_cost_per_token":0.000000002}}`)
 	reprice := func(dry bool) (from, to, events int) {
 		for after := ""; ; {
 			r := p.Must("POST", "/v1/accounts/acme/adjustments/reprice", fmt.Sprintf(`{"model":"gpt","limit":2,"dry_run":%t,"after":%q}`, dry, after))

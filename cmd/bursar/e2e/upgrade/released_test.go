@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -367,15 +368,28 @@ func auditChainsHold(c *e2e.Cluster) {
 	c.MustBursar(0, "audit", "verify", "--account", "north")
 }
 
-// compareResponses checks that node i still answers every value that the release did.
+// compareResponses checks that node i still answers every value that the release did, or what time has made of it.
 func compareResponses(c *e2e.Cluster, i int, dir string) {
-	for path, body := range readRecording(c.T, dir).Responses {
-		var now json.RawMessage
-		e2e.Eventually(c.T, e2e.ReadyWithin, func() error { return c.Get(i, path, &now) })
+	recorded := readRecording(c.T, dir)
+	for path := range recorded.Responses {
 		grows := strings.Contains(path, "/audit?") || strings.HasSuffix(path, "/capabilities") || strings.HasSuffix(path, "/roles")
-		if lost := lostValue(decode(c.T, body), decode(c.T, now), grows); lost != "" {
-			c.T.Errorf("%s: %s%s", c.Nodes[i].Name, path, lost)
-		}
+		e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
+			var got json.RawMessage
+			if err := c.Get(i, path, &got); err != nil {
+				return err
+			}
+			want, changed := recorded.responseAt(c.T, path, time.Now())
+			lost := lostValue(want, decode(c.T, got), grows)
+			if lost == "" {
+				return nil
+			}
+			err := fmt.Errorf("%s: %s%s", c.Nodes[i].Name, path, lost)
+			if changed { // a new leader takes a moment to renew and remove what is due
+				return err
+			}
+			c.T.Error(err)
+			return nil
+		})
 	}
 }
 

@@ -1,0 +1,94 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// A recording is opened long after it was made. The rules here say what that time does to its responses, from the
+// recording and the calendar alone. Whatever else the recorder makes must last until 2090, or be in no recorded response.
+
+const (
+	alertsPath   = "/v1/accounts/north/alerts"
+	balancesPath = "/v1/accounts/north/balances"
+	entitiesPath = "/v1/accounts/north/entities"
+	keysPath     = "/v1/accounts/north/keys"
+)
+
+// responseAt returns the response that a path must have at a time, and whether that time has changed it.
+func (r recording) responseAt(t *testing.T, path string, now time.Time) (want any, changed bool) {
+	want = decode(t, r.Responses[path])
+	list, _ := want.(map[string]any)
+	items, _ := list["items"].([]any)
+	switch path {
+	case keysPath, entitiesPath:
+		ended := r.endedChildKeys(t, now)
+		list["items"] = slices.DeleteFunc(items, func(item any) bool { return slices.Contains(ended, item.(map[string]any)["id"].(string)) })
+		changed = len(ended) > 0
+	case balancesPath:
+		for _, x := range r.renewals(t, now) {
+			balance := items[x.item].(map[string]any)
+			next := map[string]any{"at": x.next.Format(time.RFC3339), "amount": number(x.NextRenewal.Amount)}
+			balance["next_expiry"], balance["next_renewal"] = next, next
+			balance["limit"], balance["credit_remaining"] = number(*x.Limit-x.lapsed), number(*x.CreditRemaining-x.lapsed)
+			changed = true
+		}
+	case alertsPath:
+		for _, x := range r.renewals(t, now) {
+			if x.lapsed == 0 {
+				continue
+			}
+			details := map[string]any{"expired": number(x.lapsed), "credit_remaining": number(*x.CreditRemaining - x.lapsed)}
+			items = slices.Insert(items, 0, any(map[string]any{"event": "credit.expired", "assignment": x.Assignment, "details": details}))
+			list["items"], changed = items, true
+		}
+	}
+	return want, changed
+}
+
+// endedChildKeys returns the ids of the child keys that have expired, such as a login's. Each leaves with its entity.
+func (r recording) endedChildKeys(t *testing.T, now time.Time) (ids []string) {
+	for _, key := range recordedItems[client.Key](t, r, keysPath) {
+		if key.Parent != "" && !key.ExpiresAt.After(now) {
+			ids = append(ids, key.ID)
+		}
+	}
+	return ids
+}
+
+// renewal is a recorded balance whose yearly credits have renewed since; see fillCreditGrants.
+type renewal struct {
+	client.Balance
+	item   int   // its index in the list
+	lapsed int64 // credits of a grant that ended in place of renewing
+	next   time.Time
+}
+
+func (r recording) renewals(t *testing.T, now time.Time) (all []renewal) {
+	for i, b := range recordedItems[client.Balance](t, r, balancesPath) {
+		if b.NextRenewal == nil || b.NextRenewal.At.After(now) {
+			continue
+		}
+		newYear := time.Date(now.UTC().Year()+1, 1, 1, 0, 0, 0, 0, time.UTC)
+		all = append(all, renewal{Balance: b, item: i, lapsed: b.NextExpiry.Amount - b.NextRenewal.Amount, next: newYear})
+	}
+	return all
+}
+
+// recordedItems returns the items of a recorded list, or none if the release had no such list.
+func recordedItems[T any](t *testing.T, r recording, path string) []T {
+	var list client.List[T]
+	if body, ok := r.Responses[path]; ok {
+		if err := json.Unmarshal(body, &list); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return list.Items
+}
+
+func number(n int64) json.Number { return json.Number(strconv.FormatInt(n, 10)) }
