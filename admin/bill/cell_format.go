@@ -2,6 +2,9 @@ package bill
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io"
 	"regexp"
 	"strconv"
 	"strings"
@@ -60,26 +63,36 @@ func (w *workbook) readStyles(name string) error {
 	if err != nil {
 		return err
 	}
-	var styles struct {
-		Formats []struct {
-			ID   string `xml:"numFmtId,attr"`
-			Code string `xml:"formatCode,attr"`
-		} `xml:"numFmts>numFmt"`
-		Cells []struct {
-			Format string `xml:"numFmtId,attr"`
-		} `xml:"cellXfs>xf"`
-	}
-	part.bound.left = maxStyleBytes
-	if err := part.Decode(&styles); err != nil {
-		return err
-	}
+	var formats []string // of the cells' styles, in order
 	byFormat := map[string]string{}
-	for _, f := range styles.Formats {
-		byFormat[f.ID] = currencyOf(f.Code)
+	for count := 0; ; {
+		var style struct {
+			Format string `xml:"numFmtId,attr"`
+			Code   string `xml:"formatCode,attr"`
+		}
+		err := part.next(&style, "numFmt", "xf")
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		switch part.parent().name {
+		case "numFmts":
+			byFormat[style.Format] = currencyOf(style.Code)
+		case "cellXfs":
+			formats = append(formats, style.Format)
+		default: // a named or a conditional style
+			continue
+		}
+		count++
+		if count > maxStyles {
+			return fmt.Errorf("it has more than %d styles", maxStyles)
+		}
 	}
 	w.currencies = map[string]string{}
-	for i, cell := range styles.Cells {
-		if currency := byFormat[cell.Format]; currency != "" {
+	for i, format := range formats {
+		if currency := byFormat[format]; currency != "" {
 			w.currencies[strconv.Itoa(i)] = currency
 		}
 	}

@@ -21,6 +21,8 @@
 //	read.go      the reader, with errors that name line and column
 //	table.go     the same reader, for a spreadsheet that is no bill
 //	workbook.go  a sheet of an .xlsx file, as CSV
+//	workbook_xml.go its XML, in bounded memory
+//	expansion.go what a file may expand to
 //	header.go    the header and the delimiter
 //	pivot.go     Cost Explorer's tables, with a column for each service
 //	skip.go      titles, totals and other rows that are no data

@@ -203,7 +203,10 @@ const sheetXML = `<row r="2"><c r="B2" t="s"><v>0</v></c><c r="C2" t="inlineStr"
 <row r="5"><c r="B5"><v>46083.999</v></c><c r="E5"><f>1/10</f><v>0.10000000000000001</v></c></row>`
 
 // workbookOf returns a workbook with a cover and a sheet of these rows.
-func workbookOf(rows string) string {
+func workbookOf(rows string) string { return workbookWith(rows, nil) }
+
+// workbookWith replaces some parts of workbookOf, by name.
+func workbookWith(rows string, parts map[string]string) string {
 	var out strings.Builder
 	w := zip.NewWriter(&out)
 	for _, part := range [][2]string{
@@ -216,6 +219,9 @@ func workbookOf(rows string) string {
 		{"2.xml", `<worksheet><sheetData>` + rows + `</sheetData></worksheet>`},
 	} {
 		f, _ := w.Create("xl/" + part[0])
+		if other, ok := parts[part[0]]; ok {
+			part[1] = other
+		}
 		f.Write([]byte(part[1]))
 	}
 	w.Close()

@@ -26,11 +26,13 @@ type header struct {
 
 func newHeader(record []string, line int, comma rune) *header {
 	h := &header{fields: len(record), line: line, comma: comma}
-	for _, name := range record {
-		h.names, h.folded = append(h.names, strings.TrimSpace(name)), append(h.folded, fold(name))
+	named := len(record)
+	for named > 0 && strings.TrimSpace(record[named-1]) == "" {
+		named--
 	}
-	for n := len(h.names); n > 0 && h.names[n-1] == ""; n-- {
-		h.names, h.folded = h.names[:n-1], h.folded[:n-1]
+	h.names, h.folded = make([]string, named), make([]string, named)
+	for i, name := range record[:named] {
+		h.names[i], h.folded[i] = strings.TrimSpace(name), fold(name)
 	}
 	return h
 }

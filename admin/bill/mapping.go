@@ -47,6 +47,9 @@ const (
 	keyCurrency = "currency"
 )
 
+// maxTerms bounds the columns of a sum, each of which is read in every row.
+const maxTerms = 32
+
 // ParseMapping reads pairs such as "date=Day", "model=Model name" and "cost=Charge". The keys are
 // date, end, model, currency and cost. Any other key is the id of a capability. An amount may be the
 // sum of columns: "input_tokens=uncached+cache_read".
@@ -60,6 +63,8 @@ func ParseMapping(pairs []string) (*Mapping, error) {
 			return nil, fmt.Errorf("%q is not a mapping: write KEY=COLUMN, such as cost=amount", pair)
 		case seen[key]:
 			return nil, fmt.Errorf("%s is mapped twice", key)
+		case strings.Count(column, "+") >= maxTerms:
+			return nil, fmt.Errorf("%s is a sum of more than %d columns: add them up in the file", key, maxTerms)
 		}
 		seen[key] = true
 		switch key {

@@ -75,16 +75,21 @@ func (p *pivot) record(row []string, name string, column int) []string {
 }
 
 // cells returns a record for each cost of a row. It returns the row's total if the columns name no models, or are empty.
-func (p *pivot) cells(row []string) (records [][]string) {
+func (p *pivot) cells(row []string, a *allowance) (records [][]string, _ error) {
 	for _, i := range p.groups {
 		if p.namesModels() && i < len(row) && strings.TrimSpace(row[i]) != "" {
-			records = append(records, p.record(row, strings.TrimSpace(strings.TrimSuffix(p.names[i], "($)")), i))
+			record := p.record(row, strings.TrimSpace(strings.TrimSuffix(p.names[i], "($)")), i)
+			date := record[0]
+			if err := a.spend(len(date) + len(p.names[i])); err != nil {
+				return nil, err
+			}
+			records = append(records, record)
 		}
 	}
 	if records == nil {
-		return [][]string{p.record(row, "", p.total)}
+		return [][]string{p.record(row, "", p.total)}, nil
 	}
-	return records
+	return records, nil
 }
 
 // notPivotData is notData for a row of a pivot table. A further header names the columns of the rows below it.

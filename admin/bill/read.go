@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +34,7 @@ type Options struct {
 	Rates   []Rate  // of the currencies other than USD
 	Shift   int     // costs in the file are in 10^-Shift USD: 2 for cents
 	Where   []Equal // selects the rows to read
-	// MaxBytes, unless 0, bounds what the file unpacks to, so that a small upload is not much work.
+	// MaxBytes, unless 0, bounds what the file expands to, so that a small upload is not much work; see allowance.
 	MaxBytes int
 	// Units returns the decimals of a capability. It is called once for each column of amounts,
 	// before the first row.
@@ -98,6 +97,8 @@ type Summary struct {
 
 // reader reads the rows of one table.
 type reader struct {
+	allowance *allowance
+
 	o     *Options
 	epoch int        // of a workbook's dates; 0: the file is text
 	sheet *sheetText // nil: the file is text
@@ -141,15 +142,16 @@ func Read(in io.Reader, o *Options, row func(*Row, []Column) error) (*Summary, e
 
 // openFile returns a reader of a text, or of the first sheet of a workbook in which open finds a header.
 func openFile(in io.Reader, o *Options, open func(*reader, io.Reader) error) (r *reader, notes []string, err error) {
+	a, in := newAllowance(in, o)
 	file := bufio.NewReader(in)
 	magic, err := file.Peek(len(zipMagic))
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, nil, err
 	case string(magic) == zipMagic:
-		return openSheet(file, o, open)
+		return openSheet(file, o, a, open)
 	}
-	r = &reader{o: o}
+	r = &reader{o: o, allowance: a}
 	return r, nil, open(r, input.Text(file))
 }
 
@@ -175,9 +177,7 @@ func (r *reader) open(text io.Reader) error {
 
 // openText finds the header that fits in the start of a text. It returns some rows after it, which next reads again.
 func (r *reader) openText(text io.Reader, fits func(*header) error) (firstRows []byte, err error) {
-	if n := r.o.MaxBytes; n > 0 {
-		text = &bounded{r: text, left: n + 1, past: &FormatError{Why: fmt.Sprintf("it unpacks to more than %d bytes: %s", n, cmp.Or(r.o.ifTooLarge, "use bursar reconcile"))}}
-	}
+	text = countingReader{text, r.allowance.spend}
 	head, err := io.ReadAll(io.LimitReader(text, maxRecord))
 	if err != nil {
 		return nil, r.broken(err)
@@ -241,12 +241,17 @@ func (r *reader) bind() (err error) {
 // learn looks ahead for a number and a date that can be read in only one way.
 func (r *reader) learn(text []byte) {
 	r.numbers = notation{mark: r.o.Decimal, usual: r.h.comma == ',' && r.epoch == 0}
+	ahead := *r.allowance // a copy, because these rows are read again
 	for rows := newCSV(bytes.NewReader(text), r.h.comma); ; {
 		row, err := rows.Read()
 		if err != nil {
 			return
 		}
-		for r.rec = range r.records(row) {
+		records, err := r.records(row, &ahead)
+		if err != nil {
+			return
+		}
+		for _, r.rec = range records {
 			r.order.learn(r.field(r.at.date))
 			r.usual.learn(r.field(r.at.date))
 			for _, column := range r.at.amounts {
@@ -258,15 +263,12 @@ func (r *reader) learn(text []byte) {
 	}
 }
 
-// records returns the records in a row of the file.
-func (r *reader) records(row []string) iter.Seq[[]string] {
-	return func(yield func([]string) bool) {
-		if r.pivot == nil {
-			yield(row)
-			return
-		}
-		slices.Values(r.pivot.cells(row))(yield)
+// records returns the records in a row of the file, and counts the text that they repeat.
+func (r *reader) records(row []string, a *allowance) ([][]string, error) {
+	if r.pivot == nil {
+		return [][]string{row}, nil
 	}
+	return r.pivot.cells(row, a)
 }
 
 // rows reads what follows the header.
@@ -332,7 +334,11 @@ func (r *reader) take(table digest, row func(*Row, []Column) error) error {
 	if r.epoch == 0 && isRagged {
 		return &FormatError{Line: r.line, Why: fmt.Sprintf("has a different number of fields than the header, %d", n)}
 	}
-	for r.rec = range r.records(r.rec) {
+	records, err := r.records(r.rec, r.allowance)
+	if err != nil {
+		return err
+	}
+	for _, r.rec = range records {
 		if err := r.takeRecord(table, row); err != nil {
 			return err
 		}

@@ -118,6 +118,8 @@ func (r *reader) model(x *Row) error {
 	default:
 		return r.wrong(r.at.model, "is not a model name: it has more than %d bytes", maxModel)
 	}
+	// A Sheet keeps these, and a part of a record would keep all of the record in memory.
+	x.Model, x.Series = strings.Clone(x.Model), strings.Clone(x.Series)
 	return nil
 }
 

@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// maxTableCells bounds rows times columns, because even an empty cell takes memory.
+const maxTableCells = 3_000_000
+
 // Table is a spreadsheet that is no bill, such as a list of people.
 type Table struct {
 	Headings []string
@@ -18,7 +21,7 @@ type Table struct {
 	Notes    []string // for a person: what was skipped
 }
 
-// TableRow has the cells of one row, without spaces around them.
+// TableRow has a cell for each heading, without spaces around it.
 type TableRow struct {
 	Line  int
 	Cells []string
@@ -28,7 +31,7 @@ type TableRow struct {
 type TableOptions struct {
 	// Key has the headings that one required column may have. The first row with one of them is the header.
 	Key      []string
-	MaxBytes int // that the file unpacks to
+	MaxBytes int // that the file expands to; a merged cell counts in each of its rows
 	MaxRows  int
 }
 
@@ -71,7 +74,9 @@ func ReadTable(in io.Reader, o TableOptions) (*Table, error) {
 	for {
 		switch err := r.next(); {
 		case errors.Is(err, io.EOF):
-			t.fillMerged(r.sheet)
+			if err := t.fillMerged(r.sheet, r.allowance); err != nil {
+				return nil, err
+			}
 			return t, nil
 		case err != nil:
 			return nil, err
@@ -81,25 +86,32 @@ func ReadTable(in io.Reader, o TableOptions) (*Table, error) {
 			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("has more cells than the header, %d: put a cell with %q in quotes", len(t.Headings), r.h.comma)}
 		case len(t.Rows) == o.MaxRows:
 			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("the table has more than %d rows: split it", o.MaxRows)}
+		case (len(t.Rows)+1)*len(t.Headings) > maxTableCells:
+			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("the table has more than %d cells: delete the columns that are not needed", maxTableCells)}
 		}
-		row := TableRow{Line: r.line}
-		for _, cell := range r.rec[:min(len(r.rec), len(t.Headings))] {
-			row.Cells = append(row.Cells, r.shownText(cell))
+		row := TableRow{Line: r.line, Cells: make([]string, len(t.Headings))}
+		for i, cell := range r.rec[:min(len(r.rec), len(t.Headings))] {
+			row.Cells[i] = r.shownText(cell)
 		}
 		t.Rows = append(t.Rows, row)
 	}
 }
 
 // fillMerged gives each row of a workbook's merged cells the text that a spreadsheet shows beside it.
-func (t *Table) fillMerged(sheet *sheetText) {
-	left := len(t.Rows) * len(t.Headings) // ranges that overlap could take for ever
-	for i := 0; sheet != nil && i < len(sheet.merged) && left > 0; i++ {
-		left -= t.fillDown(sheet.merged[i])
+func (t *Table) fillMerged(sheet *sheetText, a *allowance) error {
+	if sheet == nil {
+		return nil
 	}
+	for _, cells := range sheet.merged {
+		if err := a.spend(t.fillDown(cells)); err != nil {
+			return &FormatError{Why: fmt.Sprintf("with the merged cells %s in each of their rows, %v, or unmerge them", shown(cells), err)}
+		}
+	}
+	return nil
 }
 
-// fillDown copies the first cell of a range such as B2:B9 to those below it, and returns their number.
-func (t *Table) fillDown(cells string) (filled int) {
+// fillDown gives the cells of a range such as B2:B9 the text of the first, and returns the bytes that this adds.
+func (t *Table) fillDown(cells string) (added int) {
 	lineOf := func(place string) int {
 		line, _ := strconv.Atoi(strings.TrimLeft(place, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) // no row has the line 0
 		return line
@@ -110,16 +122,15 @@ func (t *Table) fillDown(cells string) (filled int) {
 	if !found || t.Rows[top].Cell(column) == "" {
 		return 0
 	}
-	for i := top + 1; i < len(t.Rows) && t.Rows[i].Line <= lineOf(last); i++ {
-		row := &t.Rows[i]
-		row.Cells = append(row.Cells, make([]string, max(0, column+1-len(row.Cells)))...)
-		row.Cells[column] = t.Rows[top].Cells[column]
-		filled++
+	text, lastLine := t.Rows[top].Cells[column], lineOf(last)
+	for i := top + 1; i < len(t.Rows) && t.Rows[i].Line <= lastLine; i++ {
+		t.Rows[i].Cells[column] = text
+		added += len(text)
 	}
-	return filled
+	return added
 }
 
-// Cell returns the cell in a column. It is empty for the column -1, and beyond the end of a short row.
+// Cell returns the cell in a column. It is empty for a column that the table lacks, such as -1.
 func (r TableRow) Cell(column int) string {
 	if column < 0 || column >= len(r.Cells) {
 		return ""

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/csv"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +22,8 @@ const (
 	maxSheetBytes    = 2 << 30   // unpacked
 	maxStyleBytes    = 32 << 20  // unpacked
 	maxStrings       = 4 << 20
-	maxSheets        = 50 // that are searched for a bill
+	maxStyles        = 1 << 17 // twice what Excel allows
+	maxSheets        = 50      // that are searched for a bill
 	maxSheetRows     = 1 << 20
 )
 
@@ -53,7 +53,7 @@ func unreadable(err error) error {
 }
 
 // openSheet returns a reader of the first visible sheet in which open finds a header.
-func openSheet(in io.Reader, o *Options, open func(*reader, io.Reader) error) (_ *reader, notes []string, _ error) {
+func openSheet(in io.Reader, o *Options, a *allowance, open func(*reader, io.Reader) error) (_ *reader, notes []string, _ error) {
 	w, err := openWorkbook(in, cmp.Or(uint64(o.MaxBytes), 2*maxSheetBytes))
 	if err != nil {
 		return nil, nil, unreadable(err)
@@ -65,10 +65,10 @@ func openSheet(in io.Reader, o *Options, open func(*reader, io.Reader) error) (_
 			return nil, nil, unreadable(err)
 		}
 		text := &sheetText{w: w, xml: cells}
-		r := &reader{o: o, epoch: w.epoch, sheet: text}
+		r := &reader{o: o, allowance: a, epoch: w.epoch, sheet: text}
 		switch err := open(r, text); {
 		case err == nil:
-		case r.h != nil, text.err != nil && !errors.Is(text.err, io.EOF):
+		case r.h != nil, errors.Is(err, a.exceeded), text.err != nil && !errors.Is(text.err, io.EOF):
 			return nil, nil, err
 		default: // no header
 			first = cmp.Or(first, err)
@@ -145,12 +145,6 @@ func openWorkbook(in io.Reader, unpacked uint64) (*workbook, error) {
 	return w, nil
 }
 
-// elements reads a part's XML, with at most maxRecord bytes for one element.
-type elements struct {
-	*xml.Decoder
-	bound *bounded
-}
-
 // open opens a part. Package zip refuses one that has more bytes than it declares.
 func (w *workbook) open(name string, limit uint64) (*elements, error) {
 	if !path.IsAbs(name) {
@@ -168,8 +162,7 @@ func (w *workbook) open(name string, limit uint64) (*elements, error) {
 	if err != nil {
 		return nil, err
 	}
-	bound := &bounded{r: part, left: maxRecord}
-	return &elements{xml.NewDecoder(bound), bound}, nil
+	return newElements(part), nil
 }
 
 func (w *workbook) decode(name string, v any) error {
@@ -178,21 +171,6 @@ func (w *workbook) decode(name string, v any) error {
 		return err
 	}
 	return part.Decode(v)
-}
-
-// next decodes the next element with this name, or one of the others. It returns io.EOF after the last.
-func (e *elements) next(name string, v any, others ...string) error {
-	e.bound.left = maxRecord
-	for {
-		token, err := e.Token()
-		if err != nil {
-			return err
-		}
-		start, _ := token.(xml.StartElement)
-		if start.Name.Local == name || slices.Contains(others, start.Name.Local) {
-			return e.DecodeElement(v, &start)
-		}
-	}
 }
 
 // richText is a string, whole or in runs of one font each.
@@ -204,10 +182,11 @@ type richText struct {
 func (t *richText) String() string { return t.Text + strings.Join(t.Runs, "") }
 
 func (w *workbook) readStrings(name string) error {
+	w.strings = []string{} // an empty part, too, is read only once
 	part, err := w.open(name, maxPartBytes)
 	for err == nil && len(w.strings) <= maxStrings {
 		var t richText
-		if err = part.next("si", &t); err == nil {
+		if err = part.next(&t, "si"); err == nil {
 			w.strings = append(w.strings, t.String())
 		}
 	}
@@ -284,7 +263,7 @@ func (s *sheetText) row() error {
 		Cells  []sheetCell `xml:"c"`
 		Merged string      `xml:"ref,attr"` // of a mergeCell, which come after the rows
 	}
-	if err := s.xml.next("row", &row, "mergeCell"); err != nil {
+	if err := s.xml.next(&row, "row", "mergeCell"); err != nil {
 		return err
 	}
 	if row.Merged != "" {

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -19,6 +20,7 @@ import (
 const (
 	maxSheetRows  = 10_000
 	maxSheetBytes = 32 << 20 // unpacked
+	maxCellBytes  = 1 << 10  // of a cell that is used; no address, name, team or role is that long
 )
 
 // The columns of a spreadsheet.
@@ -105,9 +107,23 @@ func (s *sheet) read(file string) error {
 			s.notes = append(s.notes, fmt.Sprintf("skipped the total in line %d", row.Line))
 			break
 		}
+		if err := checkCellLengths(table, row, at[:]); err != nil {
+			return err
+		}
 		cell := func(column int) string { return row.Cell(at[column]) }
 		name := fullName(cell(columnName), cell(columnFirstName), cell(columnLastName))
 		s.add(row.Line, client.MemberRow{Email: cell(columnEmail), Name: name, Team: cell(columnTeam), Role: cell(columnRole)})
+	}
+	return nil
+}
+
+// checkCellLengths refuses a long cell in one of the columns, before it is copied, normalized or quoted in an error.
+func checkCellLengths(table *bill.Table, row bill.TableRow, columns []int) error {
+	for _, column := range columns {
+		if len(row.Cell(column)) > maxCellBytes {
+			why := fmt.Sprintf("has more than %d bytes: shorten it", maxCellBytes)
+			return &bill.FormatError{Line: row.Line, Column: strconv.Quote(api.Shown(table.Headings[column])), Why: why}
+		}
 	}
 	return nil
 }

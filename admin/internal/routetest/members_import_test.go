@@ -123,6 +123,21 @@ func TestABadRowIsNamedAndNothingIsWritten(t *testing.T) {
 	}
 }
 
+func TestALongCellIsRefusedOnlyInAColumnThatIsUsed(t *testing.T) {
+	p := newTeams(t)
+	columns := []string{"email", "name", "first name", "last name", "team", "role", "notes"}
+	for i, column := range columns {
+		cells := []string{"bo@acme.test", "Bo Li", "Bo", "Li", "app", "member", ""}
+		cells[i] = strings.Repeat("x", 1025)
+		r := p.importSheet(p.Root, strings.Join(columns, ",")+"\n"+strings.Join(cells, ","), `"dry_run":true,`)
+		if column == "notes" {
+			admintest.WantStatus(t, "a long note", r, 200)
+		} else if want := `line 2, column \"` + column + `\": has more than 1024 bytes`; r.Status != 400 || !strings.Contains(string(r.Body), want) {
+			t.Errorf("%d %s, want %s", r.Status, r.Body, want)
+		}
+	}
+}
+
 func TestAnImportRemovesNobodyWhomSCIMManages(t *testing.T) {
 	t.Parallel()
 	d := admintest.NewDirectory(t, "")

@@ -102,6 +102,10 @@ var limits = []struct {
 	}},
 	{"People", []limit{
 		{"Members of an account, removed ones included", "fsm/people", "MaxMembers", count},
+		{"Rows of a sheet of members", "admin/internal/members", "maxSheetRows", count},
+		{"Its cells, empty ones included", "admin/bill", "maxTableCells", count},
+		{"Its size unpacked, with merged cells in each of their rows", "admin/internal/members", "maxSheetBytes", size},
+		{"A cell that the import uses", "admin/internal/members", "maxCellBytes", size},
 		{"Custom roles of an account", "fsm/people", "MaxRoles", count},
 		{"Groups of an account", "fsm/people", "MaxGroups", count},
 		{"Identity providers of an account", "fsm/people", "MaxProviders", count},
@@ -126,6 +130,7 @@ var limits = []struct {
 		{"Markups of an account", "fsm", "MaxMarkups", count},
 		{"A month's wait for late events", "fsm", "MaxCloseLag", duration},
 		{"Cost reports of an account, or of the cluster", "fsm/costreport", "MaxReports", count},
+		{"An uploaded bill unpacked, with a pivot table's date and heading for each cost", "admin/internal/ledger", "maxBillBytes", size},
 	}},
 	{"Nodes", []limit{
 		{"The round trip between nodes", "enforcer", "MaxRoundTrip", duration},

@@ -1,0 +1,58 @@
+package bill
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+)
+
+// A small file can stand for a huge table: it may be compressed, cells may share a string or be merged, and a pivot
+// table's headings belong to every row.
+//
+// Invariant: a text counts against the file's one allowance each time that it is passed on.
+
+// Without Options.MaxBytes a file may have any length, so its allowance grows as it is read.
+const (
+	firstAllowanceBytes = 32 << 20
+	maxExpansion        = 2_000 // bytes for each byte of the file; gzip alone reaches about 1,000
+)
+
+// allowance counts the bytes that a file may still expand to.
+type allowance struct {
+	left     int64
+	exceeded error
+}
+
+// newAllowance returns the allowance of a file, and the reader through which the file must be read.
+func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
+	if o.MaxBytes > 0 {
+		why := fmt.Sprintf("it unpacks to more than %d bytes: %s", o.MaxBytes, cmp.Or(o.ifTooLarge, "use bursar reconcile"))
+		return &allowance{left: int64(o.MaxBytes), exceeded: &FormatError{Why: why}}, file
+	}
+	why := fmt.Sprintf("it unpacks to more than %d times its size: shorten the long texts that it repeats", maxExpansion)
+	a := &allowance{left: firstAllowanceBytes, exceeded: &FormatError{Why: why}}
+	return a, countingReader{file, func(n int) error {
+		a.left += int64(n) * maxExpansion
+		return nil
+	}}
+}
+
+// spend counts bytes. Errors: *FormatError.
+func (a *allowance) spend(bytes int) error {
+	a.left -= int64(bytes)
+	if a.left < 0 {
+		return a.exceeded
+	}
+	return nil
+}
+
+// countingReader reports the length of each read to count, whose error ends the reading.
+type countingReader struct {
+	r     io.Reader
+	count func(bytes int) error
+}
+
+func (c countingReader) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p)
+	return n, cmp.Or(c.count(n), err)
+}
