@@ -14,10 +14,12 @@ import (
 // recording and the calendar alone. Whatever else the recorder makes must last until 2090, or be in no recorded response.
 
 const (
-	alertsPath   = "/v1/accounts/north/alerts"
-	balancesPath = "/v1/accounts/north/balances"
-	entitiesPath = "/v1/accounts/north/entities"
-	keysPath     = "/v1/accounts/north/keys"
+	alertsPath       = "/v1/accounts/north/alerts"
+	accountAuditPath = "/v1/accounts/north/audit?limit=1000"
+	auditPath        = "/v1/audit?limit=1000"
+	balancesPath     = "/v1/accounts/north/balances"
+	entitiesPath     = "/v1/accounts/north/entities"
+	keysPath         = "/v1/accounts/north/keys"
 )
 
 // responseAt returns the response that a path must have at a time, and whether that time has changed it.
@@ -27,9 +29,16 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 	items, _ := list["items"].([]any)
 	switch path {
 	case keysPath, entitiesPath:
-		ended := r.endedChildKeys(t, now)
-		list["items"] = slices.DeleteFunc(items, func(item any) bool { return slices.Contains(ended, item.(map[string]any)["id"].(string)) })
-		changed = len(ended) > 0
+		for _, key := range r.endedChildKeys(t, now) {
+			items = slices.DeleteFunc(items, func(item any) bool { return item.(map[string]any)["id"] == key.ID })
+			list["items"], changed = items, true
+		}
+	case auditPath, accountAuditPath:
+		for _, key := range r.endedChildKeys(t, now) {
+			for _, entry := range items {
+				changed = showKeyByID(entry.(map[string]any), key) || changed
+			}
+		}
 	case balancesPath:
 		for _, x := range r.renewals(t, now) {
 			balance := items[x.item].(map[string]any)
@@ -51,14 +60,25 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 	return want, changed
 }
 
-// endedChildKeys returns the ids of the child keys that have expired, such as a login's. Each leaves with its entity.
-func (r recording) endedChildKeys(t *testing.T, now time.Time) (ids []string) {
+// endedChildKeys returns the child keys that have expired, such as a login's. Each leaves with its entity.
+func (r recording) endedChildKeys(t *testing.T, now time.Time) (ended []client.Key) {
 	for _, key := range recordedItems[client.Key](t, r, keysPath) {
 		if key.Parent != "" && !key.ExpiresAt.After(now) {
-			ids = append(ids, key.ID)
+			ended = append(ended, key)
 		}
 	}
-	return ids
+	return ended
+}
+
+// showKeyByID replaces the name of a key that is gone in the words of an audit entry, which are made when it is read.
+func showKeyByID(entry map[string]any, key client.Key) (changed bool) {
+	changes, _ := entry["changes"].([]any)
+	for _, change := range changes {
+		if words := change.(map[string]any); words["setting"] == "key" && words["to"] == key.Name {
+			words["to"], changed = key.ID, true
+		}
+	}
+	return changed
 }
 
 // renewal is a recorded balance whose yearly credits have renewed since; see fillCreditGrants.

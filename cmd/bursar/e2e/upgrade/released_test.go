@@ -214,6 +214,7 @@ func TestTheLogOfEveryReleaseIsAppliedAsThatReleaseDid(t *testing.T) {
 		dir := t.TempDir()
 		unpack(t, filepath.Join(recorded, "nodes.tar.gz"), dir)
 		theirs, ours := openState(t, filepath.Join(dir, "node-3")), openState(t, t.TempDir())
+		eventsKeepTheirHashes(t, theirs, recorded)
 		index, want := theirs.Checksum()
 		logs := openLog(t, filepath.Join(dir, "node-3"))
 		defer logs.Close()
@@ -313,10 +314,8 @@ func replicasAgree(c *e2e.Cluster) {
 // useAsBefore checks that old ids, limits, credentials and hashes still count, also after new writes.
 func useAsBefore(c *e2e.Cluster, dir string) {
 	t, recorded := c.T, readRecording(c.T, dir)
-	data, admin := "http://"+c.Nodes[0].HTTP, "http://"+c.Nodes[0].Admin
-	if said := c.Must("ingest", "--endpoint", data, "--admin", admin, "-f", filepath.Join(dir, "events.ndjson")); !strings.Contains(said, fmt.Sprint("accepted: 0, duplicates: ", recordedEvents)) {
-		t.Errorf("old events were sent again: %s", said)
-	}
+	admin := "http://" + c.Nodes[0].Admin
+	resendEvents(c, dir)
 	service := *c
 	service.Token = recorded.Service
 	checks := map[client.Code]client.CheckRequest{
