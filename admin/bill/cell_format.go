@@ -22,8 +22,9 @@ const unknownCurrency = "XXX"
 var (
 	// localeSymbol matches a format's currency and the locale that it is of, as in [$€-407], [$CHF] or [$$-en-CA].
 	localeSymbol = regexp.MustCompile(`\[\$([^\]-]+)(?:-([^\]]*))?\]`)
-	// notShown matches colors, conditions, and the characters that only pad a cell.
-	notShown = regexp.MustCompile(`\[[^\]]*\]|[_*].`)
+	// notShown matches colors, conditions, and the characters that only pad a cell. It stops at a second bracket,
+	// or each bracket that is not closed would be read to the end.
+	notShown = regexp.MustCompile(`\[[^\[\]]*\]|[_*].`)
 	isoCode  = regexp.MustCompile(`^[A-Z]{3}$`)
 
 	// byLocale has the currencies that share a symbol, by the symbol and Windows' id or the name of the locale.
@@ -65,7 +66,7 @@ func (w *workbook) readStyles(name string) error {
 	}
 	var formats []string // of the cells' styles, in order
 	byFormat := map[string]string{}
-	for count := 0; ; {
+	for count, codeBytes := 0, 0; ; {
 		var style struct {
 			Format string `xml:"numFmtId,attr"`
 			Code   string `xml:"formatCode,attr"`
@@ -86,8 +87,9 @@ func (w *workbook) readStyles(name string) error {
 			continue
 		}
 		count++
-		if count > maxStyles {
-			return fmt.Errorf("it has more than %d styles", maxStyles)
+		codeBytes += len(style.Code)
+		if count > maxStyles || codeBytes > maxRecord {
+			return fmt.Errorf("it has more than %d styles, or %d bytes of number formats", maxStyles, maxRecord)
 		}
 	}
 	w.currencies = map[string]string{}

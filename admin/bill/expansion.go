@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// A small file can stand for a huge table: it may be compressed, cells may share a string or be merged, and a pivot
-// table's headings belong to every row.
+// A small file can stand for a huge table: it may be compressed, cells may share a string or be merged, a pivot
+// table's headings belong to every row, and a mapping may read a column many times.
 //
 // Invariant: a text counts against the file's one allowance each time that it is passed on.
 
@@ -26,7 +26,7 @@ type allowance struct {
 // newAllowance returns the allowance of a file, and the reader through which the file must be read.
 func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 	if o.MaxBytes > 0 {
-		why := fmt.Sprintf("it unpacks to more than %d bytes: %s", o.MaxBytes, cmp.Or(o.ifTooLarge, "use bursar reconcile"))
+		why := fmt.Sprintf("it unpacks to more than %d bytes: %s", o.MaxBytes, o.remedy())
 		return &allowance{left: int64(o.MaxBytes), exceeded: &FormatError{Why: why}}, file
 	}
 	why := fmt.Sprintf("it unpacks to more than %d times its size: shorten the long texts that it repeats", maxExpansion)
@@ -37,6 +37,9 @@ func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 	}}
 }
 
+// remedy says what to do with a file that is too large for MaxBytes.
+func (o *Options) remedy() string { return cmp.Or(o.ifTooLarge, "use bursar reconcile") }
+
 // spend counts bytes. Errors: *FormatError.
 func (a *allowance) spend(bytes int) error {
 	a.left -= int64(bytes)
@@ -44,6 +47,17 @@ func (a *allowance) spend(bytes int) error {
 		return a.exceeded
 	}
 	return nil
+}
+
+// spendColumns counts some fields of a row, each with its delimiter. Errors: *FormatError.
+func (a *allowance) spendColumns(row []string, columns []int) error {
+	bytes := len(columns)
+	for _, column := range columns {
+		if column < len(row) {
+			bytes += len(row[column])
+		}
+	}
+	return a.spend(bytes)
 }
 
 // countingReader reports the length of each read to count, whose error ends the reading.

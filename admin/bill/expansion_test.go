@@ -2,7 +2,9 @@ package bill
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +47,12 @@ var repeaters = map[string]func(text string, rows, maxBytes int) (int, error){
 	"heading of a pivot table": func(text string, rows, maxBytes int) (int, error) {
 		return billRows("Service,"+text+"($),Total costs($)\n"+strings.Repeat("2026-03-02,1,1\n", rows), maxBytes)
 	},
+	"column of a sum": func(text string, terms, maxBytes int) (int, error) {
+		o := options()
+		o.MaxBytes, o.Map = maxBytes, must(ParseMapping([]string{"date=d", "cost=c" + strings.Repeat("+c", terms-1)}))
+		rows, _, err := readAll("d,c\n2026-03-02,1"+strings.Repeat(" ", len(text)), o)
+		return strings.Count(fmt.Sprint(rows), "usd=1"), err
+	},
 	"date of a pivot table": func(text string, rows, maxBytes int) (int, error) {
 		date := "2026-03-02" + strings.Repeat(" ", len(text))
 		return billRows("Service,"+strings.Repeat("Claude($),", rows)+"Total costs($)\n"+date+strings.Repeat(",1", rows+1), maxBytes)
@@ -72,19 +80,18 @@ func billRows(file string, maxBytes int) (int, error) {
 }
 
 func TestARepeatedTextCountsEachTime(t *testing.T) {
-	for name, read := range repeaters {
-		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
-			text := "Claude" + strings.Repeat("x", rapid.IntRange(2_000, 3_000).Draw(t, "length"))
-			rows := rapid.IntRange(10, 30).Draw(t, "rows")
-			expanded := rows * len(text)
-			if _, err := read(text, rows, expanded-1); err == nil || !strings.Contains(err.Error(), fmt.Sprint("unpacks to more than ", expanded-1)) {
-				t.Fatalf("%d bytes with an allowance of one less: %v", expanded, err)
-			}
-			if got, err := read(text, rows, expanded*3/2); got != rows || err != nil {
-				t.Fatalf("with a half to spare, %d of %d rows are read: %v", got, rows, err)
-			}
-		}))
-	}
+	rapid.Check(t, func(t *rapid.T) {
+		read := repeaters[rapid.SampledFrom(slices.Sorted(maps.Keys(repeaters))).Draw(t, "kind")]
+		text := "Claude" + strings.Repeat("x", rapid.IntRange(2_000, 3_000).Draw(t, "length"))
+		rows := rapid.IntRange(10, 30).Draw(t, "rows")
+		expanded := rows * len(text)
+		if _, err := read(text, rows, expanded-1); err == nil || !strings.Contains(err.Error(), fmt.Sprint("unpacks to more than ", expanded-1)) {
+			t.Fatalf("%d bytes with an allowance of one less: %v", expanded, err)
+		}
+		if got, err := read(text, rows, expanded*3/2); got != rows || err != nil {
+			t.Fatalf("with a half to spare, %d of %d rows are read: %v", got, rows, err)
+		}
+	})
 }
 
 func TestWithoutMaxBytesTheAllowanceFollowsTheFilesSize(t *testing.T) {
@@ -102,17 +109,24 @@ func TestTheStructureOfAWorkbookIsBounded(t *testing.T) {
 	styled := func(styles string) string { return workbookWith(table, map[string]string{"f.xml": styles}) }
 	third := "<" + strings.Repeat("a", maxRecord/3) + ">"
 	wide := append([]string{"email"}, strings.Fields(strings.Repeat("x ", maxColumns-1))...)
+	sparse := rowXML(wide...) + rowXML(append([]string{"a", "b"}, wide[2:]...)...) + strings.Repeat(rowXML("a"), maxTableCells/maxColumns)
+	format := `<numFmt formatCode="` + strings.Repeat("[_a", 100_000) + `"/>`
 	for name, c := range map[string]struct{ file, want string }{
 		"tags that stay open between rows": {workbookOf(table + strings.Repeat(third+"<row/>", 4)), "too long"},
 		"nested styles":                    {styled(strings.Repeat(third, 4)), "too long"},
 		"a long number format":             {styled(`<numFmts><numFmt formatCode="` + strings.Repeat("0", 2*maxRecord) + `"/></numFmts>`), "too long"},
 		"many styles":                      {styled("<cellXfs>" + strings.Repeat("<xf/>", maxStyles+1) + "</cellXfs>"), "styles"},
-		"empty cells":                      {workbookOf(rowXML(wide...) + strings.Repeat(rowXML("a"), maxTableCells/maxColumns+1)), "cells: delete"},
+		"empty cells":                      {workbookOf(sparse + `<mergeCell ref="ALL2:ALL9999"/>`), "cells: delete"},
+		"brackets that are not closed":     {styled("<numFmts>" + strings.Repeat(format, 4) + "</numFmts>"), "number formats"},
+		"many lines":                       {"email" + strings.Repeat(strings.Repeat("\n", maxSheetRows/4)+"a", 4), "lines: split it"},
 		"ranges that overlap":              {workbookOf(table + strings.Repeat(rowXML("a"), 3_000) + strings.Repeat(`<mergeCell ref="B2:B9999"/>`, 2_000)), "unmerge"},
 	} {
 		if _, err := tableRowsWith("b", c.file, 4<<20); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
+	}
+	if rows, err := tableRowsWith("b", workbookOf(sparse), 4<<20); rows != 1 || err != nil {
+		t.Errorf("short rows below many headings: %d rows, %v", rows, err)
 	}
 	// Elements that have ended take no memory, such as a link for each address, or fonts.
 	ended := strings.Repeat(`<a b="`+strings.Repeat("c", 1_000)+`"/>`, 1_500)

@@ -132,6 +132,7 @@ type place struct {
 	services                           []int
 
 	amounts []int // of the columns that the file has
+	reread  []int // those of them that an earlier amount has, too
 	columns []Column
 	named   []string // the currency that each one's name has
 }
@@ -163,6 +164,9 @@ func (m *Mapping) bind(h *header) (p place, err error) {
 			if currency, _ = foreignIn(camelHump.ReplaceAllString(h.names[i], "$1 $2")); strings.Contains(h.folded[i], Cost) {
 				currency = Cost
 			}
+		}
+		if i >= 0 && slices.Contains(p.amounts, i) {
+			p.reread = append(p.reread, i)
 		}
 		if i >= 0 || !a.Optional {
 			p.amounts, p.columns, p.named = append(p.amounts, i), append(p.columns, a), append(p.named, currency)

@@ -204,7 +204,7 @@ func (r *reader) openText(text io.Reader, fits func(*header) error) (firstRows [
 	return lines[offset:], nil
 }
 
-// next reads a row of the file. Errors: io.EOF, and those of broken.
+// next reads a row of the file. Errors: io.EOF, *FormatError, and those of broken.
 func (r *reader) next() (err error) {
 	r.bound.left = maxRecord
 	if r.rec, err = r.csv.Read(); err != nil {
@@ -212,7 +212,11 @@ func (r *reader) next() (err error) {
 	}
 	line, _ := r.csv.FieldPos(0)
 	r.line = r.above + line
-	return nil
+	// Even the shortest row is work, so an upload has no more of them than a sheet.
+	if r.o.MaxBytes > 0 && r.line > maxSheetRows {
+		return &FormatError{Why: fmt.Sprintf("it has more than %d lines: %s", maxSheetRows, r.o.remedy())}
+	}
+	return r.allowance.spendColumns(r.rec, r.at.reread)
 }
 
 // bind finds the columns.
@@ -244,7 +248,7 @@ func (r *reader) learn(text []byte) {
 	ahead := *r.allowance // a copy, because these rows are read again
 	for rows := newCSV(bytes.NewReader(text), r.h.comma); ; {
 		row, err := rows.Read()
-		if err != nil {
+		if err != nil || ahead.spendColumns(row, r.at.reread) != nil {
 			return
 		}
 		records, err := r.records(row, &ahead)

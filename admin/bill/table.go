@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// maxTableCells bounds rows times columns, because even an empty cell takes memory.
+// maxTableCells bounds the cells up to the last value of each row, because even an empty cell takes memory.
 const maxTableCells = 3_000_000
 
 // Table is a spreadsheet that is no bill, such as a list of people.
@@ -19,9 +19,11 @@ type Table struct {
 	Line     int // of the headings
 	Rows     []TableRow
 	Notes    []string // for a person: what was skipped
+
+	cells int // of all rows
 }
 
-// TableRow has a cell for each heading, without spaces around it.
+// TableRow has the cells of one row up to its last value, without spaces around them.
 type TableRow struct {
 	Line  int
 	Cells []string
@@ -86,15 +88,31 @@ func ReadTable(in io.Reader, o TableOptions) (*Table, error) {
 			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("has more cells than the header, %d: put a cell with %q in quotes", len(t.Headings), r.h.comma)}
 		case len(t.Rows) == o.MaxRows:
 			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("the table has more than %d rows: split it", o.MaxRows)}
-		case (len(t.Rows)+1)*len(t.Headings) > maxTableCells:
-			return nil, &FormatError{Line: r.line, Why: fmt.Sprintf("the table has more than %d cells: delete the columns that are not needed", maxTableCells)}
 		}
-		row := TableRow{Line: r.line, Cells: make([]string, len(t.Headings))}
-		for i, cell := range r.rec[:min(len(r.rec), len(t.Headings))] {
-			row.Cells[i] = r.shownText(cell)
+		row := TableRow{Line: r.line}
+		// From the right, so that the row grows only once.
+		for column, cell := range slices.Backward(r.rec[:min(len(r.rec), len(t.Headings))]) {
+			if err := t.put(&row, column, r.shownText(cell)); err != nil {
+				return nil, err
+			}
 		}
 		t.Rows = append(t.Rows, row)
 	}
+}
+
+// put gives a cell its text, if there is any. Errors: *FormatError.
+func (t *Table) put(row *TableRow, column int, text string) error {
+	if text == "" {
+		return nil
+	}
+	missing := max(0, column+1-len(row.Cells))
+	t.cells += missing
+	if t.cells > maxTableCells {
+		return &FormatError{Line: row.Line, Why: fmt.Sprintf("the table has more than %d cells: delete the columns that are not needed", maxTableCells)}
+	}
+	row.Cells = append(row.Cells, make([]string, missing)...)
+	row.Cells[column] = text
+	return nil
 }
 
 // fillMerged gives each row of a workbook's merged cells the text that a spreadsheet shows beside it.
@@ -103,15 +121,15 @@ func (t *Table) fillMerged(sheet *sheetText, a *allowance) error {
 		return nil
 	}
 	for _, cells := range sheet.merged {
-		if err := a.spend(t.fillDown(cells)); err != nil {
-			return &FormatError{Why: fmt.Sprintf("with the merged cells %s in each of their rows, %v, or unmerge them", shown(cells), err)}
+		if err := t.fillDown(cells, a); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// fillDown gives the cells of a range such as B2:B9 the text of the first, and returns the bytes that this adds.
-func (t *Table) fillDown(cells string) (added int) {
+// fillDown gives the cells of a range such as B2:B9 the text of the first. Errors: *FormatError.
+func (t *Table) fillDown(cells string, a *allowance) error {
 	lineOf := func(place string) int {
 		line, _ := strconv.Atoi(strings.TrimLeft(place, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")) // no row has the line 0
 		return line
@@ -120,17 +138,21 @@ func (t *Table) fillDown(cells string) (added int) {
 	column := columnOf(first)
 	top, found := slices.BinarySearchFunc(t.Rows, lineOf(first), func(r TableRow, line int) int { return r.Line - line })
 	if !found || t.Rows[top].Cell(column) == "" {
-		return 0
+		return nil
 	}
 	text, lastLine := t.Rows[top].Cells[column], lineOf(last)
 	for i := top + 1; i < len(t.Rows) && t.Rows[i].Line <= lastLine; i++ {
-		t.Rows[i].Cells[column] = text
-		added += len(text)
+		if err := a.spend(len(text)); err != nil {
+			return &FormatError{Why: fmt.Sprintf("with the merged cells %s in each of their rows, %v, or unmerge them", shown(cells), err)}
+		}
+		if err := t.put(&t.Rows[i], column, text); err != nil {
+			return err
+		}
 	}
-	return added
+	return nil
 }
 
-// Cell returns the cell in a column. It is empty for a column that the table lacks, such as -1.
+// Cell returns the cell in a column. It is empty for the column -1, and beyond the end of a short row.
 func (r TableRow) Cell(column int) string {
 	if column < 0 || column >= len(r.Cells) {
 		return ""

@@ -72,7 +72,12 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 		}
 		field, file = "file", base64.NewDecoder(base64.StdEncoding, strings.NewReader(in.Body.File))
 	}
-	read, err := bill.Read(file, &c.read, c.sheet.Bill)
+	read, err := bill.Read(file, &c.read, func(row *bill.Row, columns []bill.Column) error {
+		return cmp.Or(ctx.Err(), c.sheet.Bill(row, columns)) // a client that has left frees its place
+	})
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	if err != nil {
 		return nil, api.InvalidField(field, "cannot be read: %v", err)
 	}

@@ -103,7 +103,7 @@ var limits = []struct {
 	{"People", []limit{
 		{"Members of an account, removed ones included", "fsm/people", "MaxMembers", count},
 		{"Rows of a sheet of members", "admin/internal/members", "maxSheetRows", count},
-		{"Its cells, empty ones included", "admin/bill", "maxTableCells", count},
+		{"Its cells, up to the last value of each row", "admin/bill", "maxTableCells", count},
 		{"Its size unpacked, with merged cells in each of their rows", "admin/internal/members", "maxSheetBytes", size},
 		{"A cell that the import uses", "admin/internal/members", "maxCellBytes", size},
 		{"Custom roles of an account", "fsm/people", "MaxRoles", count},
@@ -131,6 +131,10 @@ var limits = []struct {
 		{"A month's wait for late events", "fsm", "MaxCloseLag", duration},
 		{"Cost reports of an account, or of the cluster", "fsm/costreport", "MaxReports", count},
 		{"An uploaded bill unpacked, with a pivot table's date and heading for each cost", "admin/internal/ledger", "maxBillBytes", size},
+		{"Its lines", "admin/bill", "maxSheetRows", count},
+		{"What a bill unpacks to in `bursar reconcile`, as a multiple of its size", "admin/bill", "maxExpansion", count},
+		{"Columns of a bill that one amount adds up", "admin/bill", "maxTerms", count},
+		{"Cell styles of a workbook", "admin/bill", "maxStyles", count},
 	}},
 	{"Nodes", []limit{
 		{"The round trip between nodes", "enforcer", "MaxRoundTrip", duration},
