@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/internal/headroom"
+	"github.com/bursar-dev/bursar/client/headroom"
 )
 
 // Codex shows a usage limit from these headers or, on a WebSocket, from this event:

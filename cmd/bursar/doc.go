@@ -8,18 +8,19 @@
 //	main.go, config.go        the command tree, exit codes, signals; flags from a YAML file
 //	node/                     one node, from its data directory to its open ports, and back
 //	ctl/                      the clients of the API, one file for each resource
+//	dev/                      three nodes in one process, with a demo company
+//	recovery/                 everything out of a cluster, and into a new one: backup, salvage, restore
+//	benchcmd/                 measuring a cluster
+//	cmdline/                  the flags, names and ports that those share
+//	login/, clickhouse/       a member's login from a terminal; usage queries by ClickHouse
 //	litellm/                  what a LiteLLM installation becomes, for ctl to write
 //	e2e/                      tests that run the program as real processes
 //	init.go                   the files of a new cluster
 //	serve.go, outside.go      the flags of a node; its public URL and mail
 //	gateway*.go               a gateway by itself, and what its callers may reach
 //	edge.go, roots.go         flags of both: TLS, proxies, draining, failing open; whom the process trusts
-//	dev*.go, demo*.go         three nodes in one process, and the company that they begin with; bench/company generates its people
 //	archive_flags.go          the flags of sealing and of the ledger's archive
-//	backup.go, restore*.go, salvage.go   everything out of a cluster, and into a new one
-//	backups.go                encrypted backups on a schedule, by package cluster/backup
 //	doctor*.go, doctor/       checks of settings and of a running cluster
 //	certs.go, pprof.go        certificates for nodes; profiles
-//	bench*.go                 measuring a cluster
 //	openapi.go, version.go    what the program says of itself
 package main

@@ -89,6 +89,9 @@ func TestEachNewExportOfTheClientIsListed(t *testing.T) {
 	listed := map[string]bool{}
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			if listed[line] {
+				t.Errorf("%s is twice in internal/test/archtest/%s", line, newExportsFile)
+			}
 			listed[line] = true
 		}
 	}
@@ -106,8 +109,8 @@ func TestEachNewExportOfTheClientIsListed(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(listed)) {
-		if !exported[name] {
-			t.Errorf("%s is not exported: remove it from internal/test/archtest/%s", name, newExportsFile)
+		if !exported[name] || released[name] {
+			t.Errorf("%s is no new export: remove it from internal/test/archtest/%s", name, newExportsFile)
 		}
 	}
 }

@@ -13,7 +13,7 @@ var backupBugs = []bug{
 	{
 		name:   "backup: a restore ignores its archive",
 		breaks: "a restore needs the whole history on one node's disk",
-		file:   "cmd/bursar/restore.go",
+		file:   "cmd/bursar/recovery/restore.go",
 		old:    `"restoring", r.restoreWithArchive)`,
 		new:    `"restoring", r.restoreToDisk)`,
 		test:   "TestARestoreIntoAnArchiveNeedsNoDiskForHistoryAndLetsTheNodeStartFirst",

@@ -1,0 +1,8 @@
+// Package cmdline has the flags, names and wording that several groups of commands share.
+//
+// It is not for: any command.
+//
+//	archive.go   the flags of the ledger's archive
+//	nodes.go     the names and ports of nodes, and how they stop
+//	words.go     the program's version; text for messages and shells
+package cmdline
