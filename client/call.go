@@ -64,7 +64,7 @@ type request struct {
 	token        string // in place of the caller's; empty: none
 	deletes      bool   // a 404 to a retry means that an earlier try, whose answer was lost, has deleted it
 
-	writesSettings bool // it has headerKnownVersion
+	knownVersion int // for headerKnownVersion; 0: the request writes no settings
 
 	checkID string        // of the present try of a check that reserves
 	ttl     time.Duration // of its longest reservation
@@ -302,8 +302,8 @@ func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	req.Header.Set("User-Agent", userAgent)
-	if r.writesSettings {
-		req.Header.Set(headerKnownVersion, knownVersion)
+	if r.knownVersion > 0 {
+		req.Header.Set(headerKnownVersion, strconv.Itoa(r.knownVersion))
 	}
 	req.Header.Set(headerRequest, strconv.FormatUint(rand.Uint64(), 36))
 	req.Header.Set("Accept", r.accept)

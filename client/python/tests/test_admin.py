@@ -11,7 +11,7 @@ import bursar
 ENDPOINTS = ["http://127.0.0.1:1", "http://127.0.0.1:2"]
 
 
-def admin_for(*responses, kind=bursar.Admin, http=httpx.Client):
+def admin_for(*responses, kind=bursar.Admin, http=httpx.Client, **options):
     """Returns a client that gets these responses or errors in turn, and the list of its requests."""
     seen = []
 
@@ -21,7 +21,7 @@ def admin_for(*responses, kind=bursar.Admin, http=httpx.Client):
             raise response
         return response
 
-    return kind(ENDPOINTS, "bt_secret", http=http(transport=httpx.MockTransport(respond))), seen
+    return kind(ENDPOINTS, "bt_secret", http=http(transport=httpx.MockTransport(respond)), **options), seen
 
 
 def problem(status, code, **fields):
@@ -40,6 +40,19 @@ def test_pages_are_fetched_as_they_are_needed_with_the_same_filter():
     assert (next(keys), len(seen)) == (1, 1)
     assert list(keys) == [2]
     assert [request.url.query for request in seen] == [b"entity=e", b"entity=e&after=a", b"entity=e&after=b"]
+
+
+@pytest.mark.parametrize(("options", "sent"), [({}, "8"), ({"known_version": 7}, "7")])
+def test_a_write_says_which_fields_its_program_knows(options, sent):
+    admin, seen = admin_for(httpx.Response(200, json={}), **options)
+    admin.put_policy("acme", "p", {})
+    assert seen[0].headers["Bursar-Known-Version"] == sent
+
+
+@pytest.mark.parametrize("version", [0, "8", 8.5, True])
+def test_a_known_version_is_a_whole_number(version):
+    with pytest.raises(ValueError, match="known_version"):
+        admin_for(known_version=version)
 
 
 def test_async_pages():

@@ -60,3 +60,12 @@ test("a download that is cut off throws", async () => {
   const { admin } = setUp(new Response(new ReadableStream({ pull: (stream) => stream.error(reset) })));
   await assert.rejects(admin.downloadLedger("acme", {}, "text/csv").next(), /incomplete/);
 });
+
+test("a write says which fields its program knows", async () => {
+  const sent = [];
+  const fetch = async (_, { headers }) => Response.json(sent.push(headers["Bursar-Known-Version"]));
+  const connect = (knownVersion) => new Admin({ endpoints: "http://127.0.0.1:1", token: "bt_secret", fetch, knownVersion });
+  for (const version of [undefined, 7]) await connect(version).putPolicy("acme", "p", {});
+  assert.deepEqual(sent, ["8", "7"]);
+  for (const version of [0, "8", 8.5]) assert.throws(() => connect(version), /knownVersion/);
+});

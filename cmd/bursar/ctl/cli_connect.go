@@ -89,7 +89,7 @@ func withAdmin(endpoints []string, t *TokenFlags, format string, k *kong.Context
 		return err
 	}
 	connect := func(options ...client.AdminOption) (*client.Admin, error) {
-		return client.NewAdmin(WithScheme(endpoints), token, options...)
+		return client.NewAdmin(WithScheme(endpoints), token, append(options, client.WithKnownVersion(int(fsm.LatestVersion)))...)
 	}
 	s := &Conn{Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0], warnings: k.Stderr, reconnect: connect, account: accountOf(k), changes: newChangeTransport(k)}
 	a, err := connect(s.changes.options()...)

@@ -9,6 +9,9 @@ class Admin(Operations):
     endpoints are base URLs of the control plane, such as http://127.0.0.1:7080. timeout is in seconds, for a request
     with all its tries. Reads, puts and deletes are retried. Other writes are retried only if no node can have acted on
     them; otherwise they raise UnavailableError with outcome_unknown.
+
+    known_version is the cluster version up to which the program knows the fields of settings. A put clears the known
+    fields that it leaves out. It keeps later ones, unless it has their empty value.
     """
 
 
