@@ -17,8 +17,9 @@ const (
 	Version6         // segments that are written off, strict policies; docs/upgrading.md lists the rest
 	Version7         // members that move, who has set a binding; docs/upgrading.md lists the rest
 	Version8         // presets, stand-in prices, small slices, nodes that are replaced; docs/upgrading.md lists the rest
+	Version9         // the time zones of 2026f; docs/upgrading.md lists the rest
 
-	LatestVersion = Version8
+	LatestVersion = Version9
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
@@ -35,6 +36,7 @@ var formats = [LatestVersion + 1]struct {
 	Version6: {log: 9, store: 6},
 	Version7: {log: 10, store: 7},
 	Version8: {log: 11, store: 8},
+	Version9: {log: 12, store: 9},
 }
 
 // versionOfLog returns the version that has a log format, or 0.
