@@ -24,6 +24,8 @@ type Account struct {
 
 	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"false" label:"alignment of new budgets" doc:"true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise. The setup turns it on. Absent in a response: false; if omitted, it stays"`
 
+	TimezoneRules string `json:"timezone_rules,omitempty" readOnly:"true" doc:"the releases of the IANA time zone database that the cluster has adopted since 2025c, as RELEASE@UNIX_MS with spaces between them. Periods that had begun by then keep the rules before"`
+
 	EmbedOrigins *[]string  `json:"embed_origins,omitempty" omitted:"stays" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
 	PurgeAt      *time.Time `json:"purge_at,omitempty" readOnly:"true" doc:"set if the account is deleted: until then it can be undeleted"`
 	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`

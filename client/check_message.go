@@ -147,12 +147,16 @@ func resetTime(d *Denial) string {
 // zones has the time zones that were found, by name, because loading one reads a file. There are some hundreds at most.
 var zones sync.Map
 
+// LoadTimeZone finds the time zone in which a refusal's message says when a budget resets. A program with newer zones
+// than its machine's may replace it, before it uses this package.
+var LoadTimeZone func(name string) (*time.Location, error) = time.LoadLocation
+
 // localTime writes a time in a time zone, and names that. If this machine lacks the zone, it uses UTC.
 func localTime(at time.Time, name, layout string) string {
 	zone := time.UTC
 	if known, ok := zones.Load(name); ok {
 		zone = known.(*time.Location)
-	} else if loaded, err := time.LoadLocation(name); err == nil {
+	} else if loaded, err := LoadTimeZone(name); err == nil {
 		zone = loaded
 		zones.Store(name, zone)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -145,11 +146,11 @@ type CreditBalance struct {
 }
 
 // CreditBalanceOf returns the credits of a budget as of a time, or nil if it has had no grant.
-func CreditBalanceOf(b fsm.Budget, now int64) *CreditBalance {
+func CreditBalanceOf(b fsm.Budget, zones period.Rules, now int64) *CreditBalance {
 	if b.Credits == nil {
 		return nil
 	}
-	b = b.WithCreditsAt(now)
+	b = b.WithCreditsAt(zones, now)
 	var x CreditBalance
 	x.Remaining, x.Overdraft = b.CreditBalance()
 	x.ExpiresAt, x.Expiring = b.Credits.NextExpiry()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // grant grants credits to the team's budget that never resets.
@@ -126,7 +127,7 @@ func TestACallIsPaidByTheCreditsThatAdmittedIt(t *testing.T) {
 		beforeEvent()
 		mustDo(t, s.node(3).ingest("e", 800, id.String()))
 		s.settle()
-		if b := CreditBalanceOf(s.budget(num), time.Now().UnixMilli()); b.Remaining != 10_000 {
+		if b := CreditBalanceOf(s.budget(num), period.Newest(), time.Now().UnixMilli()); b.Remaining != 10_000 {
 			t.Errorf("the new period has %+v", *b)
 		}
 	})
@@ -161,7 +162,7 @@ func TestASenderCannotChooseWhenItsCallWasAdmitted(t *testing.T) {
 			mustDo(t, s.node(2).now().Ingest(t.Context(), []IngestItem{{Event: ev, Timed: true}}, true))
 		}
 		s.settle()
-		if b := CreditBalanceOf(s.budget(num), time.Now().UnixMilli()); b.Remaining != 10_000-3 {
+		if b := CreditBalanceOf(s.budget(num), period.Newest(), time.Now().UnixMilli()); b.Remaining != 10_000-3 {
 			t.Errorf("after three events without a reservation of this budget, the new period has %+v", *b)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func groveDefault(kind, subject string, limit int64) fsm.PutDefault {
@@ -126,7 +127,7 @@ func BenchmarkIdleSubjects(b *testing.B) {
 		put.Default.Max = values
 		commit(fsm.PutAccount{ID: groveAccount})
 		commit(put)
-		start, _ := put.Default.Budgets[0].Cadence.Period(now)
+		start, _ := period.Newest().Period(put.Default.Budgets[0].Cadence, now)
 		var before uint64
 		for first := 0; first < values; first += 250 {
 			if first == warm {

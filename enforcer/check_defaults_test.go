@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func defaultOf(kind, subject string, limit int64) fsm.PutDefault {
@@ -35,7 +36,7 @@ func (s *sim) usedBy(sp fsm.Spender) (used []int64) {
 	s.settle()
 	s.node(1).m.View(func(v *fsm.View) {
 		for _, a := range v.BudgetsOf(simAccount, sp) {
-			start, _ := a.Cadence.Period(time.Now().UnixMilli())
+			start, _ := period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 			used = append(used, v.Budget(a, start).Used)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // newEvesNode has eve's own key_1 for the team, with the first secret, and below it key_2 and key_3
@@ -50,7 +51,7 @@ func secretOf(n byte) string {
 func (n *soloNode) usedOf(entity string) (used int64) {
 	n.m.View(func(v *fsm.View) {
 		a := v.Assignments("acme", entity)[0]
-		start, _ := a.Cadence.Period(time.Now().UnixMilli())
+		start, _ := period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 		used = v.Budget(a, start).Used
 	})
 	return used

@@ -59,7 +59,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 		if t.amount == 0 {
 			continue
 		}
-		start, _ := t.item.terms.Cadence.Period(admitted)
+		start, _ := e.m.ZoneRules().Period(t.item.terms.Cadence, admitted)
 		ev.Charges = append(ev.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
 		// Only the budgets that the call has reserved: a name that the event adds must not reach credits that have ended.
 		if mayHaveCredits := t.item.terms.Cadence.Every == fsm.EveryNever; mayHaveCredits && reserved && t.reserved && e.roster.Load().admissions {

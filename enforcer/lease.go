@@ -189,7 +189,7 @@ func (e *Enforcer) turn(m *meter, t *fsm.Terms, now int64) *slot {
 	if s := m.now.Load(); s != nil && s.start <= now && now < s.end && !s.Closed() {
 		return s
 	}
-	start, _ := t.Cadence.Period(now)
+	start, _ := e.m.ZoneRules().Period(t.Cadence, now)
 	s := e.slot(fsm.BudgetKey{Assignment: m.num, Start: start})
 	if s == nil {
 		return nil
@@ -214,7 +214,7 @@ func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
 		if a == nil {
 			return
 		}
-		_, end := a.Cadence.Period(key.Start)
+		_, end := e.m.ZoneRules().Period(a.Cadence, key.Start)
 		fresh := newSlot(key, end, a.Account)
 		budget := v.Budget(a, key.Start)
 		fresh.slice = v.SliceCap(&budget, end)

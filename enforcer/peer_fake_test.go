@@ -21,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
@@ -326,7 +327,7 @@ func (n *soloNode) used(capability string) (used int64) {
 	n.m.View(func(v *fsm.View) {
 		for _, a := range v.Assignments("acme", "team") {
 			if a.Capability == capability {
-				start, _ := a.Cadence.Period(time.Now().UnixMilli())
+				start, _ := period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 				used = v.Budget(a, start).Used
 			}
 		}
@@ -349,7 +350,7 @@ func (n *soloNode) tokens() (key fsm.BudgetKey) {
 		for _, a := range v.Assignments("acme", "team") {
 			if a.Capability == fsm.CapTokens {
 				key.Assignment = a.Num
-				key.Start, _ = a.Cadence.Period(time.Now().UnixMilli())
+				key.Start, _ = period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 			}
 		}
 	})

@@ -212,7 +212,7 @@ func (t *txn) presentBudget(a *Assignment) Budget {
 	if r == nil {
 		return Budget{}
 	}
-	start, _ := a.Cadence.Period(t.s.now)
+	start, _ := t.s.period(a.Cadence, t.s.now)
 	b, stored := t.s.peek(BudgetKey{Assignment: a.Num, Start: start})
 	if !stored {
 		b = t.s.derive(r, start).Budget

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func guaranteed(a *Assignment) { a.Entity, a.Guarantee = "acme", true }
@@ -167,7 +169,7 @@ func TestTheRestFollowsItsPoolAndAllocations(t *testing.T) {
 }
 
 func (r *rig) restAndItsFormula(pool *Assignment, users []string, at int64) (got, want string) {
-	start, _ := pool.Cadence.Period(at)
+	start, _ := period.Newest().Period(pool.Cadence, at)
 	r.m.View(func(v *View) {
 		whole := v.Budget(pool, start)
 		for _, user := range users {

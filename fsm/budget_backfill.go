@@ -33,7 +33,7 @@ func (p *assignmentPut) backfill() (map[int]int64, *Error) {
 		if ch.old != nil || !ch.next.Backfill {
 			continue
 		}
-		start, end := ch.next.Cadence.Period(p.t.s.now)
+		start, end := p.t.s.period(ch.next.Cadence, p.t.s.now)
 		oldest = min(oldest, start)
 		targets[ch.next.Entity] = append(targets[ch.next.Entity], backfillTarget{i, ch.next.Capability, start, end})
 	}
@@ -151,7 +151,7 @@ func (v *View) CanBackfill(a *Assignment, now int64) bool {
 	if tn == nil || countsPart || ValidateCadence("cadence", a.Cadence) != nil {
 		return false
 	}
-	start, _ := a.Cadence.Period(now)
+	start, _ := v.Period(a.Cadence, now)
 	return !tn.closed(start)
 }
 
@@ -167,7 +167,7 @@ func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
 			var wrong faults
 			p.normalize(a)
 			if wrong.cadence("cadence", a.Cadence); wrong.err() == nil && p.existing(a) == nil {
-				start, end := a.Cadence.Period(v.s.now)
+				start, end := v.s.period(a.Cadence, v.s.now)
 				sums = append(sums, BackfillSum{Entity: a.Entity, Capability: a.Capability, Start: start, End: end})
 			}
 		}

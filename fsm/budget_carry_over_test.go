@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func carrying(most int64, debt bool) func(a *Assignment) {
@@ -77,7 +79,7 @@ func TestNothingIsCarriedOverBeforeThePeriodHasBegunByTheLog(t *testing.T) {
 		r := newRig(t)
 		a := r.assign(100, carrying(1000, debt))
 		first := r.period(a)
-		_, end := a.Cadence.Period(r.now)
+		_, end := period.Newest().Period(a.Cadence, r.now)
 		next := BudgetKey{a.Num, end}
 		r.now = end - 2*second
 		r.must(ask(1, Ask{Budget: next, NeedMin: 150, NeedSum: 150}))
@@ -97,7 +99,7 @@ func TestNothingIsCarriedOverBeforeThePeriodHasBegunByTheLog(t *testing.T) {
 func TestWhatIsUsedOfAnOpenBudgetIsNoOverage(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(100, carrying(0, true))
-	_, end := a.Cadence.Period(r.now)
+	_, end := period.Newest().Period(a.Cadence, r.now)
 	next := BudgetKey{a.Num, end}
 	r.now = end - second
 	r.must(settle(1, r.event("e1", next, 5, 0, 1)))

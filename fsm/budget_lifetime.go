@@ -116,7 +116,7 @@ func (v *View) creditedIn(tn *tenant, d *Default, b *Assignment) (one []*Assignm
 		kind := Assignment{Capability: r.terms.Capability, Cadence: r.terms.Cadence, Scope: r.terms.Scope, Models: r.terms.Models}
 		switch known := len(one) > 0; {
 		case known && kind.Cadence == one[0].Cadence || !b.differsAtMostInZone(&kind):
-		case !tn.gives(d, r) || !r.hasCreditBalance(v.s.now):
+		case !tn.gives(d, r) || !r.hasCreditBalance(v.s.zoneRules(), v.s.now):
 		case known:
 			return nil
 		default:

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -14,7 +15,7 @@ import (
 // derive returns the budget of r's period that starts at start, as the first touch would make it.
 // If the period starts after r's BirthFrom, every node that is born with it has a birth slice.
 func (s *state) derive(r *record, start int64) *cachedBudget {
-	_, end := r.terms.Cadence.Period(start)
+	_, end := s.period(r.terms.Cadence, start)
 	b := &cachedBudget{end: end, Budget: Budget{
 		Key:       BudgetKey{Assignment: r.num, Start: start},
 		Raised:    raisedIn(r.raises(), start),
@@ -60,7 +61,7 @@ func (t *txn) materialized(r *record, start int64) *cachedBudget {
 
 // load reads a budget that is not in memory. It returns nil if the budget is not stored.
 func (t *txn) load(r *record, k BudgetKey) *cachedBudget {
-	_, end := r.terms.Cadence.Period(k.Start)
+	_, end := t.s.period(r.terms.Cadence, k.Start)
 	if t.s.recent(end) {
 		return nil // a recent budget that is stored is in memory
 	}
@@ -78,7 +79,7 @@ func (t *txn) load(r *record, k BudgetKey) *cachedBudget {
 // every live node. This budget could not be derived with births, because its period began before
 // the assignment existed.
 func (t *txn) materializeNew(r *record) *Budget {
-	start, _ := r.terms.Cadence.Period(t.s.now)
+	start, _ := t.s.period(r.terms.Cadence, t.s.now)
 	b := t.materialized(r, start)
 	if b.Leased && t.s.settings != nil {
 		slice := min(Birth(b.Limit, t.s.settings.Shares), t.s.sliceCap(r, b))
@@ -101,12 +102,12 @@ const clockSlack = 5_000
 func (t *txn) materializeAhead(r *record) {
 	horizon := saturate.Add(t.s.now, t.s.maxStaleness())
 	for at := max(0, t.s.now-clockSlack); at <= horizon; {
-		start, end := r.terms.Cadence.Period(at)
+		start, end := t.s.period(r.terms.Cadence, at)
 		t.materialize(r, start)
 		if end == Forever {
 			return
 		}
-		at = end
+		at = period.Advance(at, end)
 	}
 }
 

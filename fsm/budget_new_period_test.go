@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // next returns the budget key of a's next period.
 func (r *rig) next(a *Assignment) BudgetKey {
-	_, end := a.Cadence.Period(r.now)
+	_, end := period.Newest().Period(a.Cadence, r.now)
 	return BudgetKey{a.Num, end}
 }
 
@@ -107,7 +109,7 @@ func TestLimitChangeMaterializesWhatNodesMayAlreadyGiveOut(t *testing.T) {
 		}
 	}
 	later := r.next(a)
-	_, later.Start = a.Cadence.Period(later.Start)
+	_, later.Start = period.Newest().Period(a.Cadence, later.Start)
 	if got := leases(r.budget(later)); got != "1:20 2:20 3:20" {
 		t.Errorf("beyond the bound: leases %s, want 1:20 2:20 3:20", got)
 	}

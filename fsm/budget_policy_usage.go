@@ -47,7 +47,7 @@ func (t *txn) keepsPlanUsage(a *Assignment) bool { return a.Policy != "" && t.s.
 
 // leftUsage returns what an entity has kept of an assignment's present period, and its other budgets whose periods last.
 func (t *txn) leftUsage(a *Assignment) (used int64, others []leftBudget) {
-	_, end := a.Cadence.Period(t.s.now)
+	_, end := t.s.period(a.Cadence, t.s.now)
 	_, _ = t.get(leftBudgetsKey(a.Account, a.Entity), &others) // a read that fails, fails the entry
 	others = slices.DeleteFunc(others, func(l leftBudget) bool {
 		if l.isPeriodOf(a, end) {
@@ -65,7 +65,7 @@ func (t *txn) leavePlan(r *record, a *Assignment) {
 		return
 	}
 	t.del(resumedUsageKey(a.Account, a.Num))
-	start, end := a.Cadence.Period(t.s.now)
+	start, end := t.s.period(a.Cadence, t.s.now)
 	b, stored := t.s.peek(BudgetKey{Assignment: r.num, Start: start})
 	if !stored || b.Used == 0 {
 		return
@@ -84,7 +84,7 @@ func (t *txn) resumePlan(a *Assignment) int64 {
 	if used == 0 {
 		return 0
 	}
-	start, _ := a.Cadence.Period(t.s.now)
+	start, _ := t.s.period(a.Cadence, t.s.now)
 	t.put(resumedUsageKey(a.Account, a.Num), &resumedUsage{start, used})
 	return used
 }
@@ -95,7 +95,7 @@ func (t *txn) countsLessThanLeft(r *record, a *Assignment) bool {
 		return false
 	}
 	kept, _ := t.leftUsage(a)
-	start, _ := a.Cadence.Period(t.s.now)
+	start, _ := t.s.period(a.Cadence, t.s.now)
 	b, _ := t.s.peek(BudgetKey{Assignment: r.num, Start: start})
 	return b.Used < kept
 }

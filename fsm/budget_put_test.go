@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func TestAssignmentsHaveDefaults(t *testing.T) {
@@ -82,7 +84,7 @@ func TestANewHardLimitIsHandedOutAtOnce(t *testing.T) {
 func (d *desk) settle(entity string, amount int64) {
 	d.t.Helper()
 	a := d.assignment(entity)
-	start, _ := a.Cadence.Period(d.now)
+	start, _ := period.Newest().Period(a.Cadence, d.now)
 	d.event(Event{ID: "evt", Entities: []string{entity}, Chain: []string{entity, "acme"}, At: d.now,
 		Usage: []Quantity{{a.Capability, amount}}, Charges: []Charge{{Budget: BudgetKey{a.Num, start}, Amount: amount}}})
 }
@@ -178,7 +180,7 @@ func TestHardToSoftAndBack(t *testing.T) {
 		t.Errorf("born from %d, want %d", a.BirthFrom, want)
 	}
 	d.m.View(func(v *View) {
-		start, end := a.Cadence.Period(a.BirthFrom)
+		start, end := period.Newest().Period(a.Cadence, a.BirthFrom)
 		if b := v.Budget(&a, start); len(b.Leases) != 0 {
 			t.Errorf("a period that began before it has births: %+v", b)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // raise raises an assignment until some milliseconds from now and returns the raise's id.
@@ -67,7 +69,7 @@ func TestTheEndOfARaiseIsALimitCut(t *testing.T) {
 func TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(100, per(EveryMinute))
-	start, end := a.Cadence.Period(r.now)
+	start, end := period.Newest().Period(a.Cadence, r.now)
 	r.raise(a, 900, end-r.now)
 	r.wantLimit(BudgetKey{a.Num, start}, 1000, 900)
 	next := BudgetKey{a.Num, end}
@@ -88,7 +90,7 @@ func TestAPeriodThatIsOverKeepsItsRaiseWhenTermsChange(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(1000, per(EveryMinute))
 	k := r.period(a)
-	_, end := a.Cadence.Period(r.now)
+	_, end := period.Newest().Period(a.Cadence, r.now)
 	r.raise(a, 500, end-r.now)
 	r.use(k, "e1", 1200)
 	told := r.heard()
@@ -107,7 +109,7 @@ func TestAPeriodThatIsOverKeepsItsRaiseWhenTermsChange(t *testing.T) {
 func TestARaiseThatIsEndedEarlyStoresWhatNodesMayGiveOut(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(100, per(EveryMinute))
-	_, end := a.Cadence.Period(r.now)
+	_, end := period.Newest().Period(a.Cadence, r.now)
 	id := r.raise(a, 900, 10*minute)
 	r.now = end - second
 	next := BudgetKey{a.Num, end}

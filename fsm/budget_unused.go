@@ -22,8 +22,8 @@ type seedKey struct {
 }
 
 // born makes the budget that r's seed stands for.
-func (r *record) born() *cachedBudget {
-	_, end := r.terms.Cadence.Period(r.seed.start)
+func (s *state) born(r *record) *cachedBudget {
+	_, end := s.period(r.terms.Cadence, r.seed.start)
 	b := &cachedBudget{end: end}
 	r.bornInto(&b.Budget)
 	return b

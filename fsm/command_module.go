@@ -5,6 +5,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -32,6 +33,7 @@ type ModuleView interface {
 	Index() uint64
 	Version() Version
 	Settings() (Settings, bool)
+	Zone(account string) period.Zone
 	Module(id uint8) Module
 	Token(id string) *Token
 

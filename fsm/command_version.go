@@ -116,6 +116,7 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if from < Version8 && c.To >= Version8 {
 		t.capSlices(&s)
 	}
+	t.adoptZones(&s, from)
 	t.putSettings(&s)
 	if from == Version1 {
 		t.chainLegacyAudit()

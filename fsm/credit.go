@@ -99,11 +99,11 @@ func (g *CreditGrant) endsAt() int64 {
 func (g *CreditTerms) lastUntil() int64 { return cmp.Or(g.ExpiresAt, Forever) }
 
 // untilFrom returns when an amount that is granted at a time expires.
-func (g *CreditTerms) untilFrom(at int64) int64 {
+func (g *CreditTerms) untilFrom(zones period.Rules, at int64) int64 {
 	if g.Renews == nil {
 		return g.lastUntil()
 	}
-	_, boundary := g.Renews.Period(at)
+	_, boundary := zones.Period(*g.Renews, at)
 	return min(boundary, g.lastUntil())
 }
 
@@ -214,9 +214,9 @@ func (b *Budget) CreditBalance() (remaining, overdraft int64) {
 func (b *Budget) CreditsKept() int64 { return b.Credits.added() - b.Credits.net() }
 
 // WithCreditsAt returns the budget as an entry at a time would find it, with all usage drawn from its grants.
-func (b Budget) WithCreditsAt(at int64) Budget {
+func (b Budget) WithCreditsAt(zones period.Rules, at int64) Budget {
 	if b.Credits != nil {
-		x := b.Credits.change(b.Used, b.Held)
+		x := b.Credits.change(zones, b.Used, b.Held)
 		x.catchUp(at)
 		x.draw()
 		x.closeLeftovers()
@@ -278,6 +278,7 @@ func (c *Credits) next(amountOf func(*CreditGrant) int64) (at, amount int64) {
 // creditChange is a copy of Credits that is being changed, with what has to be stored beside it.
 type creditChange struct {
 	Credits
+	zones  period.Rules
 	used   int64             // the budget's Used
 	held   int64             // the budget's Held
 	tracks bool              // the cluster is at Version7, so leftovers and payments are kept
@@ -289,8 +290,8 @@ type creditChange struct {
 }
 
 // change returns a copy. A reader's copy tracks if an entry has named a payer.
-func (c *Credits) change(used, held int64) *creditChange {
-	x := &creditChange{Credits: *c, used: used, held: held, tracks: c.Payer != paidByOverdraft}
+func (c *Credits) change(zones period.Rules, used, held int64) *creditChange {
+	x := &creditChange{Credits: *c, zones: zones, used: used, held: held, tracks: c.Payer != paidByOverdraft}
 	x.Grants, x.Leftovers, x.ended = slices.Clone(c.Grants), slices.Clone(c.Leftovers), slices.Clone(c.Retired)
 	return x
 }
@@ -349,7 +350,7 @@ func (x *creditChange) openMonth(at int64) {
 		x.closed = append(x.closed, x.Month)
 		x.Month = CreditMonth{Seq: x.Month.Seq + 1}
 	}
-	x.Month.Month, _, x.Month.End = MonthAt(x.Timezone, at)
+	x.Month.Month, _, x.Month.End = MonthAt(x.zones.Zone(x.Timezone), at)
 }
 
 // maxCaughtUp bounds the renewals and expiries that one budget makes one by one, after a time in which the
@@ -373,6 +374,7 @@ func (x *creditChange) catchUp(to int64) {
 		}
 		x.arrange()
 		x.draw() // a renewal pays an overdraft
+		period.Advance(at, x.Due)
 	}
 	x.book(to)
 	x.forgetLeftovers(to)
@@ -392,7 +394,7 @@ func (x *creditChange) expire(g *CreditGrant, at int64) {
 func (x *creditChange) fill(g *CreditGrant, at int64) {
 	g.Granted, x.Month.Granted = g.Granted+g.Amount, x.Month.Granted+g.Amount
 	x.Net, g.Remaining = x.Net+g.Amount, g.Amount
-	if g.Until = g.untilFrom(at); x.tracks {
+	if g.Until = g.untilFrom(x.zones, at); x.tracks {
 		g.Since, g.Older = at, x.held
 	}
 	x.LowBelow = x.Net - x.used

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Bounds of credit grants.
@@ -73,7 +75,7 @@ func (t *txn) applyGrantCredits(c GrantCredits) *Error {
 	if err := t.checkTakesCredits(r); err != nil {
 		return err
 	}
-	if err := terms.check(t.s.now); err != nil {
+	if err := terms.check(t.s.zoneRules(), t.s.now); err != nil {
 		return err
 	}
 	b := t.materialized(r, 0)
@@ -180,7 +182,7 @@ func (g *CreditTerms) repeats(known *CreditGrant) *Error {
 	return conflict("credit grant %q was made at %s with another %s, and a grant never changes; send the same body to repeat it, or use a new id", g.ID, timestamp(known.CreatedAt), field)
 }
 
-func (g *CreditTerms) check(now int64) *Error {
+func (g *CreditTerms) check(zones period.Rules, now int64) *Error {
 	var f Faults
 	f.ID("id", g.ID)
 	if g.Amount < 1 || g.Amount > MaxAmount {
@@ -199,7 +201,7 @@ func (g *CreditTerms) check(now int64) *Error {
 	if f.Cadence("renews", *g.Renews); f.Err() != nil {
 		return f.Err()
 	}
-	start, end := g.Renews.Period(now)
+	start, end := zones.Period(*g.Renews, now)
 	if end == Forever {
 		return invalid("renews.every", "is never; leave renews out for a grant that does not renew")
 	}
@@ -267,13 +269,13 @@ func (r *record) credits() *Credits {
 }
 
 // holdsCredits reports whether r has a grant that can be spent at a time, or will renew.
-func (r *record) holdsCredits(at int64) bool {
-	return r.credits() != nil && len(r.budgets.WithCreditsAt(at).Credits.Grants) > 0
+func (r *record) holdsCredits(zones period.Rules, at int64) bool {
+	return r.credits() != nil && len(r.budgets.WithCreditsAt(zones, at).Credits.Grants) > 0
 }
 
 // checkHoldsNoCredits refuses to delete a budget with credits that somebody may have paid for.
 func (t *txn) checkHoldsNoCredits(r *record) *Error {
-	if r.holdsCredits(t.s.now) {
+	if r.holdsCredits(t.s.zoneRules(), t.s.now) {
 		return conflict("budget %q has credit grants that can still be spent; void them first (see `bursar credit list`)", t.s.assignment(r).ID)
 	}
 	return nil
@@ -292,7 +294,7 @@ func (t *txn) beginCredits(r *record, b *cachedBudget) *creditChange {
 
 // copyCredits returns a copy of the credits of a budget, as they are.
 func (t *txn) copyCredits(r *record, b *cachedBudget) *creditChange {
-	x := cmp.Or(b.Credits, &Credits{}).change(b.Used, b.Held)
+	x := cmp.Or(b.Credits, &Credits{}).change(t.s.zoneRules(), b.Used, b.Held)
 	x.Timezone, x.tracks = t.s.accounts[r.account()].Zone(), t.s.version() >= Version7
 	return x
 }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // The hazard: credits belong to one budget, and a call needs room in every budget that it meets. If an edit of a default
@@ -12,11 +14,11 @@ import (
 // edit is refused.
 
 // hasCreditBalance reports whether r has credits that can be spent at a time or will renew, or owes some.
-func (r *record) hasCreditBalance(at int64) bool {
+func (r *record) hasCreditBalance(zones period.Rules, at int64) bool {
 	if r.credits() == nil {
 		return false
 	}
-	b := r.budgets.WithCreditsAt(at)
+	b := r.budgets.WithCreditsAt(zones, at)
 	return len(b.Credits.Grants) > 0 || b.Credits.Net != b.Used
 }
 
@@ -24,9 +26,9 @@ func (r *record) hasCreditBalance(at int64) bool {
 // been paid for, and its debt must not be erased.
 func (s *state) outlivesDefault(r *record) bool {
 	if s.version() < Version7 {
-		return r.holdsCredits(s.now)
+		return r.holdsCredits(s.zoneRules(), s.now)
 	}
-	return r.hasCreditBalance(s.now)
+	return r.hasCreditBalance(s.zoneRules(), s.now)
 }
 
 // prepaid yields the account's assignments that have had a credit grant, in no order.
@@ -104,7 +106,7 @@ func (t *txn) checkStrandsNoCredits(tn *tenant, d *Default) *Error {
 		}
 		var oldest *record
 		for r := range tn.prepaid() {
-			if (oldest == nil || r.num < oldest.num) && tn.strands(d, b, r) && r.hasCreditBalance(t.s.now) {
+			if (oldest == nil || r.num < oldest.num) && tn.strands(d, b, r) && r.hasCreditBalance(t.s.zoneRules(), t.s.now) {
 				oldest = r
 			}
 		}

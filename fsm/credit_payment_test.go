@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func (w wallet) adjust(event string, to int64) {
@@ -192,7 +194,7 @@ func TestAnAllowanceEndsAtItsNextBoundary(t *testing.T) {
 		w.must(EndCredits{"acme", w.a.ID, "plan"})
 	}
 	w.holds(75, "plan active 30/0/0/70", "pack active 0/0/0/5")
-	if _, end := monthly.Period(w.now); w.budget(w.key()).Credits.Expires != end || w.audited(actionCreditEnd) != 1 {
+	if _, end := period.Newest().Period(*monthly, w.now); w.budget(w.key()).Credits.Expires != end || w.audited(actionCreditEnd) != 1 {
 		t.Errorf("nodes expect an expiry at %d, want %d; %d audit entries", w.budget(w.key()).Credits.Expires, end, w.audited(actionCreditEnd))
 	}
 	w.nextMonth()
@@ -219,7 +221,7 @@ func TestADebitTakesPaidCreditsFirstAndOwesTheRest(t *testing.T) {
 	}
 	w.nextMonth()
 	w.holds(0, "plan depleted 0/0/0/0", "first depleted 0/0/0/0", "second depleted 0/0/0/0")
-	_, w.now = monthly.Period(w.now)
+	_, w.now = period.Newest().Period(*monthly, w.now)
 	w.holds(50, "plan active 0/0/0/50", "first depleted 0/0/0/0", "second depleted 0/0/0/0")
 
 	for field, terms := range map[string]DebitTerms{

@@ -141,7 +141,7 @@ func (t *txn) resetCredits(r *record) {
 	}
 	b, a := t.materialized(r, 0), t.s.assignment(r)
 	x := t.beginCredits(r, b)
-	if month, _, _ := MonthAt(x.Timezone, t.s.now); x.Month.Month > month {
+	if month, _, _ := MonthAt(x.zones.Zone(x.Timezone), t.s.now); x.Month.Month > month {
 		x.openMonth(t.s.now)
 		x.closed = append(x.closed, scanAll[CreditMonth](t, creditPrefix(a.Account, a.ID, creditMonths))...)
 		x.closed = slices.DeleteFunc(x.closed, func(m CreditMonth) bool { return m.Month <= month })
@@ -162,7 +162,7 @@ func (t *txn) resetCredits(r *record) {
 	}
 	for i := range x.Grants {
 		g := &x.Grants[i]
-		if g.Until = g.untilFrom(t.s.now); g.Since > 0 {
+		if g.Until = g.untilFrom(t.s.zoneRules(), t.s.now); g.Since > 0 {
 			g.Since, g.Older = min(g.Since, t.s.now), b.Held
 		}
 	}

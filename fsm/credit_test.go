@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 var monthly = &Cadence{Every: EveryMonth, Timezone: "UTC"}
@@ -63,7 +65,7 @@ func (w wallet) holds(left int64, want ...string) {
 	for _, g := range w.grants() {
 		got = append(got, fmt.Sprintf("%s %s %d/%d/%d/%d", g.ID, g.Status(), g.Used, g.Expired, g.Voided, g.Remaining))
 	}
-	if b := w.budget(w.key()).WithCreditsAt(w.now); b.Left() != left || !slices.Equal(got, want) {
+	if b := w.budget(w.key()).WithCreditsAt(period.Newest(), w.now); b.Left() != left || !slices.Equal(got, want) {
 		w.t.Fatalf("%d left of %q\nwant %d of %q", b.Left(), got, left, want)
 	}
 	sound(w.t, w.m)
@@ -71,7 +73,7 @@ func (w wallet) holds(left int64, want ...string) {
 
 func (w wallet) statement(at int64) (s CreditStatement) {
 	w.t.Helper()
-	month, _, _ := MonthAt("UTC", at)
+	month, _, _ := MonthAt(period.Newest().Zone("UTC"), at)
 	all, _, err := w.m.ListCreditStatements("acme", month, CreditFilter{}, w.now, "", MaxPage)
 	if err != nil {
 		w.t.Fatal(err)
@@ -216,7 +218,7 @@ func TestNoRenewalIsMissedWhileTheClusterIsDown(t *testing.T) {
 	w.grant(CreditTerms{ID: "plan", Amount: 100, Renews: monthly})
 	w.pay(250)
 	for range 4 {
-		_, w.now = monthly.Period(w.now)
+		_, w.now = period.Newest().Period(*monthly, w.now)
 	}
 	want := "plan active 250/150/0/100" // two renewals paid the overdraft
 	w.holds(100, want)                  // a reader need not wait for an entry
@@ -253,7 +255,7 @@ func TestABudgetThatIsNeededRenewsBeforeItsTurn(t *testing.T) {
 	r := newRig(t)
 	all := r.wallets(2*maxEndsPerEntry + 3)
 	used, asked, waiting := all[len(all)-1], all[len(all)-2], all[len(all)-3]
-	_, r.now = monthly.Period(r.now)
+	_, r.now = period.Newest().Period(*monthly, r.now)
 	used.pay(30)
 	used.holds(70, "plan active 30/100/0/70")
 	r.must(RenewCredits{Assignments: []uint64{asked.a.Num}, By: r.now})
@@ -407,7 +409,7 @@ func TestAForfeitSpendsCreditsOnlyBeforeVersion8(t *testing.T) {
 		w := all[maxEndsPerEntry]
 		r.must(ask(2, Ask{Budget: w.key(), NeedMin: 30, NeedSum: 30})) // beside its slice of 10
 		r.must(DeadNode{2})
-		_, r.now = monthly.Period(r.now)
+		_, r.now = period.Newest().Period(*monthly, r.now)
 		r.must(Forfeit{Name: "n2", Charge: true})
 		w.holds(want.left, want.grant)
 		if lease := r.lease(w.key(), 2); lease != 0 {
@@ -422,7 +424,7 @@ func TestAClockThatRanAheadTakesNoCredits(t *testing.T) {
 	w.grant(CreditTerms{ID: "plan", Amount: 100, Renews: monthly})
 	real := w.now
 	for range 3 {
-		_, w.now = monthly.Period(w.now)
+		_, w.now = period.Newest().Period(*monthly, w.now)
 	}
 	w.must(Tick{})
 	w.now = real
@@ -432,7 +434,7 @@ func TestAClockThatRanAheadTakesNoCredits(t *testing.T) {
 		t.Errorf("the present month: %+v, want it to close with 600", s)
 	}
 	w.pay(100)
-	_, w.now = monthly.Period(w.now)
+	_, w.now = period.Newest().Period(*monthly, w.now)
 	w.holds(600, "pack active 0/0/0/500", "plan active 100/300/0/100")
 }
 
@@ -467,7 +469,7 @@ type eagerCredits struct {
 }
 
 func (m *eagerCredits) month(at int64) *CreditMovements {
-	name, _, _ := MonthAt("UTC", at)
+	name, _, _ := MonthAt(period.Newest().Zone("UTC"), at)
 	if m.months[name] == nil {
 		m.months[name] = new(CreditMovements)
 	}
@@ -491,7 +493,7 @@ func (m *eagerCredits) draw() {
 func (m *eagerCredits) fill(g *CreditGrant, at int64) {
 	g.Remaining, g.Until = g.Amount, Forever
 	if g.Renews != nil {
-		_, g.Until = g.Renews.Period(at)
+		_, g.Until = period.Newest().Period(*g.Renews, at)
 	}
 	if g.ExpiresAt != 0 {
 		g.Until = min(g.Until, g.ExpiresAt)
@@ -562,14 +564,14 @@ func TestDrawingAtChangesEqualsDrawingAtEveryEvent(t *testing.T) {
 			}
 		}
 		closing := int64(0)
-		for at := began; at <= w.now; _, at = monthly.Period(at) {
+		for at := began; at <= w.now; _, at = period.Newest().Period(*monthly, at) {
 			s := w.statement(at)
 			if s.CreditMovements != *m.month(at) || s.Opening != closing {
 				rt.Fatalf("the month of %s: %+v, want %+v after %d", timestamp(at), s, *m.month(at), closing)
 			}
 			closing = s.Closing
 		}
-		if b := w.budget(w.key()).WithCreditsAt(w.now); closing != balance || b.Left() != balance {
+		if b := w.budget(w.key()).WithCreditsAt(period.Newest(), w.now); closing != balance || b.Left() != balance {
 			rt.Fatalf("the books close with %d and the budget has %d left, want %d", closing, b.Left(), balance)
 		}
 		sound(rt, w.m)

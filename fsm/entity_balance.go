@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -13,9 +14,9 @@ import (
 type Standing struct {
 	Account string
 	Entity  Entity
-	Zone    string   // of the account
-	Row     *TreeRow // its own budget that runs out first; nil: it has no limit
-	Spend   int64    // in the present month, with all below it; see Machine.AddSpend
+	Zone    period.Zone // of the account
+	Row     *TreeRow    // its own budget that runs out first; nil: it has no limit
+	Spend   int64       // in the present month, with all below it; see Machine.AddSpend
 }
 
 // Gauge returns how much of how much a budget has used. The difference is its balance. The limit and the usage of a
@@ -73,13 +74,13 @@ func (v *View) Standing(account, entity, capability string, now int64) (s Standi
 		return s, false
 	}
 	m := tn.entities[entity]
-	s = Standing{Account: account, Entity: m.Entity, Zone: tn.Zone()}
+	s = Standing{Account: account, Entity: m.Entity, Zone: v.Zone(account)}
 	for r := range m.records() {
 		if t := r.terms; t.Capability != capability || t.Unlimited || len(t.Scope) > 0 || len(t.Models) > 0 {
 			continue
 		}
 		row := v.row(r, 0, now)
-		if row.Budget = row.Budget.WithCreditsAt(now); s.Row == nil || runsOutBefore(&row, s.Row) {
+		if row.Budget = row.Budget.WithCreditsAt(v.ZoneRules(), now); s.Row == nil || runsOutBefore(&row, s.Row) {
 			s.Row = &row
 		}
 	}

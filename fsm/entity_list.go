@@ -188,7 +188,7 @@ func (w *rowWalk) visit(v *View, depth int, e *treeNode) bool {
 // row returns the row of an assignment of an entity at a level. Its budget is that of the period
 // that contains now.
 func (v *View) row(r *record, level int, now int64) TreeRow {
-	start, end := r.terms.Cadence.Period(now)
+	start, end := v.Period(r.terms.Cadence, now)
 	a := v.s.assignment(r)
 	return TreeRow{Entity: r.of.Entity, Depth: level, Assignment: *a, Budget: v.Budget(a, start), Start: start, End: end}
 }

@@ -88,7 +88,7 @@ func (t *txn) cutBirthSlices(from uint64) {
 		if r == nil {
 			continue
 		}
-		start, _ := r.terms.Cadence.Period(t.s.now)
+		start, _ := t.s.period(r.terms.Cadence, t.s.now)
 		for _, b := range t.budgetsOf(r) {
 			if b.Key.Start == start && b.Leased {
 				t.beginWith(r, b, b.Used)

@@ -149,7 +149,7 @@ func (r *relocation) planOwnLimit(own *Assignment) *Error {
 // loweredLimitOf returns a budget's present limit, without the usage that moves have brought, and whether that is less
 // than its usual limit.
 func (r *relocation) loweredLimitOf(a *Assignment) (cut loweredLimit, isLowered bool) {
-	start, end := a.Cadence.Period(r.t.s.now)
+	start, end := r.t.s.period(a.Cadence, r.t.s.now)
 	cut = loweredLimit{of: a, limit: a.Limit}
 	for _, g := range a.Raises {
 		if g.ID == carriedUsageID || g.Until <= r.t.s.now {

@@ -35,7 +35,7 @@ func (m *Machine) UsageBeforeMove(ctx context.Context, move MemberMove, within s
 		}
 		for _, id := range tn.placesOutside(move.To, move.From) {
 			for _, a := range v.BudgetsOf(tn.ID, Spender{id, SubjectMember + ":" + move.Email}) {
-				start, _ := a.Cadence.Period(now)
+				start, _ := m.ZoneRules().Period(a.Cadence, now)
 				if a.Cadence.Every != EveryNever && !a.Unlimited { // a lifetime budget does not count what came before it
 					all = append(all, MemberUsage{Capability: a.Capability, Models: a.Models, Start: start})
 				}
@@ -85,7 +85,7 @@ func (a *Assignment) HasPeriodsLike(b *Assignment) bool {
 // carryUsage lowers a budget by the most that the ledger or another budget has of the member in its period.
 func (r *relocation) carryUsage(gained *Assignment) {
 	now := r.t.s.now
-	start, end := gained.Cadence.Period(now)
+	start, end := r.t.s.period(gained.Cadence, now)
 	var total int64
 	isSummed := false // a move that follows a group has no sums
 	for _, u := range r.move.Usage {
@@ -94,7 +94,7 @@ func (r *relocation) carryUsage(gained *Assignment) {
 		}
 	}
 	for _, other := range r.otherBudgets(gained) {
-		otherStart, _ := other.Cadence.Period(now)
+		otherStart, _ := r.t.s.period(other.Cadence, now)
 		counts := other.Alike(gained)
 		if !isSummed && gained.Cadence.Every != EveryNever {
 			isWithin := other.countsLike(gained) && otherStart >= start
@@ -134,7 +134,7 @@ func (t *txn) admitMover(tn *tenant, sp Spender) {
 
 // lowerByUsage lowers a budget by the part of a member's total that it has not counted.
 func (t *txn) lowerByUsage(gained *Assignment, total int64, reason string) {
-	start, end := gained.Cadence.Period(t.s.now)
+	start, end := t.s.period(gained.Cadence, t.s.now)
 	missing := total - t.usedIn(gained, start)
 	if !gained.Unlimited && missing > gained.MovedUsage(start) {
 		t.lowerBudget(gained, carriedUsageID, missing, end, reason)

@@ -66,7 +66,7 @@ func (t *txn) carryLimitV7(tn *tenant, own *Assignment, to string) {
 
 // lowerByUsageV7 lowers a budget by what the alike ones have counted beyond it.
 func (t *txn) lowerByUsageV7(gained *Assignment, left []*Assignment) {
-	start, _ := gained.Cadence.Period(t.s.now)
+	start, _ := t.s.period(gained.Cadence, t.s.now)
 	var total int64
 	var place string
 	for _, old := range left {

@@ -9,13 +9,15 @@ import (
 	"hash"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Ledger is one account's lines and sums at one index, sealed or not. It is all that package report knows of
 // them. A file that cannot be read is a *segment.UnavailableError. A Ledger is for one goroutine.
 type Ledger struct {
 	h     *history
-	zone  string
+	zone  period.Zone
 	known bool // the account exists
 }
 
@@ -26,12 +28,11 @@ var ErrTooManyLines = errors.New("too many sealed lines would be read")
 func (m *Machine) ReadLedger(ctx context.Context, account string, f func(*Ledger) error) error {
 	defer m.segments.Hold()()
 	return m.readHistory(ctx, account, func(h *history) error {
-		var a Account
-		known, err := h.get(accountKey(account), &a)
+		zone, known, err := storedZone(h.r, account)
 		if err != nil {
 			return err
 		}
-		return f(&Ledger{h, a.Zone(), known})
+		return f(&Ledger{h, zone, known})
 	})
 }
 
@@ -78,7 +79,7 @@ func (l *Ledger) Subtotals(s *Segment, visit func(sum *Line, lines int64) error)
 func (l *Ledger) HashSegment(sum hash.Hash, s *Segment) error { return l.h.hashSegment(sum, s) }
 
 // Zone returns the account's time zone.
-func (l *Ledger) Zone() string { return l.zone }
+func (l *Ledger) Zone() period.Zone { return l.zone }
 
 // DroppedUntil returns the latest time of an event that retention has dropped. ok is false if it has dropped none.
 func (l *Ledger) DroppedUntil() (at int64, ok bool) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // spend records an event of alice, charged to the budgets of the assignments.
@@ -21,7 +23,7 @@ func (d *desk) spend(id string, at int64, usage []Quantity, charged ...Assignmen
 	for _, a := range charged {
 		for _, q := range usage {
 			if q.Capability == a.Capability {
-				start, _ := a.Cadence.Period(at)
+				start, _ := period.Newest().Period(a.Cadence, at)
 				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{a.Num, start}, Amount: q.Amount})
 			}
 		}
@@ -156,7 +158,7 @@ func TestACorrectionReachesTheBudgetsThatCountTheEvent(t *testing.T) {
 	for id, want := range map[string]int64{"asg_p_usd": 9, "asg_a_tokens": 30, "asg_a_usd": 0, "asg_o_usd": 0, "asg_o_tokens": 30} {
 		a := d.m.assignmentOf(t, id)
 		d.m.View(func(v *View) {
-			start, _ := a.Cadence.Period(d.now)
+			start, _ := period.Newest().Period(a.Cadence, d.now)
 			if b := v.Budget(&a, start); b.Used != want {
 				t.Errorf("%s: %d used, want %d", id, b.Used, want)
 			}

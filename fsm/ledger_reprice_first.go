@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sort"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -76,7 +77,7 @@ func (x *Repricer) firstAfter(at int64, p *CallPart, q price.Quantities) (first 
 	var discounts []price.Discount
 	x.m.View(func(v *View) {
 		discounts = v.s.revisions.discounts(at)
-		for next := v.PriceEditionAt(at).Until; next != Forever; next = v.PriceEditionAt(next).Until {
+		for next := v.PriceEditionAt(at).Until; next != Forever; next = period.Advance(next, v.PriceEditionAt(next).Until) {
 			starts = append(starts, next)
 		}
 	})

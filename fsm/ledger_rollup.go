@@ -6,6 +6,8 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // A rollup is the sum of those ledger lines of one account that share a bucket of time, one value
@@ -42,10 +44,10 @@ const (
 const minuteMS = 60_000
 
 // Period returns the bucket that a time is in, as [start, end). Every unknown length is a minute.
-func (b Bucket) Period(zone string, at int64) (start, end int64) {
+func (b Bucket) Period(zone period.Zone, at int64) (start, end int64) {
 	for _, each := range buckets {
 		if each.bucket == b {
-			return Cadence{Every: each.every, Timezone: zone}.Period(at)
+			return zone.Period(each.every, at)
 		}
 	}
 	start = at / minuteMS * minuteMS

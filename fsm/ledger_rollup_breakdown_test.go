@@ -156,7 +156,7 @@ func (r *breakdownRig) wantSums(by Dimension, place string, from int64) {
 	}
 	for _, l := range r.lines {
 		l.Event.EachShare(l.Counts(), func(e *Event, events int64) {
-			day, _ := BucketDay.Period(breakdownZone, e.At)
+			day, _ := BucketDay.Period(period.Newest().Zone(breakdownZone), e.At)
 			value := map[Dimension]string{ByProvider: e.Metadata["provider"], ByMember: normalValue(SubjectMember, e.Member)}[by]
 			if by == BySpender {
 				value = map[bool]string{true: e.Key, false: normalValue(SubjectMember, e.Member)}[e.Member == ""]

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Lines from before Version8 are in no breakdown. The leader adds them up, the newest first, and proposes the sums
@@ -69,7 +71,7 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 	t.putMark(tn)
 	rollups := &t.s.rollups
 	for i := range sums {
-		sums[i].starts = rollups.startsOf(tn, c.Sums[i].At)
+		sums[i].starts = rollups.startsOf(t.s.zoneRules(), tn, c.Sums[i].At)
 		t.fail(rollups.breakDown(t.tail.reader(), rollups.latestOf(tn.ID), &sums[i]))
 	}
 	for i := range doubtful {
@@ -146,7 +148,7 @@ func (m *Machine) nextBreakDown(ctx context.Context, account string, maxLines ui
 type rebuildPiece struct {
 	BreakDownLines
 	maxLines uint64
-	zone     string
+	zone     period.Zone
 	open     map[string]*openSum
 	bytes    int // about those of the command
 	packer   eventPacker

@@ -83,11 +83,11 @@ type segmentBuilder struct {
 
 func (b *segmentBuilder) write() (err error) {
 	h := b.h
-	var a Account
-	if _, err := h.get(accountKey(h.account), &a); err != nil {
+	zone, _, err := storedZone(h.r, h.account)
+	if err != nil {
 		return err
 	}
-	b.subtotals.zone = a.Zone()
+	b.subtotals.zone = zone
 	b.segment = Segment{LastHash: h.mark.DroppedHash, FirstAt: math.MaxInt64, LastAt: math.MinInt64, FirstSettled: math.MaxInt64}
 	if h.mark.Sealed > h.mark.Dropped {
 		var before Segment
@@ -96,7 +96,7 @@ func (b *segmentBuilder) write() (err error) {
 		}
 		b.segment.LastHash = before.LastHash
 	}
-	if err := b.digests.open(h, a.Zone()); err != nil {
+	if err := b.digests.open(h, zone); err != nil {
 		return err
 	}
 	var packed packedLine

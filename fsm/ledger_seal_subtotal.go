@@ -3,6 +3,8 @@ package fsm
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // A subtotal stands for the lines of a segment that differ only in their amounts, as far as reports can tell:
@@ -25,7 +27,7 @@ type segmentSubtotal struct {
 
 // subtotals adds up the lines of one segment.
 type subtotals struct {
-	zone      string
+	zone      period.Zone
 	hour, day stretch
 	open      map[string]*segmentSubtotal
 	all       []*segmentSubtotal
@@ -135,15 +137,15 @@ func (h *history) eachSubtotal(s *Segment, visit func(l *Line, lines int64) erro
 // eachTotal calls visit with what the lines up to through that pass a filter add up to: subtotals where they
 // can tell, and otherwise lines, for which n is 1. The time of a subtotal is exact to the hour.
 func (h *history) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line, n int64) error) error {
-	var a Account
-	if _, err := h.get(accountKey(h.account), &a); err != nil {
+	zone, _, err := storedZone(h.r, h.account)
+	if err != nil {
 		return err
 	}
 	splitsNoHour := func(at int64, s *Segment) bool {
 		if at == 0 || at <= s.FirstAt || at > s.LastAt {
 			return true
 		}
-		start, _ := BucketHour.Period(a.Zone(), at)
+		start, _ := BucketHour.Period(zone, at)
 		return start == at
 	}
 	coarse := *f == LedgerFilter{Entity: f.Entity, Member: f.Member, Model: f.Model, From: f.From, To: f.To, OldestFirst: f.OldestFirst}

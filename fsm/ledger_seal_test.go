@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
@@ -188,7 +189,7 @@ func (w *twins) backfill() {
 	w.same("backfill", func(m *Machine) (used any, _ error) {
 		m.View(func(v *View) {
 			x := v.Assignments("acme", "a")[0]
-			start, _ := x.Cadence.Period(v.Now())
+			start, _ := period.Newest().Period(x.Cadence, v.Now())
 			used = v.Budget(x, start).Used
 		})
 		return used, nil
@@ -346,7 +347,7 @@ func TestPastBudgetsAreDeletedButTheLatest(t *testing.T) {
 	a, _ := d.m.Assignment("acme", "asg_m")
 	first := d.now
 	charge := func(id string, at int64) {
-		start, _ := a.Cadence.Period(at)
+		start, _ := period.Newest().Period(a.Cadence, at)
 		d.must(settle(1, Event{Account: "acme", ID: id, Node: 1, At: at, Chain: []string{"a", "acme"}, Usage: []Quantity{{CapRequests, 1}}, Charges: []Charge{{Budget: BudgetKey{a.Num, start}, Amount: 1}}}))
 	}
 	prune := func() (budgets int) {

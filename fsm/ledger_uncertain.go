@@ -93,7 +93,7 @@ func (t *txn) countDoubts(tn *tenant, e *Event, rows []rollupName, events int64)
 		return
 	}
 	c := &t.s.rollups
-	s := &subtotal{tn: tn, starts: c.startsOf(tn, e.At)}
+	s := &subtotal{tn: tn, starts: c.startsOf(t.s.zoneRules(), tn, e.At)}
 	s.events, s.last = events, e.At
 	s.count(CapUSD, events*amountOf(e.Usage, CapUSD), events)
 	eachPlace(e.Chain, func(place string) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // usageDesk is an account with a few hundred lines over three months, in a time zone
@@ -59,7 +61,7 @@ func summed(q UsageQuery, lines []Event, typeOf func(string) string) map[string]
 	out := map[string]UsageRow{}
 	by := func(d Dimension) bool { return slices.Contains(q.GroupBy, d) }
 	for _, e := range lines {
-		start, _ := Cadence{Every: Every(q.Bucket), Timezone: "Asia/Kathmandu"}.Period(e.At)
+		start, _ := period.Newest().Period(Cadence{Every: Every(q.Bucket), Timezone: "Asia/Kathmandu"}, e.At)
 		row := UsageRow{Bucket: start, Events: 1, Usage: e.Usage}
 		if start < q.From || start >= q.To || q.Model != "" && q.Model != e.Model || q.Member != "" && q.Member != e.Member ||
 			q.Entity != "" && !slices.Contains(e.Chain, q.Entity) {

@@ -114,6 +114,7 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, p *pending) (n i
 		p.entries++
 		bytes += len(e.Data)
 	}
+	m.publish()
 	m.renewFilter()
 	return n, nil
 }

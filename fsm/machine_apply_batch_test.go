@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // stored returns what the store holds, by key.
@@ -36,7 +38,7 @@ func mixedLog(t *testing.T) []Entry {
 			e := r.event(fmt.Sprint("evt-", i, "-", j/2), BudgetKey{}, 1, 1, part.Node)
 			e.Charges = nil
 			for _, every := range benchBudgets[:5] {
-				start, _ := Cadence{Every: every, Timezone: "UTC"}.Period(r.now)
+				start, _ := period.Newest().Period(Cadence{Every: every, Timezone: "UTC"}, r.now)
 				k := keys[slices.Index(benchBudgets, every)]
 				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{k.Assignment, start}, Amount: 1 + random.Int64N(9), Drawn: 1, On: part.Node})
 			}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // testNow is the time of a desk's first command: 2026-11-22T10:00:00Z.
@@ -194,7 +196,7 @@ func (d *desk) budget(entity string) (b Budget) {
 	d.t.Helper()
 	a := d.assignment(entity)
 	d.m.View(func(v *View) {
-		start, _ := a.Cadence.Period(d.now)
+		start, _ := period.Newest().Period(a.Cadence, d.now)
 		b = v.Budget(&a, start)
 	})
 	return b

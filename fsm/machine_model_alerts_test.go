@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // This file is the specification of the alerts about budgets, and holds a Machine to it.
@@ -46,7 +48,7 @@ func (m *model) tell() (all []modelAlert) {
 			b.told[b.limit] = true
 			all = append(all, modelAlert{k, event, b.limit, 0})
 		}
-		_, end := a.cadence.Period(k.Start)
+		_, end := period.Newest().Period(a.cadence, k.Start)
 		length, passed := end-k.Start, m.now-k.Start
 		counts := end != Forever && m.now < end && 10*passed >= length
 		if !b.paced && counts && b.used > b.highest && b.used < b.limit && b.limit*passed < b.used*length {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // This file is the specification of the lease and settlement rules, to be read from
@@ -64,7 +66,7 @@ func (m *model) carried(num uint64, start int64, back int) int64 {
 	if start <= a.created || back == 0 {
 		return 0
 	}
-	before, _ := a.cadence.Period(start - 1)
+	before, _ := period.Newest().Period(a.cadence, start-1)
 	var left int64
 	b := m.budgets[BudgetKey{num, before}]
 	switch {
@@ -359,7 +361,7 @@ func (m *model) exit(n NodeNum, boot uint64, x Exit) {
 // are born with is given to them here.
 func (m *model) create(num uint64, c Cadence, limit int64) {
 	m.assignments[num] = &modelAssignment{cadence: c, limit: limit, hard: true, birthFrom: m.now, created: m.now}
-	start, _ := c.Period(m.now)
+	start, _ := period.Newest().Period(c, m.now)
 	b := m.touch(BudgetKey{num, start})
 	for n, node := range m.nodes {
 		if node.live() {
@@ -388,7 +390,7 @@ func (m *model) setTerms(num uint64, limit int64, hard bool, leader NodeNum) {
 func (m *model) touchAhead(num uint64) {
 	a := m.assignments[num]
 	for at := max(0, m.now-m.slack); at <= m.now+m.staleness; {
-		start, end := a.cadence.Period(at)
+		start, end := period.Newest().Period(a.cadence, at)
 		m.touch(BudgetKey{num, start})
 		at = end
 	}
@@ -420,7 +422,7 @@ func (m *model) endRaise(num uint64, id string, at int64, leader NodeNum) {
 // period that is over keeps the raises that ended with it.
 func (m *model) raiseBy(num uint64, g modelRaise, amount, over int64) {
 	for k, b := range m.budgets {
-		if _, end := m.assignments[num].cadence.Period(k.Start); k.Assignment == num && end > over {
+		if _, end := period.Newest().Period(m.assignments[num].cadence, k.Start); k.Assignment == num && end > over {
 			b.allowed = max(b.allowed, min(b.used, b.limit))
 			if k.Start < g.until {
 				b.raised += amount
@@ -445,7 +447,7 @@ func (m *model) elapse(now int64, leader NodeNum) {
 func (m *model) adopt(num uint64, over int64, leader NodeNum) {
 	a := m.assignments[num]
 	for k, b := range m.budgets {
-		if _, end := a.cadence.Period(k.Start); k.Assignment != num || end <= over {
+		if _, end := period.Newest().Period(a.cadence, k.Start); k.Assignment != num || end <= over {
 			continue
 		}
 		b.limit, b.hard = max(0, a.limit+b.raised+b.carried), a.hard
@@ -493,7 +495,7 @@ func (m *model) passOn(n, proposer NodeNum) {
 
 // matters reports whether node commands still look at the budget.
 func (m *model) matters(k BudgetKey) bool {
-	_, end := m.assignments[k.Assignment].cadence.Period(k.Start)
+	_, end := period.Newest().Period(m.assignments[k.Assignment].cadence, k.Start)
 	return end > m.now-budgetKeep
 }
 
@@ -564,13 +566,13 @@ func (m *model) forfeit(name string, charge bool) {
 			continue
 		}
 		for a, as := range m.assignments {
-			start, _ := as.cadence.Period(m.now)
+			start, _ := period.Newest().Period(as.cadence, m.now)
 			if k := (BudgetKey{a, start}); m.budgets[k] == nil && m.look(k).lease[num] > 0 { // a stored one stays open
 				m.touch(k)
 			}
 		}
 		for k, b := range m.budgets {
-			if _, end := m.assignments[k.Assignment].cadence.Period(k.Start); end <= m.now {
+			if _, end := period.Newest().Period(m.assignments[k.Assignment].cadence, k.Start); end <= m.now {
 				continue
 			}
 			m.deed(k).gone[num] += b.lease[num]

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
@@ -86,7 +87,7 @@ func (d *driver) boot(n NodeNum) uint64 {
 func (d *driver) key() BudgetKey {
 	num := uint64(rapid.IntRange(1, len(d.cadences)).Draw(d.rt, "assignment"))
 	at := d.now
-	start, end := d.cadences[num].Period(at)
+	start, end := period.Newest().Period(d.cadences[num], at)
 	switch rapid.SampledFrom([]string{"now", "now", "now", "now", "next", "before"}).Draw(d.rt, "period") {
 	case "next":
 		if end-at < MaxFuture.Milliseconds() {
@@ -94,7 +95,7 @@ func (d *driver) key() BudgetKey {
 		}
 	case "before":
 		if start > 0 {
-			start, _ = d.cadences[num].Period(start - 1)
+			start, _ = period.Newest().Period(d.cadences[num], start-1)
 		}
 	}
 	return BudgetKey{num, start}
@@ -317,7 +318,7 @@ func (d *driver) drawRaise() {
 		amount: rapid.SampledFrom([]int64{1, 30, 700, 100_000, -5, -300}).Draw(d.rt, "amount"),
 		until:  d.now + rapid.SampledFrom([]int64{1, 4_000, 30_000, 2 * hourMS}).Draw(d.rt, "lasts"),
 	}
-	if _, end := a.Cadence.Period(d.now); end-d.now < hourMS && rapid.Bool().Draw(d.rt, "to the end of the period") {
+	if _, end := period.Newest().Period(a.Cadence, d.now); end-d.now < hourMS && rapid.Bool().Draw(d.rt, "to the end of the period") {
 		g.until = end
 	}
 	c := RaiseLimit{Account: "acme", Assignment: a.ID, Raise: Raise{ID: g.id, Amount: g.amount, Until: g.until}}
@@ -361,7 +362,7 @@ func (d *driver) keys() map[BudgetKey]bool {
 		keys[k] = true
 	}
 	for num, a := range d.model.assignments {
-		start, end := a.cadence.Period(d.now)
+		start, end := period.Newest().Period(a.cadence, d.now)
 		keys[BudgetKey{num, start}] = true
 		if end-d.now <= d.model.staleness {
 			keys[BudgetKey{num, end}] = true

@@ -91,7 +91,7 @@ func (t *txn) resetRows() {
 
 // loadRecent reads the budgets of r that have become recent again, which must all be in memory.
 func (t *txn) loadRecent(r *record) {
-	from, _ := r.terms.Cadence.Period(t.s.now - budgetKeep)
+	from, _ := t.s.period(r.terms.Cadence, t.s.now-budgetKeep)
 	_, upper := prefixRange(budgetPrefix(r.num))
 	_ = t.scan(budgetKey(BudgetKey{Assignment: r.num, Start: from}), upper, false, func(key, value []byte) (bool, error) { // t has the error
 		_, start, err := splitBudgetKey(key)
@@ -103,7 +103,7 @@ func (t *txn) loadRecent(r *record) {
 			return false, err
 		}
 		b.Key = BudgetKey{Assignment: r.num, Start: start}
-		_, b.end = r.terms.Cadence.Period(start)
+		_, b.end = t.s.period(r.terms.Cadence, start)
 		b.peak = b.Budget.peak()
 		r.cache(b)
 		t.s.enqueue(b)

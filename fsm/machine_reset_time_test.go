@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 const twoDays = 48 * 60 * minute
@@ -108,7 +110,7 @@ func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
 		e := r.event(fmt.Sprint("e", r.index), k, 3, 0, 1)
 		e.At, e.Chain = present, []string{"t0", "t1", "t2", "t3", "alice", "acme"}
 		for _, a := range backfilled {
-			start, _ := a.Cadence.Period(e.At)
+			start, _ := period.Newest().Period(a.Cadence, e.At)
 			e.Charges = append(e.Charges, Charge{Budget: BudgetKey{a.Num, start}, Amount: 3})
 		}
 		r.must(settle(1, e))

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // TestTranscripts replays the conversations in testdata/transcripts: what was
@@ -119,7 +121,7 @@ func (s *transcript) spending(d *datadriven.TestData, node NodeNum) Event {
 	at := s.now
 	if d.HasArg("ago") {
 		at -= s.length(d, "ago").Milliseconds()
-		budget.Start, _ = s.assignment.Cadence.Period(at)
+		budget.Start, _ = period.Newest().Period(s.assignment.Cadence, at)
 	}
 	e := s.event(s.word(d, "id", ""), budget, amount, s.number(d, "drawn", 0), NodeNum(s.number(d, "on", int64(node))))
 	e.At, e.Node, e.Reservation = at, node, s.word(d, "rsv", "")

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+)
 
 // Settings are what holds for the whole cluster. Init sets them.
 type Settings struct {
@@ -22,6 +26,8 @@ type Settings struct {
 
 	// SlicesCappedAfter is set by the upgrade to Version8. Periods that start until then are born with limit/2S.
 	SlicesCappedAfter int64 `msgpack:"sc,omitempty"`
+
+	ZoneRules period.Rules `msgpack:"zr,omitempty"` // from Version9 on
 
 	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
 	// TimeResets has the number of each ResetTime's audit entry, in decimal and followed by a space: settings are
@@ -83,7 +89,9 @@ func (t *txn) applyInit(c Init) *Error {
 	case c.Version > LatestVersion:
 		return invalid("version", "must be at most %d", LatestVersion)
 	}
-	t.putSettings(&Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version})
+	s := &Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version}
+	t.adoptZones(s, Version1)
+	t.putSettings(s)
 	return nil
 }
 
@@ -197,7 +205,7 @@ func (t *txn) applyRecoverNode(c RecoverNode) *Error {
 // touched, for the periods that contain the time at.
 func (t *txn) materializeBirths(nodes []NodeNum, at int64) {
 	for r := range t.s.records.all() {
-		start, _ := r.terms.Cadence.Period(at)
+		start, _ := t.s.period(r.terms.Cadence, at)
 		if !r.leased() || r.has(start) {
 			continue
 		}

@@ -121,7 +121,7 @@ func (d *drain) end(r *record) int64 {
 		if len(d.ends) >= maxSharedTerms {
 			clear(d.ends)
 		}
-		_, end = r.terms.Cadence.Period(r.seed.start)
+		_, end = d.t.s.period(r.terms.Cadence, r.seed.start)
 		d.ends[k] = end
 	}
 	return end

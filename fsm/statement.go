@@ -80,7 +80,12 @@ type StatementHead struct {
 	Payable     *Payable `msgpack:"b,omitempty"` // nil before Version3
 	FinalizedAt int64    `msgpack:"w,omitempty"` // zero: this is a draft
 	Index       uint64   `msgpack:"x,omitempty"` // log index that finalized it, or at which a draft was read
+
+	ZoneRules period.Rules `msgpack:"zr,omitempty"` // by which its days were cut; from Version9 on
 }
+
+// Zone returns the time zone of the statement's days and months.
+func (h *StatementHead) Zone() period.Zone { return h.ZoneRules.Zone(h.Timezone) }
 
 // StatementLines describes the lines that a statement accounts for.
 type StatementLines struct {
@@ -147,7 +152,7 @@ type Statement struct {
 const monthOnly = "2006-01"
 
 // MonthOf returns the range of a calendar month, such as 2026-10, in a time zone.
-func MonthOf(timezone, month string) (from, to int64, err error) {
+func MonthOf(timezone period.Zone, month string) (from, to int64, err error) {
 	t, bad := time.Parse(monthOnly, month)
 	if bad != nil {
 		return 0, 0, invalid("month", "is %q; write it as 2026-10", month)
@@ -156,13 +161,13 @@ func MonthOf(timezone, month string) (from, to int64, err error) {
 	if middle < period.MinTime || middle > period.MaxTime {
 		return 0, 0, invalid("month", "is %q, which lies outside the years 2 to 9998", month)
 	}
-	from, to = Cadence{Every: EveryMonth, Timezone: timezone}.Period(middle)
+	from, to = timezone.Period(EveryMonth, middle)
 	return from, to, nil
 }
 
 // MonthAt returns the month that contains a time, in the form that MonthOf reads.
-func MonthAt(timezone string, at int64) (month string, from, to int64) {
-	from, to = Cadence{Every: EveryMonth, Timezone: timezone}.Period(at)
+func MonthAt(timezone period.Zone, at int64) (month string, from, to int64) {
+	from, to = timezone.Period(EveryMonth, at)
 	return time.UnixMilli(from + 14*dayMS).UTC().Format(monthOnly), from, to
 }
 

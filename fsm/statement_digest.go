@@ -5,6 +5,8 @@ import (
 	"encoding"
 	"hash"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // A statement has the SHA-256 of its lines' hashes. To compute that from segments would read a column of each. But when a line
@@ -48,14 +50,14 @@ func (h *history) hashSegment(sum hash.Hash, x *Segment) error {
 // digester makes the digests of one segment.
 type digester struct {
 	h       *history
-	zone    string
+	zone    period.Zone
 	latest  *StatementHead // finalized; nil: none
 	month   stretch
 	digests []StatementDigest
 	hashes  []hash.Hash // of digests
 }
 
-func (d *digester) open(h *history, zone string) (err error) {
+func (d *digester) open(h *history, zone period.Zone) (err error) {
 	d.h, d.zone = h, zone
 	d.latest, err = latestStatement(h, h.account)
 	return err

@@ -45,16 +45,11 @@ func (t *txn) applyFinalizeStatement(c FinalizeStatement) *Error {
 	if err := t.checkStatement(tn, &c, previous, &settings); err != nil {
 		return err
 	}
-	zone, bad := period.Location(tn.Zone())
-	if bad != nil {
-		t.fail(bad)
-		return nil
-	}
 	number, err := t.number(tn.ID, c.Number, &settings)
 	if err != nil {
 		return err
 	}
-	h.Invoice = settings.invoice(time.UnixMilli(t.s.now).In(zone))
+	h.Invoice = settings.invoice(time.UnixMilli(t.s.now).In(t.s.zone(tn.ID).Location()))
 	h.Invoice.Number = number
 	h.SetStyle(&View{s: t.s}, &settings)
 	c.Rows.Buyers = settings.Buyers
@@ -77,7 +72,7 @@ func (s *StatementHead) repeated(c *FinalizeStatement) *Error {
 // checkStatement refuses a draft that does not continue the account's chain.
 func (t *txn) checkStatement(tn *tenant, c *FinalizeStatement, previous *StatementHead, settings *InvoiceSettings) *Error {
 	h := &c.Head
-	id, from, to := MonthAt(tn.Timezone, h.From)
+	id, from, to := MonthAt(t.s.zone(tn.ID), h.From)
 	var f faults
 	f.check("number", numberFault(c.Number))
 	if h.ID != id || h.From != from || h.To != to || h.Timezone != tn.Zone() || h.Loose {
@@ -114,7 +109,7 @@ func (h *StatementHead) MayFinalize(previous *StatementHead, lag, now int64) *Er
 	case h.ID == "":
 		return invalid("month", "is missing: only whole months are finalized")
 	case previous != nil && h.From != previous.To:
-		return outOfTurn(h.Timezone, previous, h.ID)
+		return outOfTurn(h.Zone(), previous, h.ID)
 	case now < h.To+lag:
 		return tooEarly(h.ID, h.To, lag, now)
 	}
@@ -129,7 +124,7 @@ func tooEarly(month string, to, lag, now int64) *Error {
 }
 
 // outOfTurn says which month is next.
-func outOfTurn(timezone string, latest *StatementHead, asked string) *Error {
+func outOfTurn(timezone period.Zone, latest *StatementHead, asked string) *Error {
 	next, _, _ := MonthAt(timezone, latest.To)
 	if asked < next {
 		return conflict("month %s lies before the account's first statement; its usage is in the opening of that", asked)

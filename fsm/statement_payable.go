@@ -79,6 +79,9 @@ func (c PutInvoice) Needs() Version {
 
 // Needs implements Versioned.
 func (c FinalizeStatement) Needs() Version {
+	if c.Head.ZoneRules != "" {
+		return Version9
+	}
 	if p := c.Head.Payable; p != nil && p.ExchangeRate != 0 {
 		return Version8
 	}

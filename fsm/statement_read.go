@@ -86,12 +86,6 @@ func (m *Machine) Statement(account, id string) (*Statement, error) {
 
 // monthOf returns the beginning of a month in an account's time zone.
 func (m *Machine) monthOf(account, month string) (from int64, err error) {
-	timezone := ""
-	m.View(func(v *View) {
-		if a := v.Account(account); a != nil {
-			timezone = a.Timezone
-		}
-	})
-	from, _, err = MonthOf(timezone, month)
+	m.View(func(v *View) { from, _, err = MonthOf(v.Zone(account), month) })
 	return from, err
 }

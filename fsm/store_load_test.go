@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // scattered makes assignments whose numbers lie in several parts of the table, of every kind that loading tells apart.
@@ -37,7 +39,7 @@ func scattered(t *testing.T) *rig {
 		{Assignment: Assignment{ID: "carved", Entity: "bob", Capability: CapUSD, Limit: 10, Mode: Allocated, Cadence: Cadence{Every: EveryYear}}},
 		{Assignment: Assignment{ID: "whole", Entity: "acme", Capability: CapUSD, Limit: 100, Cadence: Cadence{Every: EveryYear}}},
 	}})
-	start, _ := first.terms.Cadence.Period(r.now)
+	start, _ := period.Newest().Period(first.terms.Cadence, r.now)
 	r.must(Reconcile{Parts: []Part{{Node: 1, Boot: 1, Asks: []Ask{{Budget: BudgetKey{1, start}, NeedMin: 4000, NeedSum: 4000, Want: 4000}}}}})
 	return r
 }

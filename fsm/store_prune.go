@@ -45,7 +45,7 @@ func (x *Txn) PutFor(life time.Duration, key string, value any) {
 func (t *txn) applyPruneRows(c PruneRows) *Error {
 	for _, k := range c.Before {
 		if r := t.s.records.get(k.Assignment); r != nil && k.Start <= t.s.now-keptPeriodsMS {
-			k.Start, _ = r.terms.Cadence.Period(k.Start)
+			k.Start, _ = t.s.period(r.terms.Cadence, k.Start)
 			t.pruneBudgets(r, k)
 		}
 	}
@@ -95,7 +95,7 @@ func (m *Machine) NextPrune(from uint64) (due *PruneRows, next uint64, err error
 			if r == nil || r.terms.Cadence.Every == EveryNever {
 				continue
 			}
-			start, end := r.terms.Cadence.Period(now)
+			start, end := v.Period(r.terms.Cadence, now)
 			if before := now - max(keptPeriodsMS, keptPeriods*(end-start)) - pruneAllowance; r.created < before {
 				old = append(old, BudgetKey{num, before})
 			}

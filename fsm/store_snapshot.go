@@ -383,6 +383,7 @@ func (m *Machine) swap(st *store, s *state) {
 		m.log.Warn("what the replaced state had not committed was not freed", "error", err)
 	}
 	m.store, m.s, m.tail = st, s, newTail(st, s)
+	m.publish()
 	m.sums = checksums{}
 	m.sums.add(s.index, s.sum)
 	m.mu.Unlock()

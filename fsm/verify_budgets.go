@@ -120,7 +120,7 @@ func (c *budgetCheck) load() error {
 		if x.pruned, err = c.v.prunedBefore(a.Num); err != nil || !a.Backfill {
 			return err
 		}
-		x.start, x.end = a.Cadence.Period(a.CreatedAt)
+		x.start, x.end = c.v.zone.Rules.Period(a.Cadence, a.CreatedAt)
 		c.backfilled[a.Entity] = append(c.backfilled[a.Entity], x)
 		x.made, err = c.v.auditIndex(actionAssignmentPut, a.ID, a.CreatedAt)
 		return err

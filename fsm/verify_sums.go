@@ -89,7 +89,7 @@ func (c *sumCheck) times(lower, upper []byte) (from, to int64) {
 	to, _, _, _ = splitRollupRow(upper[n:])
 	for _, b := range buckets {
 		if b.code == lower[n-2] {
-			_, to = Cadence{Every: b.every, Timezone: c.v.zone}.Period(to)
+			_, to = c.v.zone.Period(b.every, to)
 		}
 	}
 	return from, to
@@ -137,7 +137,7 @@ func (c *sumCheck) share(e *Event, events int64) {
 	for i := range buckets {
 		span := &c.latest[i]
 		if e.At < span.start || e.At >= span.end {
-			span.start, span.end = Cadence{Every: buckets[i].every, Timezone: c.v.zone}.Period(e.At)
+			span.start, span.end = c.v.zone.Period(buckets[i].every, e.At)
 		}
 		add := func(name rollupName) { c.add(buckets[i].code, span.start, name, e, events) }
 		if c.brokenDown {

@@ -144,12 +144,12 @@ func (u *update) gather(x fsm.LedgerExtent) error {
 	}
 	var unknown [32]byte
 	isOtherLedger := hash != u.Hash && hash != unknown && u.Hash != unknown
-	if u.anew = isOtherLedger || u.Zone != u.ledger.Zone(); u.anew {
-		u.progress = progress{Zone: u.ledger.Zone()}
+	if u.anew = isOtherLedger || u.Zone != u.ledger.Zone().Name; u.anew {
+		u.progress = progress{Zone: u.ledger.Zone().Name}
 	}
-	_, u.Since = fsm.BucketDay.Period(u.Zone, max(0, position.Now-kept.Milliseconds()))
+	_, u.Since = fsm.BucketDay.Period(u.ledger.Zone(), max(0, position.Now-kept.Milliseconds()))
 	if until, dropped := u.ledger.DroppedUntil(); dropped { // an hour that lacks lines could not be judged again
-		_, next := fsm.BucketHour.Period(u.Zone, until)
+		_, next := fsm.BucketHour.Period(u.ledger.Zone(), until)
 		u.Since = max(u.Since, next)
 	}
 	after := max(u.Through, x.Dropped)

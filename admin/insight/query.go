@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -116,7 +117,7 @@ func (c *Cache) Report(q Query) (client.CacheUsage, error) {
 	f, groups := newFilter(&q, names), map[string]*amounts{}
 	out := client.CacheUsage{Items: []client.CacheGroup{}}
 	err := c.read(q.Account, func(rows *bbolt.Bucket) error {
-		out.Calls = latestMisses(rows, &q, f, c.followed(q.Account).Zone)
+		out.Calls = latestMisses(rows, &q, f, c.m.ZoneRules().Zone(c.followed(q.Account).Zone))
 		return addUp(rows, &q, f, groups)
 	})
 	if err != nil {
@@ -233,7 +234,7 @@ func (a amounts) wire(id string) client.CacheGroup {
 }
 
 // latestMisses lists misses of the same whole hours as the sums.
-func latestMisses(rows *bbolt.Bucket, q *Query, f *filter, zone string) (all []client.CacheMiss) {
+func latestMisses(rows *bbolt.Bucket, q *Query, f *filter, zone period.Zone) (all []client.CacheMiss) {
 	if len(q.Spans) == 0 {
 		return nil
 	}

@@ -86,7 +86,7 @@ func (u *update) judgeThread(id threadID, calls []call) error {
 	slices.SortFunc(calls, byTime)
 	session, fresh := calls[0].session, map[int64][]call{}
 	for _, c := range calls {
-		hour, _ := fsm.BucketHour.Period(u.Zone, c.at)
+		hour, _ := fsm.BucketHour.Period(u.ledger.Zone(), c.at)
 		fresh[hour] = append(fresh[hour], c)
 	}
 	var was, is ends // before an hour: as it was judged, and as it is now
@@ -140,7 +140,7 @@ func (u *update) hoursOf(id threadID, hours []int64) []int64 {
 
 // readHour returns all calls of a thread in an hour, in order.
 func (u *update) readHour(id threadID, session string, hour int64) (calls []call, err error) {
-	_, next := fsm.BucketHour.Period(u.Zone, hour)
+	_, next := fsm.BucketHour.Period(u.ledger.Zone(), hour)
 	err = u.eachCall(fsm.LedgerFilter{Subject: session, From: hour, To: next}, 0, func(of threadID, c call) {
 		if of == id {
 			calls = append(calls, c)
@@ -190,7 +190,7 @@ func (u *update) add(hour int64, row *threadHour, calls []call) error {
 
 func (u *update) addToSums(hour, sign int64, cells map[string]amounts) {
 	for bucket, tables := range sumTables {
-		start, _ := bucket.Period(u.Zone, hour)
+		start, _ := bucket.Period(u.ledger.Zone(), hour)
 		for name, more := range cells {
 			plain := string(timedKey(tables.plain, start, []byte(name[:strings.LastIndex(name, separator)])))
 			whole := string(timedKey(tables.withSubjects, start, []byte(name)))

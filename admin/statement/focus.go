@@ -11,12 +11,11 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
 )
 
 // Day is the usage of one group, entity and model on one day, with its corrections.
 type Day struct {
-	Start                time.Time
+	Start, End           time.Time
 	Group, Entity, Model string
 	Events, Cost         int64
 }
@@ -71,8 +70,7 @@ func (days Days) FOCUS(w io.Writer, s *client.Statement, in *time.Location) erro
 		f.names[text(s.Adjustments[i].Entity, "")] = s.Adjustments[i].Name
 	}
 	for _, d := range days {
-		_, end := fsm.Cadence{Every: fsm.EveryDay, Timezone: in.String()}.Period(d.Start.UnixMilli())
-		f.write(focusRow{from: d.Start, to: time.UnixMilli(end), category: "Usage", description: cmp.Or(d.Model, focusNoModel), group: d.Group, entity: d.Entity, events: d.Events, cost: d.Cost})
+		f.write(focusRow{from: d.Start, to: d.End, category: "Usage", description: cmp.Or(d.Model, focusNoModel), group: d.Group, entity: d.Entity, events: d.Events, cost: d.Cost})
 	}
 	for i := range s.Usage {
 		u := &s.Usage[i]

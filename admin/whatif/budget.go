@@ -6,12 +6,14 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // budget is a proposed assignment with what each period has used of it.
 type budget struct {
 	fsm.Assignment
 	policy string // that it would come with; empty: none
+	zones  period.Rules
 	used   map[int64]int64
 }
 
@@ -22,12 +24,12 @@ func (b *budget) applies(chain []string) bool {
 
 // room reports whether an amount fits into the period of a time.
 func (b *budget) room(at, amount int64) bool {
-	start, _ := b.Cadence.Period(at)
+	start, _ := b.zones.Period(b.Cadence, at)
 	return b.Unlimited || b.Enforcement == fsm.Soft || amount <= b.Limit && b.used[start] <= b.Limit-amount
 }
 
 func (b *budget) use(at, amount int64) {
-	start, _ := b.Cadence.Period(at)
+	start, _ := b.zones.Period(b.Cadence, at)
 	b.used[start] = min(b.used[start]+amount, fsm.MaxAmount) // both are at most that
 }
 

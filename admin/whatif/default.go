@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -36,20 +37,20 @@ type spenderPeriod struct {
 
 // NewHistory returns an empty history of the whole periods that overlap [from, to). A budget that never resets has one
 // period, of whole days.
-func NewHistory(c fsm.Cadence, from, to int64) (*History, error) {
+func NewHistory(zones period.Rules, c fsm.Cadence, from, to int64) (*History, error) {
 	h := &History{used: map[spenderPeriod]int64{}}
 	if c.Every == fsm.EveryNever {
-		start, _ := fsm.BucketDay.Period(c.Timezone, from)
-		_, end := fsm.BucketDay.Period(c.Timezone, to-1)
+		start, _ := zones.Zone(c.Timezone).Day(from)
+		_, end := zones.Zone(c.Timezone).Day(to - 1)
 		h.edges = []int64{start, end}
 		return h, nil
 	}
-	start, end := c.Period(from)
+	start, end := zones.Period(c, from)
 	for h.edges = []int64{start, end}; end < to; h.edges = append(h.edges, end) {
 		if len(h.edges) > MaxPeriods {
 			return nil, ErrTooManyPeriods
 		}
-		_, end = c.Period(end)
+		_, end = zones.Period(c, end)
 	}
 	return h, nil
 }
@@ -59,7 +60,7 @@ func (h *History) Span() (from, to int64) { return h.edges[0], h.edges[len(h.edg
 
 // Bucket returns the longest of a zone's buckets of which every period is made. If there is none, it returns hours,
 // and exact is false.
-func (h *History) Bucket(zone string) (bucket fsm.Bucket, exact bool) {
+func (h *History) Bucket(zone period.Zone) (bucket fsm.Bucket, exact bool) {
 	for _, bucket = range []fsm.Bucket{fsm.BucketMonth, fsm.BucketDay, fsm.BucketHour} {
 		splitsBucket := func(edge int64) bool {
 			start, _ := bucket.Period(zone, edge)

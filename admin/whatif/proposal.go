@@ -4,11 +4,13 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // Proposal is what would have applied.
 type Proposal struct {
+	Zones       period.Rules // the cluster's
 	Assignments []fsm.Assignment
 	Policies    []Policy
 	Book        *price.Book // names of models; nil: there are none
@@ -37,7 +39,7 @@ type rate struct {
 
 // compile sorts a proposal by entity.
 func (p *Proposal) compile(account string) *Replay {
-	r := &Replay{book: p.Book, budgets: map[string][]*budget{}, policies: map[string][]*bound{}, groups: map[group]*Refused{}}
+	r := &Replay{book: p.Book, zones: p.Zones, budgets: map[string][]*budget{}, policies: map[string][]*bound{}, groups: map[group]*Refused{}}
 	for i := range p.Assignments {
 		r.budget(&p.Assignments[i], "")
 	}
@@ -75,5 +77,5 @@ func (p *Proposal) compile(account string) *Replay {
 }
 
 func (r *Replay) budget(a *fsm.Assignment, policy string) {
-	r.budgets[a.Entity] = append(r.budgets[a.Entity], &budget{Assignment: *a, policy: policy, used: map[int64]int64{}})
+	r.budgets[a.Entity] = append(r.budgets[a.Entity], &budget{Assignment: *a, policy: policy, zones: r.zones, used: map[int64]int64{}})
 }

@@ -8,12 +8,14 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // Replay is calls on their way through a proposal.
 type Replay struct {
+	zones           period.Rules
 	Calls, Refusals int64
 
 	book     *price.Book

@@ -76,7 +76,7 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 	if rest := v.Rest(a); rest != nil && q.Refusal.Unallocated { // a raise of the pool goes to its rest
 		refuser = rest
 	}
-	start, end := a.Cadence.Period(now)
+	start, end := v.Period(a.Cadence, now)
 	b := v.Budget(refuser, start)
 	if out.CheckAgain = b.Limit != q.Refusal.Limit || q.Refusal.Requested <= b.Unheld(); out.CheckAgain {
 		return out, nil

@@ -121,7 +121,7 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	case fsm.EventWeeklySummary:
 		at += summaryQuiet.Milliseconds()
 	case fsm.EventCacheFailing:
-		_, midnight := fsm.BucketDay.Period(v.Account(a.Account).Zone(), at)
+		_, midnight := fsm.BucketDay.Period(v.Zone(a.Account), at)
 		at = midnight - ReportEvery.Milliseconds()
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {

@@ -1,6 +1,9 @@
 package period
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Every is the length of a cadence's periods.
 type Every string
@@ -61,6 +64,18 @@ var (
 	MaxTime = time.Date(9998, 12, 31, 0, 0, 0, 0, time.UTC).UnixMilli()
 )
 
+// Clamp returns the nearest time from MinTime to MaxTime.
+func Clamp(at int64) int64 { return min(max(at, MinTime), MaxTime) }
+
+// Advance returns next, the following step of a loop through time, and panics unless it is after at. An entry that
+// panics names itself at once, and one that loops holds up its node.
+func Advance(at, next int64) int64 {
+	if next <= at {
+		panic(fmt.Sprintf("time does not advance: the step after %d is %d", at, next))
+	}
+	return next
+}
+
 // mondayDay is a Monday, 29 December 1969, in days since 1 January 1970.
 const mondayDay = -3
 
@@ -73,29 +88,35 @@ const mondayDay = -3
 //	month in UTC                          at 2026-02-10T12:00Z   [2026-02-01T00:00Z, 2026-03-01T00:00Z)
 //	day in Europe/Berlin                  at 2026-03-29T12:00Z   [2026-03-28T23:00Z, 2026-03-29T22:00Z)  23 hours
 //	month in UTC anchored 2026-01-31      at 2026-03-01T00:00Z   [2026-02-28T00:00Z, 2026-03-31T00:00Z)
-func (c Cadence) Period(at int64) (start, end int64) {
-	at = min(max(at, MinTime), MaxTime)
+func (r Rules) Period(c Cadence, at int64) (start, end int64) {
+	if c.Every == EveryNever {
+		return 0, Forever
+	}
+	return Zone{Name: c.Timezone, Rules: r}.clock().period(c, Clamp(at))
+}
+
+// plainPeriod returns the period by a zone's clock.
+func (c Cadence) plainPeriod(z *zone, at int64) (start, end int64) {
 	switch c.Every {
 	case EveryMinute:
-		return c.clockPeriod(at, c.count()*MinuteMS)
+		return c.clockPeriod(z, at, c.count()*MinuteMS)
 	case EveryHour:
-		return c.clockPeriod(at, c.count()*HourMS)
+		return c.clockPeriod(z, at, c.count()*HourMS)
 	case EveryDay, EveryWeek, EveryMonth, EveryQuarter, EveryYear:
-		return c.calendarPeriod(at)
+		return c.calendarPeriod(z, at)
 	}
 	return 0, Forever
 }
 
 // clockPeriod returns the period of a cadence of minutes or hours.
-func (c Cadence) clockPeriod(at, step int64) (start, end int64) {
+func (c Cadence) clockPeriod(z *zone, at, step int64) (start, end int64) {
 	if c.Anchored {
 		start = at - floorMod(at-c.Anchor, step)
 		return start, start + step
 	}
 	if step > HourMS {
-		return c.calendarPeriod(at)
+		return c.calendarPeriod(z, at)
 	}
-	z := zoneOf(c.Timezone)
 	s := z.span(at)
 	start = at - floorMod(at+s.offset, step)
 	end = start + step
@@ -107,24 +128,27 @@ func (c Cadence) clockPeriod(at, step int64) (start, end int64) {
 // boundary(k) never decreases with k. The period is that of the k with boundary(k) ≤ at <
 // boundary(k+1). So periods leave no gaps, whatever the clocks do, even if a zone has skipped a
 // whole day.
-func (c Cadence) calendarPeriod(at int64) (start, end int64) {
-	z := zoneOf(c.Timezone)
+func (c Cadence) calendarPeriod(z *zone, at int64) (start, end int64) {
 	hint := z.span(at)
 	cal := newCalendar(c, z)
 	k := cal.guess(at + hint.offset)
 	start = cal.boundary(k, &hint)
-	for start > at {
+	for steps := 0; start > at && steps < maxSteps; steps++ {
 		k--
 		start = cal.boundary(k, &hint)
 	}
-	for {
+	for steps := 0; start <= at && steps < maxSteps; steps++ {
 		end = cal.boundary(k+1, &hint)
 		if end > at {
 			return start, end
 		}
 		k, start = k+1, end
 	}
+	panic(fmt.Sprintf("time does not advance: no period of %+v contains %d", c, at))
 }
+
+// maxSteps bounds the search for a boundary. A day that a zone has skipped or repeated has 24 of them at most.
+const maxSteps = 100
 
 // calendar is the sequence of a cadence's boundaries on the wall clock. Number 0 is the anchor, or
 // a calendar boundary near 1970. A local time is written as the Unix milliseconds at which a clock
@@ -145,7 +169,7 @@ func newCalendar(c Cadence, z *zone) calendar {
 	cal := calendar{zone: z, monthDay: 1, anchored: c.Anchored, anchor: c.Anchor}
 	var local int64
 	if c.Anchored {
-		local = c.Anchor + z.span(c.Anchor).offset
+		local = z.localAnchor(c.Anchor)
 		cal.clock = floorMod(local, DayMS)
 	}
 	switch c.Every {

@@ -89,7 +89,7 @@ func TestPeriodWorkedExamples(t *testing.T) {
 		{"year anchored in a century that has no leap day", anchored(EveryYear, "UTC", "2024-02-29T00:00:00Z"), "1900-03-01T00:00:00Z", "1900-02-28T00:00:00Z", "1901-02-28T00:00:00Z"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			start, end := c.cadence.Period(instant(c.at))
+			start, end := Rules("").Period(c.cadence, instant(c.at))
 			if start != instant(c.start) || end != instant(c.end) {
 				t.Errorf("Period(%s) = [%s, %s), want [%s, %s)", c.at, rfc(start), rfc(end), c.start, c.end)
 			}
@@ -99,7 +99,7 @@ func TestPeriodWorkedExamples(t *testing.T) {
 
 func TestNeverIsOnePeriod(t *testing.T) {
 	for _, at := range []int64{0, 1, instant("2026-11-22T00:00:00Z"), Forever - 1} {
-		if start, end := (Cadence{Every: EveryNever}).Period(at); start != 0 || end != Forever {
+		if start, end := Newest().Period(Cadence{Every: EveryNever}, at); start != 0 || end != Forever {
 			t.Errorf("Period(%d) = [%d, %d), want [0, Forever)", at, start, end)
 		}
 	}
@@ -109,7 +109,8 @@ var everies = []Every{EveryMinute, EveryHour, EveryDay, EveryWeek, EveryMonth, E
 
 func zoneNames() []string {
 	var names []string
-	for name := range zoneFiles() {
+	for _, file := range releases()[firstRelease].File {
+		name := file.Name
 		names = append(names, name)
 	}
 	slices.Sort(names)
@@ -118,20 +119,20 @@ func zoneNames() []string {
 
 // checkTiles fails unless the periods around at tile time.
 func checkTiles(t interface{ Fatalf(string, ...any) }, c Cadence, at int64) {
-	start, end := c.Period(at)
+	start, end := Newest().Period(c, at)
 	if start > at || at >= end {
 		t.Fatalf("%+v: Period(%s) = [%s, %s) does not contain it", c, rfc(at), rfc(start), rfc(end))
 	}
-	if s, e := c.Period(start); s != start || e != end {
+	if s, e := Newest().Period(c, start); s != start || e != end {
 		t.Fatalf("%+v: Period(start %s) = [%s, %s), Period(%s) ends %s", c, rfc(start), rfc(s), rfc(e), rfc(at), rfc(end))
 	}
-	if s, e := c.Period(end - 1); s != start || e != end {
+	if s, e := Newest().Period(c, end-1); s != start || e != end {
 		t.Fatalf("%+v: Period(end-1 %s) = [%s, %s), Period(%s) starts %s", c, rfc(end-1), rfc(s), rfc(e), rfc(at), rfc(start))
 	}
-	if s, _ := c.Period(end); s != end {
+	if s, _ := Newest().Period(c, end); s != end {
 		t.Fatalf("%+v: Period(end %s) starts at %s", c, rfc(end), rfc(s))
 	}
-	if _, e := c.Period(start - 1); e != start {
+	if _, e := Newest().Period(c, start-1); e != start {
 		t.Fatalf("%+v: Period(start-1 %s) ends at %s", c, rfc(start-1), rfc(e))
 	}
 }
@@ -154,7 +155,7 @@ func drawTime(t *rapid.T, zone, label string) int64 {
 	until := time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 	at := rapid.Int64Range(from, until).Draw(t, label)
 	if rapid.Bool().Draw(t, label+" near a change") {
-		if s := zoneOf(zone).span(at); s.from > from {
+		if s := Newest().Zone(zone).clock().span(at); s.from > from {
 			at = s.from + rapid.Int64Range(-DayMS, DayMS).Draw(t, label+" distance")
 		}
 	}
@@ -174,7 +175,7 @@ func TestAPeriodStartsAtTheAnchor(t *testing.T) {
 		if !c.Anchored {
 			t.Skip()
 		}
-		if start, _ := c.Period(c.Anchor); start != c.Anchor {
+		if start, _ := Newest().Period(c, c.Anchor); start != c.Anchor {
 			t.Fatalf("%+v: the period at the anchor %s starts at %s", c, rfc(c.Anchor), rfc(start))
 		}
 	})
@@ -183,7 +184,7 @@ func TestAPeriodStartsAtTheAnchor(t *testing.T) {
 // A day begins when the wall clock first shows a new date, minute by minute.
 func TestDaysFollowTheWallClock(t *testing.T) {
 	for _, zone := range []string{"Europe/Berlin", "America/Havana", "Africa/Cairo", "Pacific/Apia", "Asia/Beirut"} {
-		z, err := loadZone(zone)
+		z, err := Newest().Zone(zone).load()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -192,7 +193,7 @@ func TestDaysFollowTheWallClock(t *testing.T) {
 			from := time.Date(year, 1, 1, 12, 0, 0, 0, z.loc)
 			latest := from.Format(time.DateOnly)
 			for at := from; at.Year() == year; at = at.Add(30 * time.Minute) {
-				start, _ := c.Period(at.UnixMilli())
+				start, _ := Newest().Period(c, at.UnixMilli())
 				date := at.Format(time.DateOnly)
 				if began := date > latest; began != (start > at.Add(-30*time.Minute).UnixMilli()) {
 					t.Fatalf("%s: at %s the date began: %t, but the period started at %s", zone, at, began, rfc(start))
@@ -210,7 +211,7 @@ func FuzzPeriod(f *testing.F) {
 	f.Add("never", "", int64(0), false, int64(-1))
 	f.Fuzz(func(t *testing.T, every, zone string, anchor int64, anchored bool, at int64) {
 		c := Cadence{Every: Every(every), Timezone: zone, Anchor: anchor, Anchored: anchored}
-		start, end := c.Period(at) // never panics or hangs, valid or not
+		start, end := Newest().Period(c, at) // never panics or hangs, valid or not
 		if start >= end {
 			t.Fatalf("%+v: Period(%d) = [%d, %d) is empty", c, at, start, end)
 		}
@@ -223,17 +224,17 @@ func FuzzPeriod(f *testing.F) {
 
 func TestZonesComeFromThePinnedDatabaseOnly(t *testing.T) {
 	t.Setenv("ZONEINFO", t.TempDir())
-	if got := len(zoneFiles()); got < 590 {
+	if got := len(zoneNames()); got < 590 {
 		t.Errorf("the database has %d zones", got)
 	}
 	for _, name := range zoneNames() {
-		if _, err := loadZone(name); err != nil {
+		if _, err := Location(name); err != nil {
 			t.Error(err)
 		}
 	}
 	for _, name := range []string{"Local", "europe/berlin", "Europe", "Europe/", "../etc/passwd", "CEST", " UTC"} {
-		if _, err := loadZone(name); err == nil {
-			t.Errorf("loadZone(%q) found a zone", name)
+		if _, err := Location(name); err == nil {
+			t.Errorf("Location(%q) found a zone", name)
 		}
 	}
 }
@@ -243,7 +244,7 @@ func TestZonesAreLoadedConcurrently(t *testing.T) {
 	for range 8 {
 		wg.Go(func() {
 			for _, name := range zoneNames()[:50] {
-				if _, err := loadZone(name); err != nil {
+				if _, err := Location(name); err != nil {
 					t.Error(err)
 				}
 			}
@@ -268,7 +269,7 @@ func BenchmarkPeriod(b *testing.B) {
 		}
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				c.Period(at)
+				Newest().Period(c, at)
 			}
 		})
 	}

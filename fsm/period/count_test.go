@@ -28,7 +28,7 @@ func TestPeriodsWithACount(t *testing.T) {
 			cadence = anchored(c.every, c.zone, c.anchor)
 		}
 		cadence.Count = c.count
-		if start, end := cadence.Period(instant(c.at)); rfc(start) != c.start || rfc(end) != c.end {
+		if start, end := Newest().Period(cadence, instant(c.at)); rfc(start) != c.start || rfc(end) != c.end {
 			t.Errorf("%+v: [%s, %s)", c, rfc(start), rfc(end))
 		}
 	}

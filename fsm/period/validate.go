@@ -32,7 +32,7 @@ func (c Cadence) Check(fault func(field, format string, args ...any)) {
 	case c.Count > 1 && c.Every == EveryNever:
 		fault("count", "has no meaning where every is never; leave it out")
 	}
-	if _, err := loadZone(c.Timezone); err != nil {
+	if _, err := Location(c.Timezone); err != nil {
 		fault("timezone", "is %q, which the IANA time zone database does not have; use a name like Europe/Berlin or UTC", c.Timezone)
 	}
 	switch {

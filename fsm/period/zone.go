@@ -1,89 +1,18 @@
 package period
 
 import (
-	"archive/zip"
-	"bytes"
-	_ "embed"
 	"fmt"
-	"io"
-	"sync"
+	"iter"
 	"time"
 )
 
-// Time zones must mean the same on every replica and on every machine, because
-// periods are part of the replicated state. time.LoadLocation does not promise that: it
-// reads $ZONEINFO and the operating system's files before it falls back on what
-// time/tzdata embeds, and what that embeds depends on the version of Go. So the
-// IANA database is pinned here, and nothing else is ever consulted.
-//
-// zoneinfo.zip is version 2025c of the database (public domain), as compiled and
-// shipped in lib/time of Go 1.26. Replacing it can move the boundaries of periods: do it
-// in a version of its own, and upgrade all nodes within the same period.
-//
-//go:embed zoneinfo.zip
-var zoneinfo []byte
-
 // zone is a time zone. It is immutable and safe for concurrent use.
 type zone struct {
-	loc *time.Location // nil: UTC, without a look-up
+	loc    *time.Location // nil: UTC, without a look-up
+	update *update        // nil: the rules have always been the same
 }
 
 var utc = &zone{}
-
-// zones caches the results of loadZone. It has only names in the database, which are some 600.
-var zones sync.Map // string → *zone
-
-// zoneFiles indexes the database by name.
-var zoneFiles = sync.OnceValue(func() map[string]*zip.File {
-	r, err := zip.NewReader(bytes.NewReader(zoneinfo), int64(len(zoneinfo)))
-	if err != nil {
-		panic("the embedded time zone database is damaged: " + err.Error())
-	}
-	files := make(map[string]*zip.File, len(r.File))
-	for _, f := range r.File {
-		if !f.FileInfo().IsDir() {
-			files[f.Name] = f
-		}
-	}
-	return files
-})
-
-// zoneOf returns the zone with the name, or UTC if there is none.
-func zoneOf(name string) *zone {
-	if z, err := loadZone(name); err == nil {
-		return z
-	}
-	return utc
-}
-
-// loadZone returns the zone with the IANA name. Names are case-sensitive; empty
-// is UTC, and so is "UTC".
-func loadZone(name string) (*zone, error) {
-	if name == "" || name == "UTC" {
-		return utc, nil
-	}
-	if z, ok := zones.Load(name); ok {
-		return z.(*zone), nil
-	}
-	f := zoneFiles()[name]
-	if f == nil {
-		return nil, fmt.Errorf("no time zone is called %q", name)
-	}
-	r, err := f.Open()
-	if err != nil {
-		return nil, fmt.Errorf("time zone %q: %w", name, err)
-	}
-	data, err := io.ReadAll(r)
-	if err != nil {
-		return nil, fmt.Errorf("time zone %q: %w", name, err)
-	}
-	loc, err := time.LoadLocationFromTZData(name, data)
-	if err != nil {
-		return nil, fmt.Errorf("time zone %q: %w", name, err)
-	}
-	z, _ := zones.LoadOrStore(name, &zone{loc: loc})
-	return z.(*zone), nil
-}
 
 // span is a span of time, [from, until) in Unix milliseconds, in which a zone keeps one offset, in
 // milliseconds east of UTC. The next span may have the same offset.
@@ -116,6 +45,9 @@ func (z *zone) span(at int64) span {
 	// about a leap year's 366th: https://go.dev/issue/81583.
 	if s.until <= at {
 		s.until += DayMS
+	}
+	if at < s.from || at >= s.until {
+		panic(fmt.Sprintf("time does not advance: in %s, the offset at %d is said to last from %d until %d", z.loc, at, s.from, s.until))
 	}
 	return s
 }
@@ -168,15 +100,15 @@ func (z *zone) unchangedUntil(s span, end int64) int64 {
 	return s.until
 }
 
-// Location returns the time zone with an IANA name from this package's database, for writing times
-// as an account sees them. Empty is UTC.
-func Location(name string) (*time.Location, error) {
-	z, err := loadZone(name)
-	if err != nil {
-		return nil, err
+// offsets implements Zone.Offsets.
+func (z *zone) offsets(from, to int64) iter.Seq2[int64, int64] {
+	return func(yield func(int64, int64) bool) {
+		for at := from; at < to; {
+			s := z.span(at)
+			if !yield(at, s.offset) {
+				return
+			}
+			at = z.unchangedUntil(s, to)
+		}
 	}
-	if z.loc == nil {
-		return time.UTC, nil
-	}
-	return z.loc, nil
 }

@@ -1,6 +1,7 @@
 package period
 
 import (
+	"hash/crc32"
 	"testing"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 func distinctZones() (names []string) {
 	seen := map[uint32]bool{}
 	for _, name := range zoneNames() {
-		if sum := zoneFiles()[name].CRC32; !seen[sum] {
+		if sum := crc32.ChecksumIEEE(append(zoneFile(firstRelease, name), zoneFile(Newest().Release(), name)...)); !seen[sum] {
 			seen[sum] = true
 			names = append(names, name)
 		}
@@ -67,7 +68,7 @@ func calendarNumber(c Cadence, loc *time.Location, at int64) int64 {
 
 // checkCalendar fails unless the period around at is exactly one period of the wall clock.
 func checkCalendar(t *testing.T, c Cadence, loc *time.Location, at int64) {
-	start, end := c.Period(at)
+	start, end := Newest().Period(c, at)
 	number := calendarNumber(c, loc, start)
 	contains := start <= at && at < end
 	begins := calendarNumber(c, loc, start-1) < number
@@ -100,12 +101,12 @@ func TestPeriodsOfEveryZoneAroundEveryNewYearAndClockChange(t *testing.T) {
 		}
 		// The spans come first: where one is wrong, a period would hang the test and not fail it.
 		for _, at := range instants {
-			if s := zoneOf(name).span(at); at < s.from || at >= s.until {
+			if s := Newest().Zone(name).clock().span(at); at < s.from || at >= s.until {
 				t.Fatalf("%s: the span of %s is [%s, %s)", name, rfc(at), rfc(s.from), rfc(s.until))
 			}
 		}
 		for _, at := range instants {
-			if z := zoneOf(name); hasEarlySpan(z, at) || hasEarlySpan(z, at+1) {
+			if z := Newest().Zone(name).clock(); hasEarlySpan(z, at) || hasEarlySpan(z, at+1) {
 				continue
 			}
 			for _, every := range suite.Size([]Every{EveryDay, EveryYear}, []Every{EveryDay, EveryWeek, EveryMonth, EveryQuarter, EveryYear}) {

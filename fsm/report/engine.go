@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -22,8 +23,10 @@ type Request struct {
 	Files   []segment.File
 	Filter  fsm.LedgerFilter // only Entity, Member, Subject, From and To
 
+	FirstAt, LastAt int64 // of the files' lines
+
 	Bucket   fsm.Bucket
-	Zone     string
+	Zone     period.Zone
 	ByChain  bool
 	ByMember bool
 	Subject  string // the name of the one whose values are kept apart; empty: none

@@ -40,7 +40,7 @@ func (s *StatementSum) addDay(l *fsm.Line, lines int64) {
 		return
 	}
 	if at < s.period.start || at >= s.period.end {
-		s.period.start, s.period.end = fsm.BucketDay.Period(s.head.Timezone, at)
+		s.period.start, s.period.end = fsm.BucketDay.Period(s.head.Zone(), at)
 	}
 	l.Event.EachShare(lines*l.Counts(), func(e *fsm.Event, events int64) {
 		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events, lines)

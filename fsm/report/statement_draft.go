@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // DraftStatement adds up an account's lines as a statement that is not finalized. The month that is
@@ -34,7 +35,7 @@ type draft struct {
 	m        *fsm.Machine
 	ledger   *fsm.Ledger
 	account  string
-	timezone string
+	timezone period.Zone
 }
 
 func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
@@ -42,7 +43,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	head := fsm.StatementHead{Account: d.account, Timezone: d.timezone, Through: d.Last, Index: d.Index, Layout: settings.Layout, Invoice: settings.DraftInvoice()}
+	head := fsm.StatementHead{Account: d.account, Timezone: d.timezone.Name, ZoneRules: d.timezone.Rules, Through: d.Last, Index: d.Index, Layout: settings.Layout, Invoice: settings.DraftInvoice()}
 	if q.Layout != nil {
 		head.Layout = *q.Layout
 	}

@@ -230,7 +230,7 @@ func (s *StatementSum) keyOf(l *fsm.Line, e *fsm.Event) rowKey {
 		k.kind = fsm.AdjustmentLate
 	}
 	if e.At < s.period.start || e.At >= s.period.end {
-		_, s.period.start, s.period.end = fsm.MonthAt(s.head.Timezone, e.At)
+		_, s.period.start, s.period.end = fsm.MonthAt(s.head.Zone(), e.At)
 	}
 	k.period = s.period.start
 	if s.reasons {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -21,7 +22,7 @@ type table struct {
 	filter  fsm.LedgerFilter
 	filters []fsm.LedgerFilter // filter, with each stored form of its names
 	names   *fsm.Names
-	zone    string
+	zone    period.Zone
 
 	rows       map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum
 	size       int
@@ -50,7 +51,7 @@ func newTable(m *fsm.Machine, account string, q fsm.UsageQuery, others []fsm.Usa
 }
 
 // begin sets the filter, whose time is that of the buckets that begin in the query's.
-func (t *table) begin(zone string) {
+func (t *table) begin(zone period.Zone) {
 	q := &t.q
 	up := func(at int64) int64 {
 		if start, end := q.Bucket.Period(zone, at); start != at {
@@ -78,12 +79,13 @@ func (t *table) fitsSubtotals() bool {
 }
 
 func (t *table) request(f fsm.LedgerFilter, segments []fsm.Segment) *Request {
-	r := &Request{Account: t.account, Filter: f, Bucket: t.q.Bucket, Zone: t.zone, ByMember: t.has(fsm.SumByMember) || t.has(bySpender), Subject: strings.TrimSuffix(t.plans[0].stem, ":")}
+	r := &Request{Account: t.account, Filter: f, FirstAt: fsm.Forever, Bucket: t.q.Bucket, Zone: t.zone, ByMember: t.has(fsm.SumByMember) || t.has(bySpender), Subject: strings.TrimSuffix(t.plans[0].stem, ":")}
 	r.Filter.Model = "" // a page leaves out other models
 	r.ByChain = slices.ContainsFunc(t.plans, func(p *plan) bool {
 		return p.dimension == fsm.SumByType || p.dimension == byCenter || p.dimension == bySpender || p.dimension == fsm.SumByEntity && p.value != t.account
 	})
 	for i := range segments {
+		r.FirstAt, r.LastAt = min(r.FirstAt, segments[i].FirstAt), max(r.LastAt, segments[i].LastAt)
 		r.Files = append(r.Files, segments[i].File)
 	}
 	return r

@@ -164,7 +164,7 @@ func describeAccount(registry huma.Registry) {
 
 func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 	out := client.Account{
-		ID: x.ID, Name: x.Name, Timezone: x.Zone(), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
+		ID: x.ID, Name: x.Name, Timezone: x.Zone(), TimezoneRules: string(v.ZoneRules()), Frozen: x.Frozen, PurgeAt: purgeAt(v, x.ID),
 		CreatedAt: api.MomentOrNull(x.CreatedAt), UpdatedAt: api.MomentOrNull(x.UpdatedAt),
 	}
 	if require := people.Of(v).Requires(x.ID); require != people.RequireNothing {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Company gives acme a tree: acme → team-a (alice, bob) and team-b (carol), with budgets.
@@ -36,7 +37,7 @@ func (p *Plane) Assignment(entity, capability string) fsm.Assignment {
 func (p *Plane) Settle(id string, a fsm.Assignment, amount int64) {
 	p.T.Helper()
 	at := time.Now().UnixMilli()
-	start, _ := a.Cadence.Period(at)
+	start, _ := period.Newest().Period(a.Cadence, at)
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
 		Account: "acme", ID: id, Hash: api.TokenDigest(id), Entities: []string{a.Entity}, Chain: []string{a.Entity, "acme"},
 		Model: "gpt-4o", Usage: []fsm.Quantity{{Capability: a.Capability, Amount: amount}}, At: at, ReceivedAt: at, Node: 1,

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 const (
@@ -81,7 +82,7 @@ func (h *Handlers) budgetRows(items []fsm.Assignment) (index uint64, rows []budg
 		index, known = v.Index(), api.NodesOf(v)
 		for i := range items {
 			if x := v.AssignmentByNum(items[i].Num); x != nil {
-				start, end := x.Cadence.Period(at)
+				start, end := h.Machine().ZoneRules().Period(x.Cadence, at)
 				rows = append(rows, budgetRow{*x, cloneBudget(v.Budget(x, start)), start, end})
 			}
 		}
@@ -124,7 +125,7 @@ func (h *Handlers) balances(ctx context.Context, rows []budgetRow, known api.Nod
 			return nil, fmt.Errorf("%w: %w", api.ErrNotAllSaid, err)
 		}
 		for i := range chunk {
-			out = append(out, balanceOf(&chunk[i], reserved[i], known))
+			out = append(out, balanceOf(&chunk[i], reserved[i], known, h.Machine().ZoneRules()))
 		}
 	}
 	return out, nil
@@ -148,16 +149,16 @@ func (h *Handlers) reservedOf(ctx context.Context, rows []budgetRow) ([]int64, e
 //
 // Leases of live nodes do not reduce available, because a node gives up what another one needs.
 // Those of nodes in doubt do, because nobody takes a lease away.
-func balanceOf(r *budgetRow, reserved int64, known api.Nodes) client.Balance {
+func balanceOf(r *budgetRow, reserved int64, known api.Nodes, zones period.Rules) client.Balance {
 	x := &r.assignment
 	at := api.Now()
-	r.budget = r.budget.WithCreditsAt(at)
+	r.budget = r.budget.WithCreditsAt(zones, at)
 	b := client.Balance{
 		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: api.OrNone(x.Scope),
 		Cadence: wire.Cadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: api.Moment(r.start), GuaranteeAllocations: x.Guarantee,
-		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
+		CreditBalance: wire.CreditBalance(enforcer.CreditBalanceOf(r.budget, zones, at)), LowBalance: x.LowBalance, CreditKept: r.budget.CreditsKept(),
 		Forfeited: r.budget.Forfeited,
 	}
 	if r.end != fsm.Forever {

@@ -22,7 +22,7 @@ func (h *Handlers) Allowances(ctx context.Context, pick func(*fsm.View) [][]api.
 		h.Machine().View(func(v *fsm.View) {
 			index, known, lists = v.Index(), api.NodesOf(v), pick(v)
 			for _, held := range slices.Concat(lists...) {
-				start, end := held.Cadence.Period(at)
+				start, end := h.Machine().ZoneRules().Period(held.Cadence, at)
 				x := cmp.Or(held.Rest(), held.Assignment)
 				rows = append(rows, budgetRow{*x, cloneBudget(v.Budget(x, start)), start, end})
 			}

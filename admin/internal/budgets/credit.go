@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func (h *Handlers) creditRoutes() {
@@ -138,7 +139,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 	index, err := h.View(func(v *fsm.View) error {
 		err := api.MustHaveAccount(v, in.Account)
 		if err == nil {
-			present, _, _ = fsm.MonthAt(v.Account(in.Account).Zone(), at)
+			present, _, _ = fsm.MonthAt(v.Zone(in.Account), at)
 		}
 		return err
 	})
@@ -146,7 +147,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 		return nil, err
 	}
 	month := cmp.Or(in.Month, present)
-	if _, _, err := fsm.MonthOf("UTC", month); err != nil || month > present {
+	if _, _, err := fsm.MonthOf(period.Zone{}, month); err != nil || month > present {
 		return nil, api.InvalidField("month", "is %q; name a month that has begun, such as %s", api.Shown(month), present)
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func (h *Handlers) raiseRoutes() {
@@ -45,7 +46,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	until, err := RaiseEnd(&assignment, in.Body.Until)
+	until, err := RaiseEnd(h.Machine().ZoneRules(), &assignment, in.Body.Until)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	}
 	raise.Unasked, command.ByLead = right != setsBudget, right == leadsMember
 	if raise.Unasked {
-		_, end := assignment.Cadence.Period(api.Now())
+		_, end := h.Machine().ZoneRules().Period(assignment.Cadence, api.Now())
 		raise.Until = min(raise.Until, end)
 	}
 	command.Raise = raise
@@ -80,11 +81,11 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 
 // RaiseEnd returns when a raise of an assignment ends: at the given time, or when the present period
 // does.
-func RaiseEnd(x *fsm.Assignment, until *time.Time) (int64, error) {
+func RaiseEnd(zones period.Rules, x *fsm.Assignment, until *time.Time) (int64, error) {
 	if until != nil {
 		return until.UnixMilli(), nil
 	}
-	_, end := x.Cadence.Period(api.Now())
+	_, end := zones.Period(x.Cadence, api.Now())
 	if end == fsm.Forever {
 		return 0, api.InvalidField("until", "is required, because this budget never resets")
 	}

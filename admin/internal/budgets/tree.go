@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func (h *Handlers) treeRoutes() {
@@ -78,7 +79,7 @@ func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 			return api.NoEntity(in.Account, in.Subtree)
 		}
 		index, known = v.Index(), api.NodesOf(v)
-		page = treePage{query: q, now: rowQuery.Now, size: in.Limit + 1} // one more row tells whether there is a next page
+		page = treePage{query: q, now: rowQuery.Now, zones: h.Machine().ZoneRules(), size: in.Limit + 1} // one more row tells whether there is a next page
 		if in.LiveKeys {
 			page.leaveOut = h.ofEndedHolder
 		}
@@ -147,6 +148,7 @@ type treePage struct {
 	now       int64
 	size      int
 	rows      []fsm.TreeRow
+	zones     period.Rules
 	positions []treePosition
 	leaveOut  func(*fsm.TreeRow) bool // asked last, because it locks the state; may be nil
 }
@@ -155,7 +157,7 @@ type treePage struct {
 func (p *treePage) offer(r *fsm.TreeRow) {
 	if r.Budget.Credits != nil {
 		drawn := *r
-		drawn.Budget, r = r.Budget.WithCreditsAt(p.now), &drawn
+		drawn.Budget, r = r.Budget.WithCreditsAt(p.zones, p.now), &drawn
 	}
 	if !p.query.matches(r) {
 		return

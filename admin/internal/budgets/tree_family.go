@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -44,7 +45,7 @@ func (h *Handlers) getChain(ctx context.Context, in *api.ObjectInput) (*api.Resp
 
 // family answers with what read returns about an entity that must be there.
 func (h *Handlers) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*api.Response[client.List[client.Kin]], error) {
-	out, zone := &api.Response[client.List[client.Kin]]{}, ""
+	out, zone := &api.Response[client.List[client.Kin]]{}, period.Zone{}
 	err := retryReserved(ctx, func() error {
 		var known api.Nodes
 		var err error
@@ -56,7 +57,7 @@ func (h *Handlers) family(ctx context.Context, account, id string, read func() (
 			if v.Entity(account, id) == nil {
 				return api.NoEntity(account, id)
 			}
-			zone = v.Account(account).Zone()
+			zone = v.Zone(account)
 			return nil
 		})
 		if err != nil {
@@ -83,8 +84,8 @@ func (h *Handlers) family(ctx context.Context, account, id string, read func() (
 
 // addThisMonth adds what each entity has used in the present month. It reads one row of sums for
 // each model.
-func (h *Handlers) addThisMonth(account, zone string, items []client.Kin) error {
-	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(api.Now())
+func (h *Handlers) addThisMonth(account string, zone period.Zone, items []client.Kin) error {
+	start, end := zone.Period(fsm.EveryMonth, api.Now())
 	for i := range items {
 		items[i].ThisMonth = map[string]int64{}
 		rows, _, err := report.Stored(context.Background(), h.Machine(), account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})

@@ -41,7 +41,7 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 				e := v.Entity(in.Account, like.Entity)
 				for _, sp := range values {
 					for _, x := range v.BudgetsOf(in.Account, sp) {
-						if start, end := x.Cadence.Period(at); e != nil && !e.Archived && x.ID != "" {
+						if start, end := h.Machine().ZoneRules().Period(x.Cadence, at); e != nil && !e.Archived && x.ID != "" {
 							rows = append(rows, fsm.TreeRow{Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)), Start: start, End: end})
 						}
 					}

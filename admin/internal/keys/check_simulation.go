@@ -124,7 +124,7 @@ func wireSimulated(x *whatif.Refused) client.SimulatedRefusal {
 
 // proposal reads what a simulation proposes, as strictly as if it were written.
 func (h *Handlers) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
-	p = new(whatif.Proposal)
+	p = &whatif.Proposal{Zones: h.Machine().ZoneRules()}
 	if p.Book, err = h.BookAt(0); err != nil {
 		return nil, nil, err
 	}

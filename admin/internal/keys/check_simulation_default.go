@@ -38,7 +38,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 		return nil, err
 	}
 	budget := &d.Budgets[0]
-	history, err := whatif.NewHistory(budget.Cadence, from.UnixMilli(), to.UnixMilli())
+	history, err := whatif.NewHistory(zone.Rules, budget.Cadence, from.UnixMilli(), to.UnixMilli())
 	if err != nil {
 		return nil, api.InvalidField("from", "and to have more than %d periods between them; choose a shorter time", whatif.MaxPeriods)
 	}
@@ -64,7 +64,7 @@ func (h *Handlers) simulateDefault(ctx context.Context, in *simulateDefaultInput
 		out.Warnings = append(out.Warnings, "Nothing in this time would have counted against the budget. Check the type or the subject, and the models.")
 	}
 	if !exact {
-		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone+", so an hour's usage counts in the period in which the hour begins.")
+		out.Warnings = append(out.Warnings, "The periods do not begin on the hour in "+zone.Name+", so an hour's usage counts in the period in which the hour begins.")
 	}
 	if fsm.AnyCarries(d.Budgets) {
 		out.Warnings = append(out.Warnings, "Carry-over is left out: each period has the limit alone.")

@@ -47,7 +47,7 @@ func keptToOwnNames(v *fsm.View, k *access.Key) bool {
 // isCustomers reports whether a key is at or below a customer: an entity of that type, or one with credit grants.
 func isCustomers(v *fsm.View, k *access.Key) bool {
 	hasCredits := func(a *fsm.Assignment) bool {
-		start, _ := a.Cadence.Period(api.Now())
+		start, _ := v.Period(a.Cadence, api.Now())
 		return a.Cadence.Every == fsm.EveryNever && v.Budget(a, start).Credits != nil
 	}
 	return slices.ContainsFunc(access.Chain(v, k.Account, k.ID), func(id string) bool {

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -66,7 +67,7 @@ func (c CostReports) compare(ctx context.Context, s *costreport.Settings, now ti
 	}
 	today := now.UTC().Truncate(24 * time.Hour)
 	sheet := &bill.Sheet{
-		Days: bill.Calendar{Zone: time.UTC, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}.Period},
+		Days: bill.Calendar{Zone: time.UTC, Day: period.Zone{}.Day},
 		From: today.AddDate(0, 0, -costreport.Days).UnixMilli(), To: today.UnixMilli(),
 		Names: bill.Names{Undated: true},
 	}

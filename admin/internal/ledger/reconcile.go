@@ -94,7 +94,7 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	if err != nil {
 		return nil, api.InvalidField("timezone", "is invalid: %v", err)
 	}
-	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
+	days := bill.Calendar{Zone: zone, Day: period.Newest().Zone(name).Day}
 	c := &billComparison{
 		read:     bill.Options{Days: days, MaxBytes: maxBillBytes, Shift: bill.Shifts[b.CostUnit], Comma: bill.Commas[b.Delimiter], Decimal: bill.Decimals[b.Decimal]},
 		sheet:    bill.Sheet{Days: days, Names: bill.Names{Only: b.Only}},
@@ -131,17 +131,16 @@ const maxSplitHours = 40
 
 // addLedger adds our side, hour by hour. If a day of the provider begins within an hour of the
 // account, that hour is added minute by minute.
-func (h *Handlers) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
+func (h *Handlers) addLedger(ctx context.Context, c *billComparison, account string, zone period.Zone) error {
 	from, to, ok := c.sheet.Span()
 	if !ok {
 		return api.InvalidField("csv", "has no rows")
 	}
-	hours := fsm.Cadence{Every: fsm.EveryHour, Timezone: zone}
-	from, _ = hours.Period(from)
+	from, _ = zone.Period(fsm.EveryHour, from)
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
 	split, splits := int64(0), 0 // start of the hour that was split last, and how many were
 	return UsageSource(report.Stored(ctx, h.Machine(), account)).Each(ctx, []UsageSpan{{Bucket: fsm.BucketHour, From: from, To: to}}, q, func(row *fsm.UsageRow) error {
-		start, end := hours.Period(row.Bucket)
+		start, end := zone.Period(fsm.EveryHour, row.Bucket)
 		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
 			return c.add(row)
 		}

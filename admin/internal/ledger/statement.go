@@ -20,7 +20,6 @@ import (
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -129,10 +128,6 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	if err != nil {
 		return err
 	}
-	zone, err := period.Location(s.Timezone)
-	if err != nil {
-		return err
-	}
 	format := statementFormats[s.format]
 	if s.format == formatFOCUS {
 		format.write = s.days.FOCUS
@@ -145,7 +140,7 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	wire := h.wireStatement(s.Statement)
 	paced := api.NewPacedWriter(w)
 	out := bufio.NewWriterSize(paced, statementBuffer)
-	if err = format.write(out, &wire, zone); err == nil {
+	if err = format.write(out, &wire, s.Zone().Location()); err == nil {
 		err = out.Flush()
 	}
 	switch {

@@ -131,7 +131,8 @@ func (h *Handlers) withDays(ctx context.Context, s *stated, places chan struct{}
 	subject, _ := s.Layout.GroupBy.Subject()
 	for i := range rows {
 		r := &rows[i]
-		day := statement.Day{Start: api.Moment(r.Period), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
+		_, end := s.Zone().Day(r.Period)
+		day := statement.Day{Start: api.Moment(r.Period), End: api.Moment(end), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
 		day.Cost = api.AmountsOf(r.Usage)[s.Invoice.Capability]
 		s.days = append(s.days, day)
 	}

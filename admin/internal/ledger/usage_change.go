@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func (h *Handlers) usageChangeRoutes() {
@@ -66,7 +67,7 @@ func (h *Handlers) usageChange(ctx context.Context, in *usageChangeInput) (*api.
 
 // periodBefore returns the time with which [from, to) is compared. With soFar, a month's beginning is compared with
 // the last month's, and not with the days before it.
-func periodBefore(from, to int64, zone string, soFar bool) (baseFrom, baseTo int64) {
+func periodBefore(from, to int64, zone period.Zone, soFar bool) (baseFrom, baseTo int64) {
 	unit := fsm.BucketHour
 	month, nextMonth := fsm.BucketMonth.Period(zone, from)
 	lastMonth, _ := fsm.BucketMonth.Period(zone, to)
@@ -89,7 +90,8 @@ func periodBefore(from, to int64, zone string, soFar bool) (baseFrom, baseTo int
 
 // Comparison is two times of the usage that a query selects.
 type Comparison struct {
-	Account, Zone    string
+	Account          string
+	Zone             period.Zone
 	Query            fsm.UsageQuery
 	From, To         int64
 	BaseFrom, BaseTo int64

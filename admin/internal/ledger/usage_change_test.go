@@ -27,7 +27,7 @@ func TestThePeriodBeforeIsAsLongAndAtTheSamePlace(t *testing.T) {
 		{true, "06-09 00", "06-09 14", "06-08 00", "06-08 14"},
 		{false, "06-09 09", "06-09 12", "06-09 06", "06-09 09"},
 	} {
-		if from, to := periodBefore(at(c.from), at(c.to), zone.String(), c.soFar); from != at(c.baseFrom) || to != at(c.baseTo) {
+		if from, to := periodBefore(at(c.from), at(c.to), period.Newest().Zone(zone.String()), c.soFar); from != at(c.baseFrom) || to != at(c.baseTo) {
 			t.Errorf("%+v: %v to %v", c, time.UnixMilli(from).In(zone), time.UnixMilli(to).In(zone))
 		}
 	}

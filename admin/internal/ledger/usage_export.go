@@ -92,7 +92,7 @@ type usageExport struct {
 	h        *Handlers
 	in       *exportUsageInput
 	levels   []level
-	zone     *time.Location
+	zone     period.Zone
 	decimals int
 	csv      *csv.Writer
 }
@@ -106,9 +106,7 @@ func (h *Handlers) exportUsage(ctx context.Context, in *exportUsageInput) (*api.
 	if err = cmp.Or(err, x.check(ctx)); err != nil {
 		return nil, err
 	}
-	if x.zone, err = period.Location(zone); err != nil {
-		return nil, err
-	}
+	x.zone = zone
 	periods, err := x.periods(ctx)
 	if err != nil {
 		return nil, err
@@ -193,7 +191,7 @@ type exportPeriod struct {
 
 // periods returns those that have usage, in order.
 func (x *usageExport) periods(ctx context.Context) (all []exportPeriod, err error) {
-	bucket, zone := fsm.Bucket(x.in.Bucket), x.zone.String()
+	bucket, zone := fsm.Bucket(x.in.Bucket), x.zone
 	spans, err := spansOf(x.in.From, x.in.To, bucket, zone)
 	if err != nil || len(spans) == 0 {
 		return nil, err
@@ -232,7 +230,7 @@ func (x *usageExport) writePeriod(ctx context.Context, p exportPeriod) error {
 		return err
 	}
 	layout := map[string]string{"month": "2006-01", "day": time.DateOnly}[x.in.Bucket]
-	start := time.UnixMilli(p.start).In(x.zone).Format(cmp.Or(layout, time.RFC3339))
+	start := time.UnixMilli(p.start).In(x.zone.Location()).Format(cmp.Or(layout, time.RFC3339))
 	if len(x.levels) == 0 {
 		x.write(x.row(total, total, start))
 		return nil

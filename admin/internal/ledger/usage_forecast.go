@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -55,14 +56,14 @@ func (h *Handlers) getForecast(ctx context.Context, in *forecastInput) (*api.Res
 type Days map[int64]int64
 
 // firstForecastDay returns the start of the first day that a forecast looks back on.
-func firstForecastDay(zone string, now int64) int64 {
+func firstForecastDay(zone period.Zone, now int64) int64 {
 	today, _ := fsm.BucketDay.Period(zone, now)
 	first, _ := fsm.BucketDay.Period(zone, today-forecastDays*api.DayMS+api.DayMS/2)
 	return first
 }
 
 // RecentDays returns the days of this month and those that a forecast needs, for the capability and the filters of a query.
-func (s *Sums) RecentDays(ctx context.Context, account, zone string, now int64, q fsm.UsageQuery) (Days, error) {
+func (s *Sums) RecentDays(ctx context.Context, account string, zone period.Zone, now int64, q fsm.UsageQuery) (Days, error) {
 	monthStart, monthEnd := fsm.BucketMonth.Period(zone, now)
 	days := Days{}
 	q.Bucket, q.Limit = fsm.BucketDay, fsm.MaxPage
@@ -74,7 +75,7 @@ func (s *Sums) RecentDays(ctx context.Context, account, zone string, now int64, 
 }
 
 // Forecast returns where the month of a time is heading, of which so much has been used.
-func (d Days) Forecast(zone string, now, soFar int64) client.Forecast {
+func (d Days) Forecast(zone period.Zone, now, soFar int64) client.Forecast {
 	today, _ := fsm.BucketDay.Period(zone, now)
 	_, monthEnd := fsm.BucketMonth.Period(zone, now)
 	var whole []int64

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -16,16 +17,16 @@ type UsageSpan = report.Span
 // usageSpans covers [from, to) with the longest buckets that fit. So a month is one row for each
 // group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
 // hours.
-func usageSpans(from, to int64, zone string) (spans []UsageSpan) {
-	day, month := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}, fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}
-	next := func(c fsm.Cadence, at int64) int64 {
-		start, end := c.Period(at)
+func usageSpans(from, to int64, zone period.Zone) (spans []UsageSpan) {
+	const day, month = fsm.EveryDay, fsm.EveryMonth
+	next := func(every fsm.Every, at int64) int64 {
+		start, end := zone.Period(every, at)
 		if start == at {
 			return at
 		}
 		return end
 	}
-	last := func(c fsm.Cadence, at int64) int64 { start, _ := c.Period(at); return start }
+	last := func(every fsm.Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
 	add := func(b fsm.Bucket, from, to int64) {
 		if from < to {
 			spans = append(spans, UsageSpan{Bucket: b, From: from, To: to})
@@ -50,7 +51,7 @@ func usageSpans(from, to int64, zone string) (spans []UsageSpan) {
 }
 
 // spansOf returns the spans of a request's time: whole hours, or with a bucket of minutes whole minutes.
-func spansOf(fromTime, toTime time.Time, bucket fsm.Bucket, zone string) ([]UsageSpan, error) {
+func spansOf(fromTime, toTime time.Time, bucket fsm.Bucket, zone period.Zone) ([]UsageSpan, error) {
 	from, to, err := api.TimeRange(fromTime, toTime)
 	if bucket == fsm.BucketMinute {
 		from, to = minuteSpan(from, to)

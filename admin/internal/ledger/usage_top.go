@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 )
 
@@ -103,10 +104,10 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 }
 
 // AccountZone returns the time zone of an account, and the log index at which it was read.
-func (h *Handlers) AccountZone(account string) (zone string, index uint64, err error) {
+func (h *Handlers) AccountZone(account string) (zone period.Zone, index uint64, err error) {
 	index, err = h.View(func(v *fsm.View) error {
 		if x := v.Account(account); x != nil {
-			zone = x.Zone()
+			zone = v.Zone(account)
 		}
 		return api.MustHaveAccount(v, account)
 	})
@@ -119,7 +120,7 @@ type ranking struct {
 	in     *TopUsageInput
 	places []string
 	source UsageSource
-	zone   string
+	zone   period.Zone
 	by     fsm.Dimension
 	query  fsm.UsageQuery // its filters
 	spans  []UsageSpan

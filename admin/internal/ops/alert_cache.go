@@ -47,7 +47,7 @@ func (b BrokenCaches) Raise(ctx context.Context, now int64, propose func(context
 		var from, to int64
 		b.Machine.View(func(v *fsm.View) {
 			if a := v.Account(account); a != nil {
-				from, to = fsm.BucketDay.Period(a.Zone(), now)
+				from, to = fsm.BucketDay.Period(v.Zone(account), now)
 			}
 		})
 		breaks, err := b.Cache.Breaks(account, from, to)

@@ -110,7 +110,7 @@ func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike,
 		return nil, nil
 	}
 	change, err := ledger.NewSums(d.m, nil).Explain(ctx, d.m, ledger.Comparison{
-		Account: d.account.ID, Zone: d.account.Zone(), Query: q, From: d.today[0].From, To: d.today[0].To,
+		Account: d.account.ID, Zone: d.m.ZoneRules().Zone(d.account.Timezone), Query: q, From: d.today[0].From, To: d.today[0].To,
 		BaseFrom: d.history[0].From, BaseTo: d.history[0].To, BaseDays: int64(len(days)),
 	})
 	if err == nil { // the alert matters more than its reason
@@ -125,9 +125,9 @@ func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike,
 
 // find returns the alerts that an account has not had today.
 func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alerts []fsm.Alert, err error) {
-	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: account.Zone()}.Normal()
-	from, to := day.Period(at)
-	first, _ := day.Period(from - spikeHistory*api.DayMS + api.DayMS/2)
+	zone := s.Machine.ZoneRules().Zone(account.Timezone)
+	from, to := zone.Day(at)
+	first, _ := zone.Day(from - spikeHistory*api.DayMS + api.DayMS/2)
 	d := &spendDays{
 		source:  ledger.UsageSource(report.Stored(ctx, s.Machine, account.ID)),
 		today:   []ledger.UsageSpan{{Bucket: fsm.BucketDay, From: from, To: to}},

@@ -82,7 +82,7 @@ func (d *doubt) addLease(r *fsm.TreeRow, amount int64, version fsm.Version) {
 		to[r.Assignment.Capability] = saturate.Add(to[r.Assignment.Capability], amount)
 	}
 	add(d.all)
-	if _, end := r.Assignment.Cadence.Period(r.Budget.Key.Start); end == fsm.Forever {
+	if r.Assignment.Cadence.Every == fsm.EveryNever {
 		add(d.lasting)
 	}
 	if r.Budget.Forfeitable(version) {

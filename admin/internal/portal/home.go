@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // maxHomeKeys bounds the keys of a member's home.
@@ -154,12 +155,12 @@ func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
 // spendOf returns the sums of this day and this month that match a query.
 func (h *Handlers) spendOf(ctx context.Context, account string, places []string, q fsm.UsageQuery) (client.Spend, error) {
 	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
-	var zone string
-	h.Machine().View(func(v *fsm.View) { zone = v.Account(account).Timezone })
+	var zone period.Zone
+	h.Machine().View(func(v *fsm.View) { zone = v.Zone(account) })
 	events := map[fsm.Every]*int64{fsm.EveryDay: &out.EventsToday, fsm.EveryMonth: &out.EventsMonth}
 	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
 		q.Bucket = fsm.Bucket(every)
-		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
+		q.From, q.To = zone.Period(every, api.Now())
 		span := []ledger.UsageSpan{{Bucket: q.Bucket, From: q.From, To: q.To}}
 		err := h.ledger.SourceWithin(ctx, account, places, q).Each(ctx, span, q, func(row *fsm.UsageRow) error {
 			*events[every] += row.Events

@@ -75,8 +75,8 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	if err != nil {
 		return nil, err
 	}
-	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(api.Now())
-	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*api.DayMS + api.DayMS/2)
+	today, _ := zone.Period(fsm.EveryDay, api.Now())
+	from, _ := zone.Period(fsm.EveryDay, today-(activityDays-1)*api.DayMS+api.DayMS/2)
 	top, err := h.ledger.TopUsageWithin(ctx, &ledger.TopUsageInput{
 		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: api.Moment(from), Member: member, Limit: activityModels,
 	}, places)

@@ -17,7 +17,7 @@ func limitsOf(v *fsm.View, h *home) (all []client.MemberLimit) {
 			continue
 		}
 		x := client.MemberLimit{Entity: held.Entity, Subject: held.Subject, Policy: held.Policy, Budget: budgets.WireBudget(held.Assignment)}
-		start, _ := held.Cadence.Period(api.Now())
+		start, _ := v.Period(held.Cadence, api.Now())
 		x.Budget.Assignment, x.Moved = held.Reference(), held.MovedUsage(start)
 		x.Team = v.LimitingTeam(held.Assignment)
 		all = append(all, x)

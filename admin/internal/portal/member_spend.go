@@ -163,7 +163,7 @@ func (r *spendRow) addLimit(v *fsm.View) {
 		if !limitsAllTheirCalls || h.Unlimited || h.Enforcement == fsm.Soft {
 			continue
 		}
-		start, _ := h.Cadence.Period(api.Now())
+		start, _ := v.Period(h.Cadence, api.Now())
 		if b := v.Budget(h.Assignment, start); r.Limit == nil || b.Limit-b.Used < *r.Limit-*r.Used {
 			r.Limit, r.Used, r.Every = &b.Limit, &b.Used, wire.Cadence(h.Cadence).Every
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -24,7 +25,7 @@ type memberSums struct {
 }
 
 // addOwnSums gives a caller who reads only some places their own sums over the whole account.
-func (h *Handlers) addOwnSums(ctx context.Context, account, zone string, sums map[string]memberSums) error {
+func (h *Handlers) addOwnSums(ctx context.Context, account string, zone period.Zone, sums map[string]memberSums) error {
 	who := api.Caller(ctx)
 	if who.Person() == nil || mayReadHome(&who) != nil {
 		return nil
@@ -35,7 +36,7 @@ func (h *Handlers) addOwnSums(ctx context.Context, account, zone string, sums ma
 }
 
 // sumsOfMembers returns the sums by email, of one member or of all, over some places; see ledger.Handlers.SourceWithin.
-func (h *Handlers) sumsOfMembers(ctx context.Context, account, zone string, places []string, member string) (map[string]memberSums, error) {
+func (h *Handlers) sumsOfMembers(ctx context.Context, account string, zone period.Zone, places []string, member string) (map[string]memberSums, error) {
 	sums := map[string]memberSums{}
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByMember}, Member: member, Limit: fsm.MaxPage}
 	for _, bucket := range []fsm.Bucket{fsm.BucketDay, fsm.BucketMonth} {

@@ -50,7 +50,7 @@ func (h *Handlers) createRequest(ctx context.Context, in *createRequestInput) (*
 	if of := in.Body.Refusal; amount == 0 && of != nil {
 		amount = of.Used + of.Reserved + of.Requested - of.Limit // what was missing
 	}
-	until, err := budgets.RaiseEnd(budget, in.Body.Until)
+	until, err := budgets.RaiseEnd(h.Machine().ZoneRules(), budget, in.Body.Until)
 	if err != nil {
 		return nil, err
 	}

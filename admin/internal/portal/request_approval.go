@@ -93,7 +93,7 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		}
 		return d, api.Forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
 	}
-	_, end := v.AssignmentByNum(x.Number).Cadence.Period(api.Now())
+	_, end := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)
 	return d, nil
 }

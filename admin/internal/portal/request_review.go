@@ -103,7 +103,7 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 		out.Review.Approvers = append(out.Review.Approvers, *api.WireOwner(r.v, r.account, m.ID))
 	}
 	if budget != nil && !budget.Unlimited && (out.Review.MayDecide || r.reads(budget)) {
-		start, _ := budget.Cadence.Period(api.Now())
+		start, _ := r.v.Period(budget.Cadence, api.Now())
 		b := r.v.Budget(budget, start)
 		out.Review.Remaining, out.Review.RemainingAfter = new(budgets.Remaining(b.Limit, b.Used)), new(budgets.Remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
 		out.Review.Overage = max(0, b.Used-b.Limit)

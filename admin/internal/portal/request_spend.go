@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
@@ -20,7 +21,7 @@ const requestModels = 5
 func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.Response[client.RequestSpend], error) {
 	who := api.Caller(ctx)
 	q := ledger.TopUsageInput{Account: in.Account, GroupBy: string(fsm.ByModel), Bucket: "none", Limit: requestModels}
-	var zone string
+	var zone period.Zone
 	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
@@ -30,7 +31,7 @@ func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.
 			return api.NotFound("no request %q in account %q whose spend you may read", api.Shown(in.ID), in.Account)
 		}
 		budget := v.AssignmentByNum(x.Number)
-		if zone, q.Capability = v.Account(in.Account).Zone(), x.Capability; budget.Entity != in.Account {
+		if zone, q.Capability = v.Zone(in.Account), x.Capability; budget.Entity != in.Account {
 			q.Entity = budget.Entity
 		}
 		if email, ok := strings.CutPrefix(budget.Subject, api.MemberPrefix); ok {
@@ -45,7 +46,7 @@ func (h *Handlers) getRequestSpend(ctx context.Context, in *requestInput) (*api.
 	}
 	out := &api.Response[client.RequestSpend]{Index: index}
 	for every, into := range map[fsm.Every]*client.Top{fsm.EveryDay: &out.Body.Today, fsm.EveryMonth: &out.Body.Month} {
-		from, to := fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(api.Now())
+		from, to := zone.Period(every, api.Now())
 		q.From, q.To = api.Moment(from), api.Moment(to)
 		top, err := h.ledger.TopUsage(ctx, &q)
 		if err != nil {

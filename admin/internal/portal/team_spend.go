@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -52,7 +53,7 @@ type teamReport struct {
 	m       *fsm.Machine
 	sums    *ledger.Sums
 	account string
-	zone    string
+	zone    period.Zone
 	now     int64
 	places  []string // whose ledger the reader may read; nil: the whole account's
 	may     func(v *fsm.View, needs people.Permission, entity string) bool
@@ -120,7 +121,7 @@ func (r *teamReport) budgetOf(v *fsm.View, team string) *client.TeamBudget {
 		if a.Capability != fsm.CapUSD || a.Unlimited || !isForAllCalls {
 			continue
 		}
-		start, _ := a.Cadence.Period(r.now)
+		start, _ := v.Period(a.Cadence, r.now)
 		b := v.Budget(a, start)
 		all = append(all, &client.TeamBudget{Limit: b.Limit, Used: b.Used, Period: wire.Cadence(a.Cadence).Period(), Soft: a.Enforcement == fsm.Soft})
 	}

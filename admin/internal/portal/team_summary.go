@@ -68,7 +68,7 @@ func (s Summaries) Raise(ctx context.Context, now int64, propose func(context.Co
 type week struct {
 	m                *fsm.Machine
 	alert            fsm.Alert
-	zone             string
+	zone             period.Zone
 	before, from, to int64 // the starts of the week before, of this one and of the next
 }
 
@@ -78,11 +78,10 @@ func (s Summaries) dueWeek(place fsm.EntityID, now int64) (w week, due bool) {
 		if account == nil {
 			return
 		}
-		weeks := fsm.Cadence{Every: fsm.EveryWeek, Timezone: account.Zone()}.Normal()
-		w = week{m: s.Machine, zone: account.Zone()}
-		w.to, _ = weeks.Period(now - summaryDelay.Milliseconds())
-		w.from, _ = weeks.Period(w.to - 1)
-		w.before, _ = weeks.Period(w.from - 1)
+		w = week{m: s.Machine, zone: s.Machine.ZoneRules().Zone(account.Timezone)}
+		w.to, _ = w.zone.Period(fsm.EveryWeek, now-summaryDelay.Milliseconds())
+		w.from, _ = w.zone.Period(fsm.EveryWeek, w.to-1)
+		w.before, _ = w.zone.Period(fsm.EveryWeek, w.from-1)
 		w.alert = fsm.Alert{Event: fsm.EventWeeklySummary, Account: place.Account, Entity: place.ID, Target: w.day(w.from)}
 		due = !notice.Of(v).WasReported(&w.alert, v.Now())
 	})
@@ -90,11 +89,7 @@ func (s Summaries) dueWeek(place fsm.EntityID, now int64) (w week, due bool) {
 }
 
 func (w *week) day(at int64) string {
-	zone, err := period.Location(w.zone)
-	if err != nil {
-		zone = time.UTC
-	}
-	return time.UnixMilli(at).In(zone).Format(time.DateOnly)
+	return time.UnixMilli(at).In(w.zone.Location()).Format(time.DateOnly)
 }
 
 // weekSums are the dollars of one week.

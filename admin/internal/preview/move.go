@@ -63,7 +63,7 @@ func (t *memberTerms) addBudget(v *fsm.View, held api.HeldBudget, showsUsage boo
 	if !held.Leased() {
 		return
 	}
-	start, _ := held.Cadence.Period(api.Now())
+	start, _ := v.Period(held.Cadence, api.Now())
 	b := v.Budget(held.Assignment, start)
 	if held.Whose() != client.OfMember {
 		if b.Left() <= 0 && len(held.Models) == 0 {

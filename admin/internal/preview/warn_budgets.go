@@ -282,7 +282,7 @@ func (p *run) zoneAdvice() string {
 
 // warnOfDefaultsStart is the warning starts_at_zero for a new budget of a default, whose spenders may not be known yet.
 func (p *run) warnOfDefaultsStart(ctx context.Context, name string, b change.Budget, resource object) {
-	start, _ := api.DomainCadence(b.Cadence).Period(api.Now())
+	start, _ := p.sandbox.Machine().ZoneRules().Period(api.DomainCadence(b.Cadence), api.Now())
 	if p.hasCallsSince(ctx, start, fsm.Spender{Entity: change.Text(resource["under"])}, b.Capability) {
 		each := change.Noun(change.Text(resource["type"]) + change.Text(resource["subject"]))
 		p.warn(client.WriteWarning{Code: "starts_at_zero"}, "The new %s of each %s starts at zero, so earlier calls of this period do not count.", name, each)

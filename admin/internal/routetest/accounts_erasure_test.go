@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
@@ -38,7 +39,7 @@ func usedBy(p *admintest.Plane, account, id, member, endUser, model string, usd 
 	p.Machine.View(func(v *fsm.View) {
 		for _, subject := range []string{"member:" + member, "end_user:" + endUser} {
 			for _, a := range v.BudgetsOf(account, fsm.Spender{Entity: account, Subject: subject}) {
-				start, _ := a.Cadence.Period(e.At)
+				start, _ := period.Newest().Period(a.Cadence, e.At)
 				e.Charges = append(e.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: usd})
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
@@ -102,7 +103,7 @@ func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
 	w.Must("PUT", allBudgets, `{"assignments":[{"entity":"eng","capability":"usd","limit":100,"cadence":"never","guarantee_allocations":true},
 		{"entity":"alice","capability":"usd","limit":40,"cadence":"never","mode":"allocated"}]}`)
 	alice := w.Assignment("alice", "usd")
-	start, _ := alice.Cadence.Period(api.Now())
+	start, _ := period.Newest().Period(alice.Cadence, api.Now())
 	w.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Holds: []fsm.Hold{{
 		Reservation: "batch", Account: "acme", Expires: api.Now() + time.Hour.Milliseconds(),
 		Amounts: []fsm.HoldAmount{{Budget: fsm.BudgetKey{Assignment: alice.Num, Start: start}, Total: 20}},

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // everyPage follows a list to its end, and returns one field of each item.
@@ -43,7 +44,7 @@ func customer(p *admintest.Plane, account, entity string, limit, used int64) {
 			{"entity":%[1]q,"capability":"tokens","limit":%d,"cadence":"month"}]}`, entity, limit))
 		p.Machine.View(func(v *fsm.View) {
 			a := v.Assignments(account, entity)[3]
-			start, _ := a.Cadence.Period(at)
+			start, _ := period.Newest().Period(a.Cadence, at)
 			charges = []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: used / 2}}
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func TestAssignmentsAreAnsweredAsStored(t *testing.T) {
@@ -91,7 +92,7 @@ func TestBalanceArithmetic(t *testing.T) {
 	if b.Assignment != a.ID || *b.Limit != 10000 || b.Used != 1200 || b.Reserved != 300 || b.InDoubt != 0 || *b.Available != 10000-1200-300 {
 		t.Errorf("balance = %+v, available %d", b, *b.Available)
 	}
-	start, end := a.Cadence.Period(time.Now().UnixMilli())
+	start, end := period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 	if b.PeriodStart.UnixMilli() != start || b.ResetsAt.UnixMilli() != end {
 		t.Errorf("period %v to %v, want %v to %v", b.PeriodStart, b.ResetsAt, api.Moment(start), api.Moment(end))
 	}

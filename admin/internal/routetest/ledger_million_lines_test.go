@@ -223,7 +223,7 @@ func (l *longLedger) event(i int, at time.Time) fsm.Event {
 	for _, a := range slices.Concat(l.budgets[e.Chain[0]], l.budgets[e.Chain[1]], l.budgets[e.Chain[2]]) {
 		for _, u := range e.Usage {
 			if u.Capability == a.Capability {
-				start, _ := a.Cadence.Period(e.At)
+				start, _ := period.Newest().Period(a.Cadence, e.At)
 				e.Charges = append(e.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: u.Amount})
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // sums are what lines add up to, in numbers without a bound: by group, then by capability; "events" counts.
@@ -137,7 +138,7 @@ func (l *longLedger) recompute() *recomputed {
 	}
 	for _, a := range slices.Concat(slices.Collect(maps.Values(l.budgets))...) { // some may have no line
 		for _, at := range []time.Time{l.first, l.first.AddDate(0, 1, 0)} {
-			start, _ := a.Cadence.Period(at.UnixMilli())
+			start, _ := period.Newest().Period(a.Cadence, at.UnixMilli())
 			got.balances.add(fmt.Sprint(a.ID, " ", start), "used", 0)
 		}
 	}
@@ -190,7 +191,7 @@ func (l *longLedger) sum(got *recomputed, line *client.LedgerLine) {
 	for _, id := range line.Chain {
 		for _, a := range l.budgets[id] {
 			if n, ok := line.Usage[a.Capability]; ok {
-				start, _ := a.Cadence.Period(line.At.UnixMilli())
+				start, _ := period.Newest().Period(a.Cadence, line.At.UnixMilli())
 				got.balances.add(fmt.Sprint(a.ID, " ", start), "used", n)
 			}
 		}
@@ -258,7 +259,7 @@ func (l *longLedger) checkBalances(got *recomputed) {
 			continue
 		}
 		for _, at := range []time.Time{l.first, l.first.AddDate(0, 1, 0)} {
-			start, _ := a.Cadence.Period(at.UnixMilli())
+			start, _ := period.Newest().Period(a.Cadence, at.UnixMilli())
 			l.Machine.View(func(v *fsm.View) { said.add(fmt.Sprint(a.ID, " ", start), "used", v.Budget(&a, start).Used) })
 			checked++
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/ops"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // missExcess is that of 100,000 tokens at judgingNode's prices.
@@ -166,7 +167,7 @@ func TestCacheMissesAreShownAndAlertedToThoseConcerned(t *testing.T) {
 		w.wants(403, w.bo.token, "GET", report+"?member="+w.lead.email, "")
 		w.wants(403, w.lead.token, "GET", report+"?entity=ops", "")
 	}
-	_, midnight := fsm.BucketDay.Period("UTC", api.Now())
+	_, midnight := fsm.BucketDay.Period(period.Newest().Zone("UTC"), api.Now())
 	proposed := 0
 	for _, now := range []int64{api.Now(), midnight - 1, midnight} {
 		err := ops.BrokenCaches{Machine: w.Machine, Cache: n.cache}.Raise(t.Context(), now, func(_ context.Context, b fsm.Body) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 const companyZone = "Asia/Kolkata"
@@ -128,11 +129,11 @@ func TestEveryGroupingTableAndExportHasTheLedgersTotal(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
 		c := newRandomCompany(t, seed)
-		tomorrow := func() int64 { _, end := fsm.BucketDay.Period(companyZone, api.Now()); return end }()
+		tomorrow := func() int64 { _, end := fsm.BucketDay.Period(period.Newest().Zone(companyZone), api.Now()); return end }()
 		from, earlier := tomorrow-40*api.DayMS, tomorrow-60*api.DayMS
 		stamp := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 		span := "from=" + stamp(from)
-		thisMonth, _ := fsm.BucketMonth.Period(companyZone, api.Now())
+		thisMonth, _ := fsm.BucketMonth.Period(period.Newest().Zone(companyZone), api.Now())
 		for place, token := range map[string]string{"acme": c.Root, "o0": c.Holding(people.OrgAdmin, "o0"), "t0": c.Holding(people.TeamLead, "t0")} {
 			want := c.total(place, from, tomorrow)
 			check := func(what string, got, want int64) {

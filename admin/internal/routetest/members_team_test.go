@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
@@ -53,7 +54,7 @@ func (p teams) use(place string, tokens int64) {
 	id, now := fmt.Sprint(place, tokens), api.Now()
 	e := fsm.Event{Account: "acme", ID: id, Hash: api.TokenDigest(id), Member: adaEmail, Chain: chain, Usage: []fsm.Quantity{{Capability: "tokens", Amount: tokens}}, At: now, ReceivedAt: now, Node: 1}
 	for _, a := range all {
-		start, _ := a.Cadence.Period(now)
+		start, _ := period.Newest().Period(a.Cadence, now)
 		e.Charges = append(e.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens})
 	}
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
@@ -65,7 +66,7 @@ func (p teams) wantLeft(when, email, place string, want int64) {
 	left := int64(fsm.MaxAmount)
 	p.Machine.View(func(v *fsm.View) {
 		for _, a := range all {
-			start, _ := a.Cadence.Period(api.Now())
+			start, _ := period.Newest().Period(a.Cadence, api.Now())
 			left = min(left, max(0, new(v.Budget(a, start)).Left()))
 		}
 	})

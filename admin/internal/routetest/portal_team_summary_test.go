@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/portal"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func TestAWeeklySummaryGoesOnceToEachChannelThatNamesIt(t *testing.T) {
@@ -46,7 +47,7 @@ func TestAWeeklySummaryGoesOnceToEachChannelThatNamesIt(t *testing.T) {
 		}
 	}
 	weeks := fsm.Cadence{Every: fsm.EveryWeek, Timezone: companyZone}.Normal()
-	to, _ := weeks.Period(now - 8*3_600_000)
+	to, _ := period.Newest().Period(weeks, now-8*3_600_000)
 	for _, a := range admintest.Decoded[client.List[client.Alert]](t, c.get(c.Root, "alerts?event=summary.weekly")).Items {
 		x := admintest.Decoded[client.WeeklySummary](t, a.Details)
 		sum := x.Other

@@ -16,7 +16,8 @@ import (
 )
 
 // The query has a row for each group of shares (fsm.ShareFunc). Lines that fail the filter are only counted.
-// Hours are grouped by quarters, on which the hours of every time zone begin.
+// Hours are grouped by quarters, on which the hours of every time zone begin. Days and months follow the
+// cluster's offsets, because ClickHouse has another release of the time zones.
 const (
 	fromDirectory    = selectSums + `file({files:String}, 'Parquet')` + groupSums
 	fromBucket       = selectSums + `s3({files:String}, 'Parquet')` + groupSums
@@ -27,13 +28,14 @@ const (
   sum(share.2) AS group_events, arrayMap(x -> toString(x), sumForEach(arrayMap(x -> toInt128(x), mapValues(share.3)))) AS amounts
 FROM (
   SELECT toUnixTimestamp64Milli("at") AS ms,
+    ms + arrayElement({offsets:Array(Int64)}, arrayCount(change -> change <= ms, {changes:Array(Int64)})) AS local_ms,
     toUInt8(ms >= {from:Int64} AND ms < {to:Int64}
       AND ({entity:String} = '' OR has(chain, {entity:String}))
       AND ({member:String} = '' OR member = {member:String})
       AND ({subject_name:String} = '' OR subjects[{subject_name:String}] = {subject_value:String})) AS wanted,
     multiIf(NOT wanted, 0,
-      {bucket:String} = 'month', toInt64(toYYYYMM("at", {zone:String})),
-      {bucket:String} = 'day', toInt64(toYYYYMMDD("at", {zone:String})),
+      {bucket:String} = 'month', toInt64(toYYYYMM(fromUnixTimestamp64Milli(local_ms, 'UTC'))),
+      {bucket:String} = 'day', intDiv(local_ms, 86400000),
       {bucket:String} = 'hour', intDiv(ms, 900000), intDiv(ms, 60000)) AS bucket,
     if(wanted AND {by_chain:UInt8}, chain, []) AS group_chain,
     if(wanted AND {by_member:UInt8}, member, '') AS group_member,
@@ -59,11 +61,16 @@ func parameters(archive string, r *report.Request) map[string]string {
 	}
 	f, flag := &r.Filter, map[bool]string{false: "0", true: "1"}
 	name, value, _ := strings.Cut(f.Subject, ":")
+	var changes, offsets []string
+	for at, offset := range r.Zone.Offsets(r.FirstAt, r.LastAt+1) {
+		changes = append(changes, strconv.FormatInt(at, 10))
+		offsets = append(offsets, strconv.FormatInt(offset, 10))
+	}
 	return map[string]string{
 		"files": archive + segment.Folder(r.Account) + "/" + files, "account": r.Account,
 		"from": strconv.FormatInt(f.From, 10), "to": strconv.FormatInt(cmp.Or(f.To, math.MaxInt64), 10),
 		"entity": f.Entity, "member": f.Member, "subject_name": name, "subject_value": value,
-		"bucket": string(r.Bucket), "zone": cmp.Or(r.Zone, "UTC"),
+		"bucket": string(r.Bucket), "changes": "[" + strings.Join(changes, ",") + "]", "offsets": "[" + strings.Join(offsets, ",") + "]",
 		"by_chain": flag[r.ByChain], "by_member": flag[r.ByMember], "by_subject": r.Subject,
 	}
 }
@@ -99,7 +106,7 @@ func (x *row) visit(r *report.Request, visit fsm.ShareFunc) (lines uint64, err e
 	}
 	e, events := fsm.Event{Account: r.Account, Chain: x.Chain, Member: x.Member, Model: x.Model, At: number(x.First)}, number(x.Events)
 	if _, end := r.Bucket.Period(r.Zone, e.At); number(x.Last) >= end {
-		return 0, fmt.Errorf("ClickHouse and this node disagree about the time zone %s", r.Zone)
+		return 0, fmt.Errorf("ClickHouse and this node disagree about the time zone %s", r.Zone.Name)
 	}
 	for i, capability := range x.Capabilities {
 		e.Usage = append(e.Usage, fsm.Quantity{Capability: capability, Amount: number(json.Number(x.Amounts[i]))})

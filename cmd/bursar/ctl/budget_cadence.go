@@ -22,7 +22,7 @@ func (s *Conn) resolveCadence(ctx context.Context, account string, want client.C
 		if want.Anchor == nil {
 			return nil
 		}
-		return new(inLocation(*want.Anchor, change.Location(zone)))
+		return new(s.readAnchor(ctx, account, *want.Anchor, zone, existing))
 	}
 	aligned := ""
 	if len(existing) > 1 { // only twins need it

@@ -10,7 +10,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -79,7 +78,6 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Renews != "" {
 		g.Renews = new(client.ParseCadence(c.Renews))
 		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()
-		c.Anchor.Time = inLocation(c.Anchor.Time, change.Location(c.Timezone))
 	} else if c.Timezone != "" || c.Anchor.orNil() != nil {
 		return UsageError{errors.New("--anchor and --timezone say when a grant renews; add --renews, or leave them out")}
 	}
@@ -91,6 +89,7 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 		if g.Amount, err = parseAmount(c.Amount, capability.Decimals); err != nil {
 			return UsageError{fmt.Errorf("amount: %w", err)}
 		}
+		c.Anchor.Time = s.readAnchor(ctx, c.Account, c.Anchor.Time, c.Timezone, nil)
 		made, err := s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
 		if errors.Is(err, client.ErrConflict) && c.For > 0 { // a repeat counts --for from when the grant was made
 			if known, unknown := s.CreditGrant(ctx, c.Account, c.Assignment, c.ID); unknown == nil && lasts(&known, c.For) {

@@ -12,13 +12,13 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -66,7 +66,7 @@ type Conn struct {
 	compareMembers func(*accountEntry) error // in place of their import, in a dry run
 
 	account string                       // that the command names; may be empty
-	zones   map[string]*time.Location    // by account; see zoneOf
+	zones   map[string]period.Zone       // by account; see zoneOf
 	budgets map[string]*existingCadences // by account; see putBudgets
 	aligned map[string]string            // by account; see alignedZone
 	changes *changeTransport             // nil: the command changes no setting

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/period"
 )
@@ -35,15 +33,15 @@ func parseTime(text string) (time.Time, error) {
 
 // inLocation returns when a date begins in a zone, as budgets and sums count it, even if its midnight is skipped. It
 // returns any other time as it is.
-func inLocation(t time.Time, zone *time.Location) time.Time {
+func inLocation(t time.Time, zone period.Zone) time.Time {
 	if !isDate(t) {
 		return t
 	}
-	noon := time.Date(t.Year(), t.Month(), t.Day(), 12, 0, 0, 0, zone)
+	noon := time.Date(t.Year(), t.Month(), t.Day(), 12, 0, 0, 0, zone.Location())
 	if noon.UnixMilli() <= period.MinTime || noon.UnixMilli() >= period.MaxTime {
 		return t.UTC()
 	}
-	start, _ := period.Cadence{Every: period.EveryDay, Timezone: zone.String()}.Normal().Period(noon.UnixMilli())
+	start, _ := zone.Day(noon.UnixMilli())
 	return time.UnixMilli(start).UTC()
 }
 
@@ -108,19 +106,44 @@ func isHidden(err error) bool {
 }
 
 // zoneOf returns an account's time zone. It is UTC without an account, and with an error.
-func (s *Conn) zoneOf(ctx context.Context, account string) (*time.Location, error) {
-	if account == "" || s.zones[account] != nil {
-		return cmp.Or(s.zones[account], time.UTC), nil
+func (s *Conn) zoneOf(ctx context.Context, account string) (period.Zone, error) {
+	if zone, known := s.zones[account]; known {
+		return zone, nil
+	}
+	utc := period.Newest().Zone("")
+	if account == "" {
+		return utc, nil
 	}
 	a, err := s.Account(ctx, account)
 	if err != nil {
-		return time.UTC, fmt.Errorf("reading the account's time zone: %w", err)
+		return utc, fmt.Errorf("reading the account's time zone: %w", err)
 	}
 	if s.zones == nil {
-		s.zones = map[string]*time.Location{}
+		s.zones = map[string]period.Zone{}
 	}
-	s.zones[account] = change.Location(a.Timezone)
+	s.zones[account] = accountZone(a)
 	return s.zones[account], nil
+}
+
+func accountZone(a client.Account) period.Zone { return period.Rules(a.TimezoneRules).Zone(a.Timezone) }
+
+// readAnchor returns when an anchor's date begins in a zone. If a stored cadence has that date by the rules that the zone
+// had before, it returns that anchor: any other would make a new budget, which starts at zero.
+func (s *Conn) readAnchor(ctx context.Context, account string, anchor time.Time, zone string, stored []client.Cadence) time.Time {
+	if !isDate(anchor) {
+		return anchor
+	}
+	own, _ := s.zoneOf(ctx, account) // the write says what is wrong, if anything is
+	for rules := own.Rules; ; rules = rules.Previous() {
+		start := inLocation(anchor, rules.Zone(zone))
+		isStored := func(c client.Cadence) bool { return c.Timezone == zone && c.Anchor != nil && c.Anchor.Equal(start) }
+		if slices.ContainsFunc(stored, isStored) {
+			return start
+		}
+		if rules == "" {
+			return inLocation(anchor, own.Rules.Zone(zone))
+		}
+	}
 }
 
 // readDates reads the command's dates in its account's zone. An anchor has the zone of its budget or grant instead.
@@ -154,7 +177,7 @@ func inZone[R any](s *Conn, columns []column[R]) []column[R] {
 		if inUTC := c.cell; slices.Contains(timeColumns, c.title) {
 			c.cell = func(row R) string {
 				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil {
-					return t.In(zone).Format(time.RFC3339)
+					return t.In(zone.Location()).Format(time.RFC3339)
 				}
 				return inUTC(row)
 			}

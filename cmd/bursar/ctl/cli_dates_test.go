@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func FuzzADateIsTheStartOfItsDay(f *testing.F) {
@@ -20,7 +21,7 @@ func FuzzADateIsTheStartOfItsDay(f *testing.F) {
 			return
 		}
 		zone := change.Location(zones[int(choice)%len(zones)])
-		got := inLocation(parsed, zone)
+		got := inLocation(parsed, period.Newest().Zone(zone.String()))
 		if written, err := time.Parse(time.RFC3339, text); err == nil {
 			if !got.Equal(written) {
 				t.Fatalf("%s in %s has become %s", text, zone, got)

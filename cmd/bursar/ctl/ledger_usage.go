@@ -139,13 +139,13 @@ func (c *usageCmd) warnOfPartialSums(ctx context.Context, s *Conn) {
 	}
 	zone, err := s.zoneOf(ctx, c.Account)
 	isWithin := func(m moment) bool {
-		local := m.In(zone)
+		local := m.In(zone.Location())
 		return err == nil && !m.IsZero() && (local.Add(-time.Millisecond).Day() == local.Day() || c.Every == "month" && local.Day() != 1)
 	}
 	if isWithin(c.From) {
-		fmt.Fprintf(s.warnings, "warning: --from is not the start of a %s in %s, so that %[1]s is left out; use a shorter --every\n", c.Every, zone)
+		fmt.Fprintf(s.warnings, "warning: --from is not the start of a %s in %s, so that %[1]s is left out; use a shorter --every\n", c.Every, zone.Name)
 	}
 	if isWithin(c.To) && c.To.Before(time.Now()) {
-		fmt.Fprintf(s.warnings, "warning: --to is not the start of a %s in %s, so all of that %[1]s is counted; use a shorter --every\n", c.Every, zone)
+		fmt.Fprintf(s.warnings, "warning: --to is not the start of a %s in %s, so all of that %[1]s is counted; use a shorter --every\n", c.Every, zone.Name)
 	}
 }

@@ -126,7 +126,7 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--timezone: %w", err)
 	}
-	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: c.Timezone}.Period}
+	days := bill.Calendar{Zone: zone, Day: period.Newest().Zone(c.Timezone).Day}
 	rc := &comparison{cmd: c, read: bill.Options{
 		Days: days, Shift: bill.Shifts[c.CostUnit],
 		Comma: bill.Commas[c.Delimiter],
@@ -233,8 +233,8 @@ func (rc *comparison) ours(ctx context.Context) error {
 	if !ok {
 		return UsageError{errors.New("no row of the bill is compared")}
 	}
-	hours := fsm.Cadence{Every: fsm.EveryHour, Timezone: account.Timezone}
-	first, _ := hours.Period(from)
+	zone := accountZone(account)
+	first, _ := zone.Period(fsm.EveryHour, from)
 	split := map[int64]int64{} // start → end of each hour in which a day begins
 	f := client.UsageFilter{
 		Bucket: "hour", GroupBy: []string{"model"}, Entity: rc.cmd.Entity,
@@ -250,7 +250,7 @@ func (rc *comparison) ours(ctx context.Context) error {
 			rc.progress.Step("Adding up %s", sum.Bucket.Format(time.RFC3339))
 			seen = start
 		}
-		_, end := hours.Period(start)
+		_, end := zone.Period(fsm.EveryHour, start)
 		if _, dayEnds := rc.sheet.Days.Day(start); end > dayEnds {
 			split[start] = end
 			continue

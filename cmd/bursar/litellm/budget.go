@@ -141,7 +141,7 @@ func (p *planner) budget(where, field string, w window, spend float64) (b Budget
 		return b, true
 	}
 	cadence.Timezone = p.timezone
-	_, end := cadence.Period(p.Now.UnixMilli())
+	_, end := period.Newest().Period(cadence, p.Now.UnixMilli())
 	b.Cadence.Timezone, b.Until = cmp.Or(p.timezone, "UTC"), time.UnixMilli(end).UTC()
 	switch reset := w.ResetAt.Time; {
 	case reset.IsZero():

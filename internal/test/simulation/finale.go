@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Bounds of the finale. Each is what a caller or operator may be told to wait.
@@ -100,7 +101,7 @@ func (w *World) budgetNow(entity string) (b fsm.Budget) {
 			}
 			best = v.Index()
 			for _, a := range assignmentsOf(v, entity) {
-				start, _ := a.Cadence.Period(time.Now().UnixMilli())
+				start, _ := period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 				b = v.Budget(a, start)
 			}
 		})

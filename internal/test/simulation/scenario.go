@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Scenario is what a seed decides about a run before it begins.
@@ -233,7 +234,7 @@ func (w *World) tree() []fsm.Body {
 func rows(v *fsm.View, f func(entity string, b fsm.Budget)) {
 	for _, entity := range []string{account, "red", "alice", "blue"} {
 		for _, a := range assignmentsOf(v, entity) {
-			start, _ := a.Cadence.Period(time.Now().UnixMilli())
+			start, _ := period.Newest().Period(a.Cadence, time.Now().UnixMilli())
 			f(entity, v.Budget(a, start))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // Callers see an overspend only if they fill a budget while room is out twice. The sum sees it at
@@ -193,7 +194,7 @@ func (a *auditor) add(v *fsm.View, entity string, asg *fsm.Assignment, times [2]
 		return // a default that no call has made a budget of
 	}
 	for _, at := range times {
-		start, end := asg.Cadence.Period(at.UnixMilli())
+		start, end := period.Newest().Period(asg.Cadence, at.UnixMilli())
 		a.budgets = append(a.budgets, standing{of: a.w.oracle.budget(a.w.budgetAt(entity, at)), fsm: v.Budget(asg, start), end: end})
 		if times[1].UnixMilli() < end {
 			return
