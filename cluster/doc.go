@@ -57,7 +57,7 @@
 //	membership_history_guard.go  votes and removals that wait for copies
 //
 //	restore_archive.go    the archive of a restored cluster
-//	restore.go    a cluster from a backup                salvage.go    a backup from the disks that are left
+//	restore.go    a cluster from a backup                salvage*.go   a backup from the disks that are left
 //	checksum.go   replicas compared                      disk_speed.go  disks compared; a slow leader hands over
 //	clock.go      clocks compared; who may stamp an entry
 //	late.go       parts that depend on each other in a circle

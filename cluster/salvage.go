@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"time"
@@ -19,12 +21,15 @@ import (
 type Salvaged struct {
 	Cluster string // its cluster's id
 	State   uint64 // index that the state had applied
-	Log     uint64 // last index of raft's log
+	Log     uint64 // last index of raft's log that the backup has
 	Index   uint64 // of the backup
 	Events  int    // recorded by this node and, according to this directory, not settled
 
 	// Unsettled has the events that the backup lacks, as account/ID: a lost segment may have them already.
 	Unsettled []string
+
+	Dropped       []fsm.EntryInfo // from SalvageOptions.Before on, but for those that have only events, leases or the time
+	DroppedEvents []string        // those of SalvageOptions.DropEvents that were found
 }
 
 // salvageBatch is how many log entries are applied at once.
@@ -36,32 +41,49 @@ const salvageBatch = 512
 // m is the state machine of the data directory, which is only read. scratch is an empty one, in
 // which Salvage builds the backup; it needs a source of segments if lines are sealed. Salvage applies
 //
-//   - all of raft's log. Its tail may never have been committed. But what was committed is in the
+//   - raft's log. Its tail may never have been committed. But what was committed is in the
 //     logs of a majority, and so in the longest log of all nodes.
 //   - events, which the node had recorded and not seen settled. An event that is in the ledger
 //     already counts once all the same.
 //   - an entry that records the backup at the present time. Restore counts from it how long
 //     reservations of the old nodes may live. So all old nodes must have stopped deciding by now.
-func Salvage(c Config, m, scratch *fsm.Machine, events []fsm.Event, w io.Writer) (*Salvaged, error) {
+func Salvage(c Config, m, scratch *fsm.Machine, o SalvageOptions, w io.Writer) (*Salvaged, error) {
 	c = c.withDefaults()
+	if err := CheckBefore(m, o.Before); err != nil {
+		return nil, err
+	}
 	if err := copyMachine(scratch, m); err != nil {
 		return nil, err
 	}
-	out := &Salvaged{Events: len(events)}
+	out := &Salvaged{}
 	out.State, _ = scratch.Applied()
+	var events []fsm.Event
+	drop := func(e fsm.Entry) { events = append(events, out.drop(scratch, e)...) }
 	var err error
-	if out.Log, err = replay(&c, scratch); err != nil {
+	if out.Log, err = replay(&c, scratch, cmp.Or(o.Before, math.MaxUint64), drop); err != nil {
 		return nil, err
 	}
+	events = append(events, o.Events...)
 	if out.Cluster = readNodes(scratch).settings.ClusterID; out.Cluster == "" {
 		return nil, fmt.Errorf("%s holds no cluster's state: it never joined one", c.DataDir)
 	}
 	if _, err := scratch.NextRecalls(context.Background()); err != nil && !errors.Is(err, segment.ErrLost) { // of the log's events, which the outboxes have too
 		return nil, err
 	}
+	seen := map[string]bool{} // a dropped entry's events are in an outbox, too
 	for i := range events {
+		name := events[i].Account + "/" + events[i].ID
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
+		if slices.Contains(o.DropEvents, name) {
+			out.DroppedEvents = append(out.DroppedEvents, name)
+			continue
+		}
+		out.Events++
 		if err := settleSalvaged(scratch, c.Name, events[i:i+1]); errors.Is(err, segment.ErrLost) {
-			out.Unsettled = append(out.Unsettled, events[i].Account+"/"+events[i].ID)
+			out.Unsettled = append(out.Unsettled, name)
 		} else if err != nil {
 			return nil, fmt.Errorf("event %q of account %q: %w", events[i].ID, events[i].Account, err)
 		}
@@ -127,9 +149,9 @@ func copyMachine(to, from *fsm.Machine) error {
 	return err
 }
 
-// replay applies to m the entries that raft's log has after m's index. It returns the last index of
-// the log.
-func replay(c *Config, m *fsm.Machine) (last uint64, err error) {
+// replay applies to m the entries that raft's log has after m's index, and passes those from before on to drop.
+// It returns the last index of the log that it keeps.
+func replay(c *Config, m *fsm.Machine, before uint64, drop func(fsm.Entry)) (last uint64, err error) {
 	stores, err := c.openStores(filepath.Join(c.DataDir, raftDir))
 	if err != nil {
 		return 0, err
@@ -153,6 +175,7 @@ func replay(c *Config, m *fsm.Machine) (last uint64, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("read raft's log: %w", err)
 	}
+	kept := min(last, before-1)
 	entries := make([]fsm.Entry, 0, salvageBatch)
 	for i := applied + 1; i <= last; i++ {
 		var l raft.Log
@@ -162,14 +185,18 @@ func replay(c *Config, m *fsm.Machine) (last uint64, err error) {
 		if k := slices.IndexFunc(start, func(s *raft.Log) bool { return s.Index == i }); k >= 0 {
 			l = *start[k]
 		}
-		if entries = append(entries, entryOf(&l)); len(entries) == salvageBatch || i == last {
+		if i > kept {
+			drop(entryOf(&l))
+			continue
+		}
+		if entries = append(entries, entryOf(&l)); len(entries) == salvageBatch || i == kept {
 			if _, err := m.Apply(entries); err != nil {
 				return 0, err
 			}
 			entries = entries[:0]
 		}
 	}
-	return last, nil
+	return kept, nil
 }
 
 // applyNext applies a command after everything that m has applied, as if name had proposed it now.

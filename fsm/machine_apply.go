@@ -37,6 +37,8 @@ func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
 		return nil, m.latched("apply", err)
 	}
 	if changes != nil {
+		m.inHand.set(entries[len(entries)-1]) // the observer acts on it
+		defer m.endEntry()
 		m.tell(changes)
 	}
 	return outcomes, nil
@@ -89,9 +91,10 @@ const maxRunBytes = 32 << 10
 func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, p *pending) (n int, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	defer m.endEntry()
 	defer func() {
 		if err != nil { // still under the lock, so that no reader pins a store beside an entry that was applied by half
-			m.fail.set(fmt.Errorf("apply: %w", err))
+			m.fail.set(fmt.Errorf("apply entry %d: %w", m.Applying().Index, err))
 		}
 	}()
 	defer guard(&err)
@@ -106,6 +109,7 @@ func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, p *pending) (n i
 			break
 		}
 		p.reloaded = p.reloaded || indexed
+		m.inHand.set(e)
 		m.tail.begin(indexed)
 		if outcomes[n], err = m.s.apply(e, m.tail, p); err != nil {
 			return n, err

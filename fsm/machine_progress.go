@@ -1,6 +1,12 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/fsm/period"
+import (
+	"fmt"
+	"runtime/debug"
+	"sync"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+)
 
 // An entry that never ends, or panics, does so on every replica and after every restart, and it holds the state's
 // lock. So this file says how far the machine is without that lock. Nothing replicated depends on it.
@@ -20,4 +26,50 @@ func (m *Machine) publish() {
 func (m *Machine) Applied() (index, term uint64) {
 	p := m.published.Load()
 	return p.index, p.term
+}
+
+// entryInHand is the entry that is being applied, or the zero Entry.
+type entryInHand struct {
+	mu    sync.Mutex
+	entry Entry
+}
+
+func (h *entryInHand) set(e Entry) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.entry = e
+}
+
+// Applying returns the entry that is being applied. Its index is 0 if there is none.
+func (m *Machine) Applying() Entry {
+	m.inHand.mu.Lock()
+	defer m.inHand.mu.Unlock()
+	return m.inHand.entry
+}
+
+// EntryPanic is what Apply panics with.
+type EntryPanic struct {
+	Entry EntryInfo
+	Value any
+	Stack []byte
+}
+
+func (p *EntryPanic) Error() string {
+	return fmt.Sprintf("log entry %d (%s) has panicked: %v", p.Entry.Index, p.Entry.Kind, p.Value)
+}
+
+// endEntry is deferred while an entry is in hand. A panic goes on with the entry's name. Memory may be changed by
+// half then, so the entry is never skipped, and nothing more is committed.
+func (m *Machine) endEntry() {
+	value := recover()
+	if value == nil {
+		m.inHand.set(Entry{})
+		return
+	}
+	p := &EntryPanic{Entry: m.Describe(m.Applying()), Value: value, Stack: debug.Stack()}
+	if m.onPanic != nil {
+		m.onPanic(p)
+	}
+	m.fail.set(p)
+	panic(p)
 }

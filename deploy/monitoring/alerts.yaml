@@ -32,6 +32,13 @@ groups:
           summary: "The cluster has no leader, so it refuses requests."
           runbook_url: docs/runbook.md#bursarquorumlost
 
+      - alert: BursarEntryStuck
+        expr: bursar_entry_applying_seconds > 10
+        labels: {severity: critical}
+        annotations:
+          summary: "A log entry is stuck or has panicked on {{ $labels.instance }}; /readyz names it."
+          runbook_url: docs/runbook.md#bursarentrystuck
+
       - alert: BursarNodeDown
         expr: max by (namespace, job) (sum without (status) (bursar_cluster_members{status=~"dead|drained"})) > 0
         for: 5m

@@ -313,6 +313,17 @@ tests:
         expr: *firing
         exp_samples: [{labels: '{alertname="BursarCertificateExpiring"}', value: 3}]
 
+  - name: an entry is stuck on one node, and slow on another
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x20}
+      - {series: 'bursar_entry_applying_seconds{job="bursar", instance="a"}', values: 2x20}
+      - {series: 'bursar_entry_applying_seconds{job="bursar", instance="b"}', values: 0+60x20}
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarEntryStuck"}', value: 1}]
+
   - name: a node has the wrong master key
     interval: 1m
     input_series:

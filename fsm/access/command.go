@@ -71,17 +71,26 @@ func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c, byte(c.kind())) }
 
 // Plan implements fsm.Module.
 func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+	c, err := s.DecodeCommand(command)
+	if err != nil {
+		return fsm.Plan{}, err
+	}
+	return c.(Command).plan(s, v)
+}
+
+// DecodeCommand implements fsm.CommandDecoder.
+func (*State) DecodeCommand(command []byte) (any, *fsm.Error) {
 	if len(command) == 0 || int(command[0]) >= len(commands) || commands[command[0]] == nil {
-		return fsm.Plan{}, corrupt("its kind is unknown")
+		return nil, corrupt("its kind is unknown")
 	}
 	if err := unpack.CheckLengths(command[1:]); err != nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
+		return nil, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
 	}
 	c, err := commands[command[0]](msgpack.NewDecoder(bytes.NewReader(command[1:])))
 	if err != nil {
-		return fsm.Plan{}, corrupt("%v", err)
+		return nil, corrupt("%v", err)
 	}
-	return c.plan(s, v)
+	return c, nil
 }
 
 func corrupt(format string, args ...any) *fsm.Error {

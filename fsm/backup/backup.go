@@ -66,6 +66,9 @@ type document struct {
 	Error    string `json:"error,omitempty"`
 }
 
+// DecodeCommand implements fsm.CommandDecoder.
+func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Report](data) }
+
 // Plan implements fsm.Module.
 func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var r Report

@@ -33,6 +33,9 @@ func (Command) Needs() fsm.Version { return fsm.Version3 }
 // Body returns the command as the log has it.
 func (c Command) Body() fsm.Body { return fsm.EncodeModule(ID, c) }
 
+// DecodeCommand implements fsm.CommandDecoder.
+func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+
 // Plan implements fsm.Module.
 func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var c Command

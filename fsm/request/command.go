@@ -42,6 +42,9 @@ type Decide struct {
 // Body returns a command as the log has it.
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
+// DecodeCommand implements fsm.CommandDecoder.
+func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+
 // Plan implements fsm.Module.
 func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var c Command

@@ -28,6 +28,9 @@ func (Command) Needs() fsm.Version { return fsm.Version5 }
 // Body returns a command in the form that the log has.
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
+// DecodeCommand implements fsm.CommandDecoder.
+func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[Command](data) }
+
 // Plan implements fsm.Module.
 func (s *State) Plan(v fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
 	var c Command

@@ -86,6 +86,9 @@ func Put(k Keyset) fsm.Body { return command{Keyset: &k}.body() }
 // PutSigner returns the command that gives the cluster its signer. If it has one, it is rejected.
 func PutSigner(x Signer) fsm.Body { return command{Signer: &x}.body() }
 
+// DecodeCommand implements fsm.CommandDecoder.
+func (*State) DecodeCommand(data []byte) (any, *fsm.Error) { return fsm.DecodeAs[command](data) }
+
 // Plan implements fsm.Module.
 func (s *State) Plan(_ fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
 	var c command

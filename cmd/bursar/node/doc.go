@@ -11,6 +11,7 @@
 //	outside.go                         the addresses that the console shows
 //	trusted.go                         what verifies trusted tokens
 //	gate.go                            why a node does not decide, as /readyz says
+//	stuck_entry.go                     a log entry that never ends or panics; probes and metrics meanwhile
 //	roottoken.go setup_link.go         the first token of a cluster, and the link for its first owner
 //	own_gateway.go                     the control plane's way to the node's gateway
 //	clock.go metrics.go                a wrong clock decides nothing; metrics of clocks and build

@@ -28,7 +28,9 @@ type cause int
 
 // The causes, the most important one first.
 const (
-	causeStopping cause = iota
+	causePanic cause = iota
+	causeStuckEntry
+	causeStopping
 	causeDisk
 	causeClock
 	causeStarting
@@ -114,7 +116,11 @@ func (g *gate) startingHandler() http.Handler {
 			w.WriteHeader(http.StatusOK)
 			return
 		}
-		writeUnavailable(w, r, errStarting)
+		why := g.reason()
+		if !errors.Is(why, errEntryStuck) {
+			why = errStarting
+		}
+		writeUnavailable(w, r, why)
 	})
 }
 

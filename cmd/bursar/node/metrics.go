@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
@@ -17,6 +18,14 @@ func BuildInfo(version string) prometheus.Collector {
 		Name: "bursar_build_info", Help: "Always 1; the labels name the program's version.",
 		ConstLabels: prometheus.Labels{"version": version, "goversion": runtime.Version()},
 	}, func() float64 { return 1 })
+}
+
+func (n *Node) registerProcessMetrics() {
+	n.processMetrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	n.processMetrics.MustRegister(n.C.Metrics...)
+	n.processMetrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "bursar_entry_applying_seconds", Help: "How long the node has been applying its present log entry. From 1 on, only the process's metrics are served with it.",
+	}, func() float64 { return n.entryTime().Seconds() }))
 }
 
 var (

@@ -96,6 +96,9 @@ type Node struct {
 	peers     cluster.LatePeers
 	registry  *prometheus.Registry
 
+	processMetrics *prometheus.Registry // which never wait for the state
+	entryTimer     EntryTimer
+
 	own       string // the token by which the node's gateway calls its data plane
 	lock      *os.File
 	httpPort  *net.TCPListener
@@ -136,7 +139,7 @@ const (
 func NewNode(c NodeConfig) *Node {
 	own, _ := admin.NewToken()
 	n := &Node{
-		C: c, own: own, log: c.Logger.With("node", c.Name), registry: prometheus.NewRegistry(),
+		C: c, own: own, log: c.Logger.With("node", c.Name), registry: prometheus.NewRegistry(), processMetrics: prometheus.NewRegistry(),
 		joined: make(chan struct{}), failed: make(chan error, 1), clockGood: make(chan struct{}),
 	}
 	n.gate.set(causeStarting, &obstacle{errStarting, refuseAll})

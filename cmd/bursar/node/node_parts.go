@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	metricsprom "github.com/armon/go-metrics/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/admin/trusted"
@@ -79,9 +79,7 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 
 // controlPlane returns the admin API over the opened node.
 func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http.Handler {
-	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.registry.MustRegister(clockMetrics{n})
-	n.registry.MustRegister(n.C.Metrics...)
 	n.registerSetupAndSpend()
 	admin.Metrics(n.registry, n.Machine, n.cluster)
 	return admin.New(admin.Config{
@@ -97,7 +95,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http
 		Tokens:    tokens,
 		Ready:     n.Ready,
 		Checks:    e.Stats().Local.Load,
-		Gatherer:  n.registry,
+		Gatherer:  prometheus.GathererFunc(n.gather),
 		Engine:    n.C.Engine,
 		Cache:     n.cache,
 		NodeName:  n.C.Name,

@@ -47,7 +47,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	err = whileLoading(func() (err error) {
-		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{Logger: n.log, Observer: &n.observer, Modules: modules.All(), KeepFormat: true})
+		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{Logger: n.log, Observer: &n.observer, Modules: modules.All(), KeepFormat: true, OnPanic: n.showPanic})
 		return err
 	})
 	if err != nil {
@@ -79,13 +79,15 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	n.cancel = cancel
+	n.registerProcessMetrics()
+	n.work.Go(func() { n.watchEntries(running) })
 	n.cluster, err = cluster.Open(ctx, config, n.Machine)
 	if err != nil {
 		return err
 	}
 	n.peers.Bind(n.cluster)
-	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	n.cancel = cancel
 	n.serveStarting()
 	n.goRun(running, boundGarbage)
 	n.goRun(running, n.watchClock)
@@ -129,7 +131,7 @@ func (n *Node) openPorts() (err error) {
 // serveStarting answers probes on both planes until join takes over.
 func (n *Node) serveStarting() {
 	n.answering.set(n.gate.startingHandler())
-	n.admin = admin.NewServer(n.C.Edge.handler(&n.answering))
+	n.admin = admin.NewServer(n.C.Edge.handler(n.unlessHeldUp(&n.answering)))
 	n.admin.ErrorLog = QuietLog(n.log)
 	n.serve("--admin-addr", func() error { return n.admin.Serve(n.C.Edge.Listener(n.adminPort)) })
 	n.starting = admin.NewServer(n.gate.startingHandler())
@@ -147,9 +149,20 @@ func (n *Node) join(ctx context.Context) error {
 		}
 	}
 
-	err := n.becomeMember(ctx)
+	// The starting server answers probes through every step that may wait for the state.
+	err := n.buildPlanes(ctx)
 	n.endStarting(&turns)
 	if err != nil {
+		return err
+	}
+	n.gate.set(causeStarting, nil)
+	n.serve("--http-addr", func() error { return n.data.Serve(n.C.Edge.dataListener(newTurn(n.httpPort))) })
+	return n.openGateway()
+}
+
+// buildPlanes waits until the cluster has the node, and makes the handlers of both planes.
+func (n *Node) buildPlanes(ctx context.Context) error {
+	if err := n.becomeMember(ctx); err != nil {
 		return err
 	}
 	n.endFounding()
@@ -165,9 +178,7 @@ func (n *Node) join(ctx context.Context) error {
 	holders := admin.Holders(admin.Config{Cluster: n.cluster, Machine: n.Machine, Reserved: e.ClusterReserved, Outside: n.outside(), Tokens: tokens, Ready: n.Ready, NodeName: n.C.Name, Logger: n.log})
 	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.WithTokens(tokens), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
 	n.data.Handler = n.gate.guard(n.data.Handler)
-	n.gate.set(causeStarting, nil)
-	n.serve("--http-addr", func() error { return n.data.Serve(n.C.Edge.dataListener(newTurn(n.httpPort))) })
-	return n.openGateway()
+	return nil
 }
 
 // runEnforcer waits for a clock that can be trusted: a wrong one would expire the reservations of the last boot.

@@ -18,6 +18,9 @@ const stepBackWait = 5 * time.Second
 // StopCalls is the first step of a graceful stop. /readyz turns red, leadership and unused leases are given back, and after
 // StopDelay the gateway takes no more calls. Those under way end while the node can still hold and record for them.
 func (n *Node) StopCalls() {
+	if n.heldUp() != nil {
+		return // every step of a stop would wait for the entry
+	}
 	n.gate.set(causeStopping, &obstacle{errStopping, refuseNothing})
 	var steppingBack sync.WaitGroup
 	defer steppingBack.Wait()
@@ -60,6 +63,9 @@ func (n *Node) Leave() {
 // Drain takes the node out of service while the cluster still runs. Calls are refused, and the enforcer
 // ships its outbox and gives its leases back. StopCalls comes before it.
 func (n *Node) Drain(ctx context.Context) error {
+	if why := n.heldUp(); why != nil {
+		return why
+	}
 	n.gate.set(causeStopping, &obstacle{errStopping, refuseAll})
 	e := n.enforcer.Load()
 	if e == nil || n.clock.good.Load() == nil {
@@ -103,6 +109,9 @@ func (n *Node) watchLeaderless(ctx context.Context, giveUp context.CancelCauseFu
 // Close hands leadership over and closes everything. It may be called on a node that did not start.
 // It stops waiting shortly after ctx ends, because a hung disk must not keep a process alive.
 func (n *Node) Close(ctx context.Context) error {
+	if why := n.heldUp(); why != nil {
+		return why
+	}
 	closed := make(chan error, 1)
 	go func() { closed <- n.closeAll(ctx) }()
 	select {

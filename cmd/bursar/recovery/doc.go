@@ -4,6 +4,6 @@
 //
 //	backup.go     one backup of a running cluster
 //	backups.go    encrypted backups on a schedule
-//	salvage.go    a backup from the disks of stopped nodes
+//	salvage*.go   a backup from the disks of stopped nodes
 //	restore*.go   a new cluster from a backup, its segments, and the report
 package recovery

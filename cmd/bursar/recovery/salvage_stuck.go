@@ -1,0 +1,75 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// Salvage applies the log, so it meets the entry that has stopped the nodes.
+
+// watched runs salvage, which applies entries to m. It names an entry that is stuck or panics, and the way around it.
+func (c *SalvageCmd) watched(ctx context.Context, m *fsm.Machine, logEnd uint64, log *slog.Logger, salvage func() error) error {
+	done := make(chan error, 1)
+	go func() {
+		defer func() {
+			switch p := recover().(type) {
+			case nil:
+			case *fsm.EntryPanic:
+				done <- fmt.Errorf("%w; %s", p, c.wayAround(p.Entry, logEnd))
+			default:
+				panic(p)
+			}
+		}()
+		done <- salvage()
+	}()
+	var timer node.EntryTimer
+	var named uint64
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-pause.Tick(time.Second):
+		}
+		if e, took := timer.Look(m); took >= node.StuckAfter && e.Index != named {
+			named = e.Index
+			info := m.Describe(e)
+			log.Warn(fmt.Sprintf("log entry %d (%s) is stuck; %s", info.Index, info.Kind, c.wayAround(info, logEnd)))
+		}
+	}
+}
+
+func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
+	if c.Before != nil {
+		logEnd = *c.Before - 1
+	}
+	switch {
+	case e.Index <= logEnd:
+		return fmt.Sprintf("to leave it out, run this again with --before %d", e.Index)
+	case e.Kind == "Reconcile": // beyond the log, each has one event
+		return "to leave it out, run this again with --drop-event for " + e.Targets
+	}
+	return "the date itself is the cause, so only a corrected release helps"
+}
+
+// listDropped prints what the backup leaves out on request.
+func listDropped(w io.Writer, out *cluster.Salvaged) {
+	if len(out.Dropped) > 0 {
+		fmt.Fprintln(w, "These entries are dropped. After the restore, repeat those that you need, revocations first:")
+	}
+	for _, e := range out.Dropped {
+		fmt.Fprintln(w, " ", e)
+	}
+	for _, event := range out.DroppedEvents {
+		fmt.Fprintf(w, "The event %q is dropped.\n", event)
+	}
+}
