@@ -23,11 +23,19 @@ type Cluster struct {
 	Members []ClusterNode `json:"members" nullable:"false"`
 	Version int           `json:"cluster_version" doc:"the formats and features in use; it rises once every node has a higher one"`
 
+	TimeZones *TimeZones `json:"time_zones,omitempty" doc:"by which periods are counted"`
+
 	Segments *SegmentCopies `json:"segments,omitempty" doc:"how well the files of sealed ledger lines are kept; absent while that is unknown"`
 
 	Drill            bool     `json:"drill,omitempty" doc:"the cluster was restored with --drill: it writes to no archive, and sends no backup, alert, mail or log"`
 	DiscardedSecrets []string `json:"discarded_secrets,omitempty" doc:"what restore --discard-secrets has discarded and nobody has entered again; the first 1,000"`
 	PausedRetentions []string `json:"paused_retentions,omitempty" doc:"accounts whose retention a restore has paused; the first 1,000"`
+}
+
+// TimeZones describes a release of the IANA time zone database.
+type TimeZones struct {
+	Release     string    `json:"release" doc:"such as 2026f"`
+	PublishedAt time.Time `json:"published_at"`
 }
 
 // SegmentCopies says how well a Cluster keeps its segments, the files of sealed ledger lines.

@@ -95,6 +95,8 @@ type PriceCatalog struct {
 	Source    string    `json:"source"` // where its facts are from
 	Models    int       `json:"models"`
 	CreatedAt time.Time `json:"created_at"` // when it entered the cluster
+
+	PublishedAt *time.Time `json:"published_at,omitempty" doc:"the day as of which it has list prices"`
 }
 
 // ModelPrice is the entry of a name in the highest layer that has one.

@@ -44,6 +44,9 @@ const (
 
 	EventWeeklySummary = "summary.weekly" // since Version8
 	EventCacheFailing  = "cache.failing"  // since Version8
+
+	EventCertificateExpiring = "certificate.expiring" // since Version9
+	EventTokenExpiring       = "token.expiring"       // since Version9
 )
 
 // AlertEvents has every event that an alert can have.
@@ -52,6 +55,7 @@ var AlertEvents = []string{
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
+	EventCertificateExpiring, EventTokenExpiring,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

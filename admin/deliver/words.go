@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -228,6 +229,7 @@ func operationsWording(a *client.Alert, n Names) wording {
 	var details struct {
 		StandIn string `json:"stand_in"`
 		Summary string
+		notice.Expiry
 	}
 	_ = json.Unmarshal(a.Details, &details) // the rest of each text stands without them
 	switch a.Event {
@@ -244,6 +246,11 @@ func operationsWording(a *client.Alert, n Names) wording {
 			"An operator can fix that with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.", n.Entity)
 	case fsm.EventPriceChanged:
 		return say("The daily refresh of prices needs a look", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
+	case fsm.EventCertificateExpiring:
+		return say("Renew the "+details.Name+" certificate of "+details.Node, ". It is valid until %s, and no connection that needs it works after that. To see how, run: bursar doctor",
+			mail.Time(details.ExpiresAt, n.Zone))
+	case fsm.EventTokenExpiring:
+		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Give the programs that use it a new one from `bursar token create`, and then revoke %s.", a.Target)
 	case fsm.EventBackupFailed:
 		return say("A backup of the cluster failed", ". Calls go on. To see why, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:

@@ -49,6 +49,8 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 		return concernedBySpike(v, a)
 	case a.Event == fsm.EventSpike:
 		return []*people.Member{s.Member(a.Account, a.Target)}
+	case a.Event == fsm.EventCertificateExpiring, a.Event == fsm.EventTokenExpiring:
+		return allowedAt(v, a.Account, people.Write("token"), a.Account)
 	case r == nil:
 		return nil
 	case a.Event == fsm.EventRequestMade:
@@ -104,14 +106,18 @@ func inCharge(v fsm.ModuleView, account, place string) []*people.Member {
 	if e := v.Entity(account, place); e == nil || !slices.Contains(placeTypes, e.Type) {
 		return nil
 	}
-	s, raises := people.Of(v), people.Write("assignment")
-	var raisers []*people.Member
-	for _, m := range s.Holding(account, raises) {
-		if j := s.Judge(v, m.Rights(), raises, place); len(raisers) < maxInCharge && j.Allowed() {
-			raisers = append(raisers, m)
+	return append(leadsOf(v, account, place), allowedAt(v, account, people.Write("assignment"), place)...)
+}
+
+// allowedAt returns up to maxInCharge members who have a permission at a place.
+func allowedAt(v fsm.ModuleView, account string, p people.Permission, place string) (members []*people.Member) {
+	s := people.Of(v)
+	for _, m := range s.Holding(account, p) {
+		if j := s.Judge(v, m.Rights(), p, place); len(members) < maxInCharge && j.Allowed() {
+			members = append(members, m)
 		}
 	}
-	return append(leadsOf(v, account, place), raisers...)
+	return members
 }
 
 // leadsOf returns those who approve requests at a place, and may read its budgets.

@@ -15,6 +15,7 @@
 //
 //	channels                    channel.go, put.go
 //	whom an alert is for        concerned.go
+//	what expires soon           expiry.go
 //	deliveries                  delivery.go, outcome.go, reset_time.go
 //	erasing a person            erase.go
 //	the module and its rows     state.go, purge.go

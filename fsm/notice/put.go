@@ -158,6 +158,8 @@ func firstVersionOf(pattern string) fsm.Version {
 		return fsm.Version7
 	case strings.HasPrefix(pattern, "summary."), strings.HasPrefix(pattern, "cache."):
 		return fsm.Version8
+	case strings.HasPrefix(pattern, "certificate."), strings.HasPrefix(pattern, "token."):
+		return fsm.Version9
 	}
 	return fsm.Version1
 }

@@ -137,6 +137,8 @@ func (h *Handlers) readCluster() (*api.Response[client.Cluster], error) {
 		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members, Version: int(s.Version),
 		Segments: segmentCopies(s.Segments.Copies),
 	}}
+	zones := h.Machine().ZoneRules()
+	out.Body.TimeZones = &client.TimeZones{Release: zones.Release(), PublishedAt: zones.Published()}
 	h.Machine().View(func(v *fsm.View) { addRestore(&out.Body, v) })
 	return out, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	builtin "github.com/bursar-dev/bursar/fsm/price/catalog"
 )
 
 func (h *Handlers) priceLayerRoutes() {
@@ -58,6 +59,7 @@ func (h *Handlers) getPriceLayers(ctx context.Context, _ *api.Nothing) (*api.Res
 		if catalog != nil && catalog.Catalog.Models > 0 {
 			c := catalog.Catalog
 			out.Body.Builtin = &client.PriceCatalog{Serial: c.Serial, Source: c.Source, Models: c.Models, CreatedAt: api.Moment(catalog.CreatedAt)}
+			out.Body.Builtin.PublishedAt = builtin.Published(c.Source)
 		}
 		return nil
 	})

@@ -64,12 +64,15 @@ func ownEntities(account string) []fsm.Body {
 	}
 }
 
-// mailMembers returns the command for a new account's first channel. It warns those concerned of budgets and spikes, and
+// mailMembers returns the command for a new account's first channel. It warns those concerned of budgets, spikes and expiries, and
 // tells approvers of requests.
 func mailMembers(account string, version fsm.Version) fsm.Body {
 	events := []string{fsm.EventThreshold, fsm.EventExhausted, fsm.EventSpike, "request.*"}
 	if version >= fsm.Version8 {
 		events = append(events, fsm.EventCacheFailing)
+	}
+	if version >= fsm.Version9 {
+		events = append(events, fsm.EventCertificateExpiring, fsm.EventTokenExpiring)
 	}
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/notice"
 )
 
 type alertCmd struct {
@@ -37,6 +38,9 @@ func (r alertRow) says() string {
 	}
 	if x := new(client.WeeklySummary); r.Event == fsm.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s to %s: %s, after %s", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
+	}
+	if x := new(notice.Expiry); strings.HasSuffix(r.Event, ".expiring") && json.Unmarshal(r.Details, x) == nil {
+		return strings.TrimSpace(x.Node+" "+x.Name) + ": valid until " + x.ExpiresAt.Format(time.RFC3339)
 	}
 	if x := new(client.CreditAlert); r.Assignment != "" && json.Unmarshal(r.Details, x) == nil {
 		amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }

@@ -43,6 +43,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 		defer admin.Close()
 		checkRestore(r, cluster)
 		checkMembers(r, cluster, nodes)
+		checkZoneAge(r.Check("time zones", ""), cluster.TimeZones)
 	}
 	checkVersions(r.Check("versions", ""), cluster, nodes)
 	checkClocks(r, cluster, nodes)

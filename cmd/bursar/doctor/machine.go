@@ -20,7 +20,7 @@ const reloaded = "restart only if systemd passes them with LoadCredential, as Bu
 
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{
-	"peer":    "run `bursar certs --dir DIR --force NODE` and copy the files to the node; " + reloaded,
+	"peer":    "run `bursar certs --dir DIR --force NODE --days 3650` and copy the files to the node; " + reloaded,
 	"peer_ca": "make a new authority and certificates with `bursar certs`, and add it to every node's --tls-ca before any node uses them",
 	"https":   "replace the files of --https-cert and --https-key; " + reloaded,
 }

@@ -95,6 +95,7 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin) {
 		c.Warn("no model has a price, so budgets in dollars cannot count requests", "start the nodes with --builtin-prices, or run `bursar prices import`")
 		return
 	}
+	checkPriceAge(c, layers)
 	if layers.UnknownImports > 0 {
 		c.Warn("the daily refresh leaves "+count(layers.UnknownImports, "imported model")+" of unknown origin alone",
 			"import your contract prices again, then hand over the rest with `bursar prices refresh --take-over unknown`")

@@ -7,7 +7,7 @@
 //	node_parts.go                      how cluster, enforcer and control plane are configured
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
 //	bootstrap.go                       whether a node without state may found a cluster
-//	listen.go tls.go edge.go           ports, certificates, and the client behind a proxy
+//	listen.go tls*.go edge.go          ports, certificates, and the client behind a proxy
 //	outside.go                         the addresses that the console shows
 //	trusted.go                         what verifies trusted tokens
 //	gate.go                            why a node does not decide, as /readyz says

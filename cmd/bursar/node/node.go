@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -40,9 +39,9 @@ type NodeConfig struct {
 	GossipAddr      string
 	Join            []string
 	BootstrapExpect int
-	BootstrapFile   string                      // see bootstrap.go
-	ReplaceAfter    time.Duration               // see cluster.Config
-	TLS             func() (*tls.Config, error) // nil: plain TCP between nodes
+	BootstrapFile   string        // see bootstrap.go
+	ReplaceAfter    time.Duration // see cluster.Config
+	PeerTLS         *Certificate  // nil: plain TCP between nodes
 	GossipKey       []byte
 	RootToken       string        // the cluster's first root token; empty: one is made
 	FirstTokens     []FirstToken  // made along with it

@@ -32,7 +32,6 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		Join:            n.C.Join,
 		BootstrapExpect: n.C.BootstrapExpect,
 		ReplaceAfter:    n.C.ReplaceAfter,
-		TLS:             n.C.TLS,
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
 		MetricsSink:     sink,
@@ -42,6 +41,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 			duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run,
 			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,
 			duty.StandIns{Machine: n.Machine, Log: n.log}.Run, duty.Members{Machine: n.Machine, Log: n.log}.Run,
+			duty.Tokens{Machine: n.Machine, Log: n.log}.Run,
 			admin.Spikes{Machine: n.Machine, Log: n.log}.Run,
 			admin.BrokenCaches{Machine: n.Machine, Cache: n.cache, Log: n.log}.Run,
 			admin.Summaries{Machine: n.Machine, Log: n.log}.Run,
@@ -49,6 +49,9 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		},
 	}
 	c.Duties = append(c.Duties, priceRefresh{url: n.C.PricesURL, machine: n.Machine, log: n.log}.Run)
+	if n.C.PeerTLS != nil {
+		c.TLS = n.C.PeerTLS.forPeers
+	}
 	n.limitFounding(&c)
 	if _, port, err := SplitAddr(c.AdvertiseAddr); err == nil && port == 0 {
 		c.AdvertiseAddr = ""

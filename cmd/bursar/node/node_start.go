@@ -63,6 +63,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := cluster.CheckOwner(n.C.DataDir, n.C.Name); err != nil {
 		return err
 	}
+	if err := n.checkPeerCertificate(); err != nil {
+		return err
+	}
 	if err := n.Machine.Claim(); err != nil { // only now, so that a wrong flag does not lock the older binary out
 		return fmt.Errorf("marking the state in --data-dir %s: %w", n.C.DataDir, err)
 	}
@@ -93,6 +96,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.goRun(running, n.watchClock)
 	n.goRun(running, n.join)
 	n.goRun(running, n.watchCluster)
+	n.goRun(running, n.yieldWhileHeldUp)
 	disk := newDiskWatch(n.C.DataDir, n.lowDisk, n.log)
 	disk.took = n.cluster.NoteWrite
 	n.goRun(running, disk.run)
@@ -100,6 +104,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.goRun(running, n.ensureRootToken)
 	n.goRun(running, n.countSegments)
 	n.goRun(running, n.offerSetup)
+	n.goRun(running, n.announceCertificates)
 	n.work.Go(func() { n.cache.Run(running, n.log) })
 	return nil
 }

@@ -75,6 +75,16 @@ func (n *Node) watchEntries(ctx context.Context) {
 	}
 }
 
+// yieldWhileHeldUp keeps a fault of this node alone from stopping the cluster. Only a node that has applied the entry takes over.
+func (n *Node) yieldWhileHeldUp(ctx context.Context) error {
+	for pause.ForTick(ctx, time.Second) {
+		if n.heldUp() != nil {
+			_ = n.cluster.GiveUpLeadership(ctx) // it fails while all nodes are held up
+		}
+	}
+	return nil
+}
+
 // showPanic is fsm.Options.OnPanic.
 func (n *Node) showPanic(p *fsm.EntryPanic) {
 	n.reportEntry(causePanic, p.Entry, "has panicked", "panic", p.Value, "stack", string(p.Stack))

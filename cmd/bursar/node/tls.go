@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,10 +13,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-)
 
-// certExpirySoon is how long before its end the node begins to warn of a certificate.
-const certExpirySoon = 30 * 24 * time.Hour
+	"github.com/bursar-dev/bursar/fsm/notice"
+)
 
 // Certificate has a certificate from files. It checks them for every handshake, so a renewed one is used
 // without a restart. If the new files cannot be used, it logs that once and keeps the old ones.
@@ -41,7 +41,7 @@ type fileStamp struct {
 }
 
 // NewPeerTLS loads the node's certificate, which must have name as a DNS name, and the authority that signs
-// those of other nodes.
+// those of other nodes. They may have expired; see Node.checkPeerCertificate.
 func NewPeerTLS(ca, cert, key, name string, log *slog.Logger) (*Certificate, error) {
 	c := &Certificate{use: "peer", files: []string{cert, key, ca}, log: log}
 	c.load = func() (*tls.Config, expiries, error) { return loadPeer(ca, cert, key) }
@@ -87,6 +87,9 @@ func (c *Certificate) Config() (*tls.Config, error) {
 	if err != nil && c.loaded == nil {
 		return nil, err
 	}
+	if err == nil && c.loaded != nil {
+		err = c.expired(ends)
+	}
 	if c.stamps = stamps; err != nil {
 		c.log.Error("the new certificate files cannot be used; the previous ones stay in use", "error", err)
 		return c.loaded, nil
@@ -94,7 +97,7 @@ func (c *Certificate) Config() (*tls.Config, error) {
 	c.loaded, c.ends = config, ends
 	end := ends[c.use]
 	c.log.Info(c.use+" certificate loaded", "file", c.files[0], "not_after", end.UTC())
-	if time.Until(end) < certExpirySoon {
+	if left := time.Until(end); left > 0 && left < notice.ExpiryNotice {
 		c.log.Warn("the "+c.use+" certificate expires soon; renew it", "file", c.files[0], "not_after", end.UTC())
 	}
 	return config, nil
@@ -149,11 +152,12 @@ func loadPeer(ca, cert, key string) (*tls.Config, expiries, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)
 	}
-	var chains [][]*x509.Certificate
-	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if chains, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-			return nil, nil, fmt.Errorf("--tls-cert %s cannot be verified with --tls-ca: %w", cert, err)
-		}
+	chains, err := verifyPeer(pair.Leaf, pool, time.Now())
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && time.Now().After(invalid.Cert.NotAfter) {
+		chains, err = verifyPeer(pair.Leaf, pool, invalid.Cert.NotAfter) // all else about it must be right
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("--tls-cert %s cannot be verified with --tls-ca: %w", cert, err)
 	}
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
@@ -162,4 +166,14 @@ func loadPeer(ca, cert, key string) (*tls.Config, expiries, error) {
 		ClientCAs:    pool,
 		ClientAuth:   tls.RequireAndVerifyClientCert,
 	}, expiries{"peer": pair.Leaf.NotAfter, "peer_ca": chains[0][len(chains[0])-1].NotAfter}, nil
+}
+
+// verifyPeer checks that a certificate serves both sides of a connection at a time.
+func verifyPeer(leaf *x509.Certificate, roots *x509.CertPool, at time.Time) (chains [][]*x509.Certificate, err error) {
+	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		if chains, err = leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
+			return nil, err
+		}
+	}
+	return chains, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -21,6 +22,21 @@ type Catalog struct {
 
 // Builtin returns the catalog of this program.
 func Builtin() Catalog { return Read(text) }
+
+// published has the day on which each source was read. The text lacks it, so that it is known of older catalogs too.
+var published = map[string]string{
+	"LiteLLM 1.114.2": "2026-12-26",
+	"LiteLLM 1.115.1": "2026-12-30",
+}
+
+// Published returns the date of the prices from a source, or nil if this program does not know the source.
+func Published(source string) *time.Time {
+	day, err := time.Parse(time.DateOnly, published[source])
+	if err != nil {
+		return nil
+	}
+	return &day
+}
 
 // WithoutOffPeak returns the catalog for a cluster before version 7. It has the serial before c's, so that c replaces it later.
 func (c Catalog) WithoutOffPeak() Catalog {

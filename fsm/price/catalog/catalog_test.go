@@ -86,3 +86,9 @@ func BenchmarkCompile(b *testing.B) {
 		compiled(b)
 	}
 }
+
+func TestTheCatalogHasADate(t *testing.T) {
+	if source := Builtin().Source; Published(source) == nil {
+		t.Errorf("add %q to published in catalog.go, with today's date", source)
+	}
+}

@@ -1,0 +1,57 @@
+package duty
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// Tokens raises the alert token.expiring: the gateway, backend or backup job that has such a token stops with it.
+type Tokens struct {
+	Machine *fsm.Machine
+	Log     *slog.Logger
+}
+
+// Run implements cluster.Config.Duties.
+func (t Tokens) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
+	for again := true; again; again = pause.ForTick(ctx, time.Hour) {
+		if err := t.announce(ctx, propose); err != nil && ctx.Err() == nil {
+			t.Log.Warn("tokens that expire soon are not announced yet", "error", err)
+		}
+	}
+}
+
+func (t Tokens) announce(ctx context.Context, propose func(context.Context, fsm.Body) error) error {
+	for after, more := "", true; more; more = after != "" {
+		tokens, next, err := t.Machine.ListTokens("", after, 0)
+		if err != nil {
+			return err
+		}
+		for i := range tokens {
+			if alert := t.alertOf(&tokens[i], time.Now()); alert != nil {
+				if err := propose(ctx, alert); err != nil {
+					return err
+				}
+			}
+		}
+		after = next
+	}
+	return nil
+}
+
+// alertOf returns nil if none is due. A token that was made for less than the notice was meant to end soon.
+func (t Tokens) alertOf(k *fsm.Token, now time.Time) (alert fsm.Body) {
+	isLasting := k.ExpiresAt-k.CreatedAt > notice.ExpiryNotice.Milliseconds()
+	if !isLasting || k.ExpiresAt <= now.UnixMilli() {
+		return nil
+	}
+	expiry := notice.Expiry{Name: k.Name, ExpiresAt: time.UnixMilli(k.ExpiresAt)}
+	t.Machine.View(func(v *fsm.View) {
+		alert = expiry.Announce(v, fsm.Alert{Event: fsm.EventTokenExpiring, Account: k.Account, Target: k.ID}, now)
+	})
+	return alert
+}

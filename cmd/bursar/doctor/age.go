@@ -1,0 +1,47 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// Providers change prices every few months, and some country its clocks nearly every year.
+const (
+	maxPriceAge = 180 * day
+	maxZoneAge  = 365 * day
+)
+
+// age reports how old some data is, and warns beyond a limit.
+func (c Check) age(what string, published time.Time, limit time.Duration, fix string) {
+	age := max(0, time.Since(published))
+	message := fmt.Sprintf("%s are from %s, %s old", what, published.UTC().Format(time.DateOnly), count(int(age/day), "day"))
+	if age > limit {
+		c.Warn(message, fix)
+		return
+	}
+	c.OK(message)
+}
+
+// checkPriceAge judges the list prices. An import without the refresh may have only a contract's few models.
+func checkPriceAge(c Check, layers client.PriceLayers) {
+	const fix = "turn on `bursar prices refresh`, or upgrade Bursar"
+	builtin, imported := layers.Builtin, layers.Imported
+	switch {
+	case imported != nil && layers.RefreshURL != "":
+		c.age("the refreshed prices", imported.CreatedAt, maxPriceAge, "run `bursar prices refresh --now`, and read the leader's log")
+	case builtin != nil && builtin.PublishedAt != nil:
+		c.age("the built-in prices", *builtin.PublishedAt, maxPriceAge, fix)
+	case builtin == nil && imported != nil:
+		c.age("the imported prices", imported.CreatedAt, maxPriceAge, "import newer ones, or turn on `bursar prices refresh`")
+	}
+}
+
+func checkZoneAge(c Check, zones *client.TimeZones) {
+	if zones == nil {
+		c.Skip("a node of an earlier release does not report them", "")
+		return
+	}
+	c.age("the rules of release "+zones.Release, zones.PublishedAt, maxZoneAge, "upgrade Bursar: where a country has changed its clocks since, days end at the wrong hour")
+}

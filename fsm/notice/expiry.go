@@ -1,0 +1,38 @@
+package notice
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// What expires is announced ExpiryNotice ahead, and again every expiryReminder.
+const (
+	ExpiryNotice   = 30 * 24 * time.Hour
+	expiryReminder = 7 * 24 * time.Hour
+)
+
+// Expiry is the details of the alerts certificate.expiring and token.expiring.
+type Expiry struct {
+	Name      string    `json:"name"` // of the token; of a certificate, peer, peer_ca or https
+	Node      string    `json:"node,omitempty"`
+	ExpiresAt time.Time `json:"expires_at"`
+}
+
+// Announce returns the command for an alert of an expiry, or nil if none is due. An alert without an account goes to the
+// one that operates the cluster.
+func (x Expiry) Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body {
+	if a.Account == "" {
+		a.Account = people.Of(v).Operators()
+	}
+	canBeTold := v.Version() >= firstVersionOf(a.Event) && v.Account(a.Account) != nil
+	isDue := x.ExpiresAt.Sub(now) <= ExpiryNotice && !Of(v).WasReported(&a, now.UnixMilli())
+	if !canBeTold || !isDue {
+		return nil
+	}
+	x.ExpiresAt = x.ExpiresAt.UTC()
+	a.Details, _ = json.Marshal(x) // so near a time can be written
+	return Body(Command{Report: &Report{Alert: a}})
+}
