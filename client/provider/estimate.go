@@ -30,7 +30,7 @@ func isLetter(c byte) bool { return (c|0x20)-'a' < 26 }
 // estimateString returns roughly how many tokens a string of a request is, by the name that it stands
 // under. An image counts by the piece, and a PDF by the page. Base64 in a text is billed as text, so the name decides.
 // counted is Estimate(s), or negative.
-func estimateString(name, s []byte, counted, pageTokens int64) (text int64, file attachment.File) {
+func estimateString(name, s []byte, counted, pageTokens int64, before attachment.Work) (text int64, file attachment.File) {
 	const overhead = 2             // tokens that stand between two parts of a prompt
 	const encryptedBytesAToken = 4 // the provider bills the text that it decrypts
 	asText := func() int64 {
@@ -51,11 +51,11 @@ func estimateString(name, s []byte, counted, pageTokens int64) (text int64, file
 		}
 	case "data", "file_data", "result", "b64_json", "image", "images", "image_url", "url", "bytes", "inputImage", "base64String", "bytesBase64Encoded":
 		if isBase64(s[:longData]) {
-			return 0, attachment.Inline(s, pageTokens)
+			return 0, attachment.Inline(s, pageTokens, before)
 		}
 	}
 	if string(s[:5]) == "data:" {
-		return 0, attachment.Inline(s, pageTokens)
+		return 0, attachment.Inline(s, pageTokens, before)
 	}
 	return asText(), file
 }

@@ -72,6 +72,7 @@ type promptMarks struct {
 
 	fileTokens  int64 // estimated, of all images and files
 	audioTokens int64 // of those
+	fileWork    attachment.Work
 }
 
 func (m *promptMarks) add(o promptMarks) {
@@ -79,11 +80,12 @@ func (m *promptMarks) add(o promptMarks) {
 	m.longestTTL, m.breakpoint, m.recordings = max(m.longestTTL, o.longestTTL), m.breakpoint || o.breakpoint, m.recordings+o.recordings
 	m.fileTokens += o.fileTokens
 	m.audioTokens += o.audioTokens
+	m.fileWork.Add(o.fileWork)
 }
 
 // read adds a parameter to the prompt and returns its estimated tokens.
 func (p *prompt) read(value []byte, messages bool) int64 {
-	w := promptWalk{prompt: p, messages: messages}
+	w := promptWalk{prompt: p, messages: messages, workBefore: p.fileWork}
 	others := p.promptMarks
 	p.promptMarks = promptMarks{} // a checkpoint has those of its messages alone
 	w.run(value)
@@ -144,6 +146,8 @@ type promptWalk struct {
 
 	file      attachment.File // not yet added, because its media type may follow it
 	saysAudio bool            // the current object does
+
+	workBefore attachment.Work // on the files of earlier parameters
 
 	resume *resumption // nil: no more checkpoints are made
 }
@@ -219,11 +223,14 @@ func (w *promptWalk) name(name, b []byte, i int) int {
 }
 
 func (w *promptWalk) text(name, s []byte, known longText) {
-	tokens, file := estimateString(name, s, known.tokens, w.pageTokens())
+	work := w.workBefore
+	work.Add(w.fileWork)
+	tokens, file := estimateString(name, s, known.tokens, w.pageTokens(), work)
 	w.Tokens += tokens
 	if file.Tokens > 0 {
 		w.addFile()
 		w.file = file
+		w.fileWork.Add(file.Work)
 	}
 	w.hasLinks = w.hasLinks || attachment.MayLink(name, s)
 	switch string(name) {

@@ -46,7 +46,7 @@ func TestAFileIsEstimatedInEverySpelling(t *testing.T) {
 			base64.RawURLEncoding.EncodeToString([]byte(f.content)),
 			strings.NewReplacer("/", `\/`, "+", `\u002B`, "JVBE", `JVBE\r\n`).Replace(plain),
 		} {
-			if got := Inline([]byte(s), PageTokens).Tokens; got != f.tokens {
+			if got := Inline([]byte(s), PageTokens, Work{}).Tokens; got != f.tokens {
 				t.Errorf("%s, spelling %d: %d tokens, want %d", name, i, got, f.tokens)
 			}
 		}
@@ -72,7 +72,7 @@ var minutes = map[string]string{
 
 func TestAudioIsEstimatedByItsLength(t *testing.T) {
 	for name, content := range minutes {
-		if got := Inline(base64.StdEncoding.AppendEncode(nil, []byte(content)), PageTokens); got != (File{1_920, 1_920, true}) {
+		if got := Inline(base64.StdEncoding.AppendEncode(nil, []byte(content)), PageTokens, Work{}); got != (File{1_920, 1_920, true, Work{}}) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -111,7 +111,7 @@ func FuzzAttachment(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		LinksOf(content)
 		for _, s := range [][]byte{content, base64.StdEncoding.AppendEncode(nil, content)} {
-			if got := Inline(s, PageTokens).Tokens; got < ImageTokens || got > maxTokens {
+			if got := Inline(s, PageTokens, Work{}).Tokens; got < ImageTokens || got > maxTokens {
 				t.Errorf("%d tokens", got)
 			}
 		}
@@ -125,8 +125,22 @@ func BenchmarkPDF(b *testing.B) {
 			b.SetBytes(int64(len(s)))
 			b.ReportAllocs()
 			for b.Loop() {
-				Inline(s, PageTokens)
+				Inline(s, PageTokens, Work{})
 			}
 		})
+	}
+}
+
+func TestFilesShareOneAllowanceOfWork(t *testing.T) {
+	dense := base64.StdEncoding.AppendEncode(nil, []byte(header+page+objectStream(strings.Repeat("/#41#41", 50_000))+strings.Repeat(" ", 50_000)))
+	var work Work
+	var tokens []int64
+	for range 100 {
+		file := Inline(dense, PageTokens, work)
+		work.Add(file.Work)
+		tokens = append(tokens, file.Tokens)
+	}
+	if work.names > maxNames || work.inflatedBytes > maxInflatedBytes || tokens[0] != PageTokens || tokens[99] != 12*PageTokens {
+		t.Errorf("%+v; the first file has %d tokens, and the last %d", work, tokens[0], tokens[99])
 	}
 }

@@ -32,10 +32,12 @@ type File struct {
 	Tokens  int64
 	AsAudio int64 // its tokens if the request says that it is audio
 	IsAudio bool  // its content or its data URL says so
+	Work    Work  // that reading it has taken
 }
 
-// Inline estimates a file in base64, or a data URL. s is the inside of a JSON string.
-func Inline(s []byte, pageTokens int64) File {
+// Inline estimates a file in base64, or a data URL. s is the inside of a JSON string, and before the work on the
+// request's earlier files.
+func Inline(s []byte, pageTokens int64, before Work) File {
 	var label []byte
 	if bytes.HasPrefix(s, []byte("data:")) {
 		label, s, _ = bytes.Cut(s, []byte(","))
@@ -46,13 +48,15 @@ func Inline(s []byte, pageTokens int64) File {
 	asAudio, isAudio := audioTokens(head, decoded(s), size)
 	isAudio = isAudio || bytes.HasPrefix(label, []byte("data:audio"))
 	var tokens int64
+	var work Work
 	switch {
 	case bytes.Contains(head, []byte("%PDF-")), bytes.Contains(label, []byte("/pdf")):
-		pages, sure := countPages(decoded(s), size)
+		pages, sure, took := countPages(decoded(s), size, before)
 		if !sure {
 			pages = max(pages, guessPages(size))
 		}
 		tokens = pages * pageTokens
+		work = took
 	case isAudio:
 		tokens = asAudio
 	case bytes.HasPrefix(label, []byte("data:image")):
@@ -63,7 +67,7 @@ func Inline(s []byte, pageTokens int64) File {
 	case strings.HasPrefix(kind, "video/"):
 		tokens = size / videoBytesAToken
 	}
-	return File{bounded(tokens), bounded(asAudio), isAudio}
+	return File{bounded(tokens), bounded(asAudio), isAudio, work}
 }
 
 func bounded(tokens int64) int64 { return min(max(tokens, ImageTokens), maxTokens) }

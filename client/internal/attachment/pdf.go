@@ -14,15 +14,25 @@ import (
 // reference, so no file can make it loop.
 const (
 	maxPDFBytes      = 32 << 20 // that are read of a file
-	maxInflatedBytes = 16 << 20 // of all its object streams
-	maxInflation     = 32       // the same, as a multiple of the file's size
-	maxNames         = 1 << 20  // that are looked at, which takes most of the time
+	maxInflatedBytes = 16 << 20 // of all object streams of a request's files
+	maxInflation     = 32       // of one file's, as a multiple of its size
+	maxNames         = 1 << 20  // that are looked at in a request's files, which takes most of the time
 	maxNamesAByte    = 2        // of the file
 	maxPages         = 1 << 20
 
 	lookAhead  = 48 // bytes for a name and its number
 	whiteSpace = " \t\r\n\f\x00"
 )
+
+// Work is what reading the files of one request has taken so far. They share one allowance, since each may unpack to
+// many times its size. When it is used up, a file's size decides.
+type Work struct{ names, inflatedBytes int64 }
+
+// Add adds the work of further files.
+func (w *Work) Add(more Work) {
+	w.names += more.names
+	w.inflatedBytes += more.inflatedBytes
+}
 
 // pageCounter is the state of that pass.
 type pageCounter struct {
@@ -38,12 +48,16 @@ type pageCounter struct {
 }
 
 // countPages returns the pages of a PDF of that size. Unless it is sure, there may be more.
-func countPages(file io.Reader, size int64) (pages int64, sure bool) {
-	c := pageCounter{inflated: io.LimitedReader{N: min(maxInflatedBytes, maxInflation*size)}}
-	c.namesLeft = min(maxNames, maxNamesAByte*size)
+func countPages(file io.Reader, size int64, before Work) (pages int64, sure bool, took Work) {
+	allowed := Work{
+		names:         max(0, min(maxNames-before.names, maxNamesAByte*size)),
+		inflatedBytes: max(0, min(maxInflatedBytes-before.inflatedBytes, maxInflation*size)),
+	}
+	c := pageCounter{namesLeft: allowed.names, inflated: io.LimitedReader{N: allowed.inflatedBytes}}
 	c.scan(bufio.NewReader(io.LimitReader(file, maxPDFBytes)))
+	took = Work{names: allowed.names - c.namesLeft, inflatedBytes: allowed.inflatedBytes - c.inflated.N}
 	pages = max(c.pages, c.stated)
-	return pages, pages > 0 && !c.unread && size <= maxPDFBytes
+	return pages, pages > 0 && !c.unread && size <= maxPDFBytes, took
 }
 
 // dictionary is what the names since the last ">>" have said.
@@ -55,6 +69,7 @@ type dictionary struct {
 func (c *pageCounter) scan(r *bufio.Reader) {
 	var open dictionary
 	var afterType bool
+	var plain [lookAhead]byte
 	for {
 		between, err := r.ReadSlice('/')
 		if bytes.Contains(between, []byte(">>")) { // bookmarks have a Count, too
@@ -76,7 +91,7 @@ func (c *pageCounter) scan(r *bufio.Reader) {
 		name, rest := cutWord(ahead)
 		isType := afterType
 		afterType = false
-		switch string(plainName(name)) {
+		switch string(appendPlainName(plain[:0], name)) {
 		case "Type":
 			afterType = true
 		case "Page":
@@ -142,17 +157,18 @@ func cutWord(b []byte) (word, rest []byte) {
 	return b, nil
 }
 
-// plainName undoes escapes, as in P#61ge.
-func plainName(name []byte) []byte {
-	before, after, found := bytes.Cut(name, []byte("#"))
-	if !found || len(after) < 2 {
-		return name
+// appendPlainName undoes escapes, as in P#61ge.
+func appendPlainName(to, name []byte) []byte {
+	for i := 0; i < len(name); i++ {
+		to = append(to, name[i])
+		if name[i] != '#' || i+3 > len(name) {
+			continue
+		}
+		if _, err := hex.Decode(to[len(to)-1:], name[i+1:i+3]); err == nil {
+			i += 2
+		}
 	}
-	plain, err := hex.AppendDecode(bytes.Clone(before), after[:2])
-	if err != nil {
-		return name
-	}
-	return append(plain, plainName(after[2:])...)
+	return to
 }
 
 // directNumber returns the number with which b begins, or 0 if that is a reference to an object.
