@@ -36,25 +36,32 @@ func (d dir) Put(_ context.Context, name string, write func(io.Writer) error) er
 			return err
 		}
 	}
-	// The folder of shared segments may have millions of files, so it is swept once for each backup, with the list.
-	if !segmentForm.MatchString(name) {
-		if err := d.sweep(folder, strings.HasSuffix(name, listSuffix)); err != nil {
+	return durable.WriteWhole(d.Location(name), func(f *os.File) error {
+		// The folder of shared segments may have millions of files, so it is swept once for each backup, with the list.
+		if segmentForm.MatchString(name) {
+			return write(f)
+		}
+		fresh, err := f.Stat() // a file server's clock need not agree with this machine's
+		if err == nil {
+			err = d.sweep(folder, strings.HasSuffix(name, listSuffix), fresh.ModTime())
+		}
+		if err != nil {
 			return err
 		}
-	}
-	return durable.WriteWhole(d.Location(name), func(f *os.File) error { return write(f) })
+		return write(f)
+	})
 }
 
 // sweep deletes the partial files that a crash has left in a folder, and with shared also in its folders of segments.
-func (d dir) sweep(folder string, shared bool) error {
+func (d dir) sweep(folder string, shared bool, now time.Time) error {
 	entries, err := os.ReadDir(d.Location(folder))
 	for _, e := range entries {
 		if isPartial(e.Name()) {
-			if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+			if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > abandonedAfter {
 				_ = d.Delete(context.Background(), folder+e.Name()) // the next sweep tries again
 			}
 		} else if shared && e.IsDir() && strings.HasPrefix(e.Name(), "segments-") {
-			_ = d.sweep(e.Name()+"/", false) // the same
+			_ = d.sweep(e.Name()+"/", false, now) // the same
 		}
 	}
 	return err

@@ -149,7 +149,7 @@ func TestOnlyAbandonedPartialFilesAreSweptUp(t *testing.T) {
 	r := newRig(t, dir(t.TempDir()))
 	abandoned, busy, foreign := r.put("."+newName(time.Now())+"-1"), r.put("."+newName(time.Now())+"-2"), r.put(".profile")
 	for _, name := range []string{abandoned, foreign} {
-		if err := os.Chtimes(r.Store.Location(name), time.Time{}, time.Now().Add(-2*abandonedAfter)); err != nil {
+		if err := os.Chtimes(r.Store.Location(name), time.Time{}, must(os.Stat(r.Store.Location(busy))).ModTime().Add(-2*abandonedAfter)); err != nil {
 			t.Fatal(err)
 		}
 	}
