@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/bursar-dev/bursar/internal/jsonescape"
 )
 
 // statements adds up the lines of each finalized statement again, the earliest first. It compares
@@ -102,7 +104,8 @@ func (v *verifier) recorded(s *Statement) error {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(e.To, want) || e.Index != s.Index {
+	// An invoice's number may have a & or a <, which only the first release has escaped in the trail.
+	if !bytes.Equal(jsonescape.Plain(e.To), jsonescape.Plain(want)) || e.Index != s.Index {
 		v.fault(LedgerFault{Kind: FaultStatement, Where: fmt.Sprintf("statement %s", s.ID), Want: fmt.Sprintf("the audit trail: entry %d, %s", e.Index, e.To), Found: fmt.Sprintf("entry %d, %s", s.Index, want)})
 	}
 	return nil
