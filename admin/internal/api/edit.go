@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"reflect"
 	"strconv"
 
 	"github.com/bursar-dev/bursar/admin/change"
@@ -77,7 +78,9 @@ func KeepUnknown[T any](ctx context.Context, body *T, stored T) error {
 		return nil
 	}
 	*body = *new(T)
-	return json.Unmarshal(change.Encode(sent), body)
+	err = json.Unmarshal(change.Encode(sent), body)
+	boundTimes(reflect.ValueOf(body))
+	return err
 }
 
 // MayNotKnow is the end of the warnings of PossiblyUnknown.

@@ -180,6 +180,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 			return nil, InvalidField("body", "cannot be read: %v", input.Explain(err))
 		}
 	}
+	boundTimes(made)
 	return made.Interface(), nil
 }
 

@@ -10,18 +10,6 @@ import (
 
 // This file converts between the types of the state machine and those of the wire.
 
-// Moment converts a time for the wire: UTC, to the millisecond.
-func Moment(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
-
-// MomentOrNull is Moment with zero as null.
-func MomentOrNull(ms int64) *time.Time {
-	if ms == 0 {
-		return nil
-	}
-	t := Moment(ms)
-	return &t
-}
-
 // OrNull returns nil for an empty string.
 func OrNull(s string) *string {
 	if s == "" {

@@ -23,7 +23,7 @@ type approveRequestInput struct {
 func (h *Handlers) approveRequest(ctx context.Context, in *approveRequestInput) (*api.Response[client.Request], error) {
 	d := request.Decide{To: request.Approved, Raise: budgets.RaiseIDPrefix + ulid.Make().String(), Amount: in.Body.Amount}
 	if in.Body.Until != nil {
-		d.Until = in.Body.Until.UnixMilli()
+		d.Until = api.ExpiryOf(*in.Body.Until)
 	}
 	return h.decideRequest(ctx, in.Account, in.ID, d)
 }
