@@ -65,11 +65,21 @@ func New(c Config) http.Handler {
 // They pass the same guard as the control plane's routes, but only API keys and trusted tokens open them. It also
 // serves the paths of OAuth. Of c it needs Cluster, Machine, Reserved, Outside, Tokens, Ready, NodeName and Logger.
 func Holders(c Config) func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
-	a := api.New(c)
+	return registerHolder(api.New(c), c).HolderHandler()
+}
+
+// HolderDocument describes the requests of Holders in OpenAPI.
+func HolderDocument() []byte {
+	a := api.New(Config{})
+	a.DescribeResponses()
+	return registerHolder(a, Config{}).Document()
+}
+
+func registerHolder(a *api.API, c Config) *api.API {
 	s := newSubjects(a, c)
 	s.portal.RegisterHolder()
 	s.signin.RegisterOAuth()
-	return a.HolderHandler()
+	return a
 }
 
 // Document returns the OpenAPI document that every node serves. It needs no node.

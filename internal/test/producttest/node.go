@@ -1,6 +1,7 @@
 package producttest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -19,6 +20,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/admin/insight"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/cluster"
@@ -29,6 +31,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/internal/test/memnet"
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 // This is the only file that knows the product's insides. It wires a node in the order of cmd/bursar/node, which
@@ -75,10 +78,21 @@ func (d disk) clone() disk {
 	return next
 }
 
+// settings are what a node is started with.
+type settings struct {
+	members   []string
+	version   fsm.Version // of its program; 0: the latest
+	sealing   cluster.Sealing
+	outside   admin.Outside
+	masterKey *vault.MasterKey
+	ages      bool // it has the duties that matter only after days
+}
+
 // node is one run of a node's process.
 type node struct {
 	name string
 	disk disk
+	settings
 	host *memnet.Host
 	log  *slog.Logger
 
@@ -88,6 +102,7 @@ type node struct {
 	cluster  *cluster.Node
 	enforcer *enforcer.Enforcer
 	data     atomic.Pointer[fasthttp.Server] // nil: it is starting; set after enforcer
+	cache    *insight.Cache                  // nil: none
 	control  func() http.Handler
 
 	alive    context.Context // ends when the process is killed
@@ -97,8 +112,8 @@ type node struct {
 }
 
 // startNode starts a process. failed gets an error that would end a real one.
-func startNode(name string, d disk, network *memnet.Network, log *slog.Logger, failed func(error)) *node {
-	n := &node{name: name, disk: d, host: network.Host(name), log: log.With("node", name)}
+func startNode(name string, d disk, s settings, network *memnet.Network, log *slog.Logger, failed func(error)) *node {
+	n := &node{name: name, disk: d, settings: s, host: network.Host(name), log: log.With("node", name)}
 	n.alive, n.end = context.WithCancel(context.Background())
 	n.control = sync.OnceValue(func() http.Handler { return admin.New(n.adminConfig()) })
 	n.machine = must(fsm.Open("/data/state", fsm.Options{FS: d.files, Logger: n.log, Observer: &n.observer, Modules: modules.All()}))
@@ -114,16 +129,13 @@ func startNode(name string, d disk, network *memnet.Network, log *slog.Logger, f
 		n.openEnforcer(num)
 	}
 	var join []string
-	for _, other := range nodeNames {
+	for _, other := range s.members {
 		join = append(join, other+":7000")
 	}
 	n.cluster = must(cluster.Open(context.Background(), cluster.Config{
 		Name: name, DataDir: "/data", PeerAddr: name + ":7000", Join: join, BootstrapExpect: len(join), Network: n, FS: d.files, Logger: log,
-		Duties: []cluster.Duty{
-			duty.Raises{Machine: n.machine, Log: n.log}.Run, duty.Children{Machine: n.machine, Log: n.log}.Run, duty.Defaults{Machine: n.machine, Log: n.log}.Run,
-			duty.StandIns{Machine: n.machine, Log: n.log}.Run,
-		},
-		Tuning: cluster.Tuning{OpenStores: func(string) (cluster.RaftStores, error) { return d.log, nil }, CommitTimeout: commitTimeout},
+		Duties: n.duties(), Sealing: s.sealing,
+		Tuning: cluster.Tuning{OpenStores: func(string) (cluster.RaftStores, error) { return d.log, nil }, CommitTimeout: commitTimeout, Version: s.version},
 	}, n.machine))
 	n.peers.Bind(n.cluster)
 	n.work.Go(func() {
@@ -139,6 +151,20 @@ func startNode(name string, d disk, network *memnet.Network, log *slog.Logger, f
 		}
 	})
 	return n
+}
+
+func (n *node) duties() []cluster.Duty {
+	m, log := n.machine, n.log
+	all := []cluster.Duty{
+		duty.Raises{Machine: m, Log: log}.Run, duty.Children{Machine: m, Log: log}.Run,
+		duty.Defaults{Machine: m, Log: log}.Run, duty.StandIns{Machine: m, Log: log}.Run,
+	}
+	if !n.ages {
+		return all
+	}
+	return append(all,
+		duty.Retention{Machine: m, Log: log}.Run, duty.Members{Machine: m, Log: log}.Run, duty.Tokens{Machine: m, Log: log}.Run,
+		admin.Spikes{Machine: m, Log: log}.Run, admin.Summaries{Machine: m, Log: log}.Run)
 }
 
 func (n *node) openEnforcer(num fsm.NodeNum) {
@@ -170,6 +196,7 @@ func (n *node) adminConfig() admin.Config {
 	return admin.Config{
 		Cluster: n.cluster, Machine: n.machine, Reserved: e.ClusterReserved, Rejected: e.ClusterRejected, Refusals: e.ClusterRefusals,
 		Ask: e.Ask, Ready: e.Ready, NodeName: n.name, Logger: n.log,
+		Providers: e.ClusterProviders, Vault: admin.NewVault(n.machine, n.masterKey), Cache: n.cache, Outside: n.outside,
 	}
 }
 
@@ -183,9 +210,9 @@ func (n *node) putRootToken() error {
 	return n.propose(n.alive, fsm.PutToken{Token: fsm.Token{ID: "tok_root", Name: "root", Role: fsm.RoleRoot, Digest: admin.TokenDigest(rootToken)}})
 }
 
-// ready reports whether the node decides, at the newest cluster version.
+// ready reports whether the node decides, at its program's cluster version.
 func (n *node) ready() (ok bool) {
-	n.machine.View(func(v *fsm.View) { ok = v.Version() == fsm.LatestVersion })
+	n.machine.View(func(v *fsm.View) { ok = v.Version() == cmp.Or(n.version, fsm.LatestVersion) })
 	return ok && n.data.Load() != nil && n.enforcer.Ready() == nil
 }
 

@@ -41,6 +41,7 @@ func TestMain(m *testing.M) {
 	if flag.Parse(); !*showLog {
 		slog.SetDefault(slog.New(slog.DiscardHandler)) // the Go client warns of each fault
 	}
+	cutNetwork()
 	os.Exit(m.Run())
 }
 

@@ -6,8 +6,8 @@ var reservationBugs = []bug{
 		name:   "reservation: its event charges the period of its own time",
 		breaks: "a limit is passed at a period's end",
 		file:   "enforcer/ingest_resolve.go",
-		old:    "Cadence.Period(admitted)",
-		new:    "Cadence.Period(ev.ReceivedAt + 0*admitted)",
+		old:    "Cadence, admitted)",
+		new:    "Cadence, ev.ReceivedAt + 0*admitted)",
 		test:   "TestAnEventChargesThePeriodOfItsReservation",
 	},
 	{
