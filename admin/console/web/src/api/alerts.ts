@@ -13,6 +13,8 @@ export const events: Record<string, string> = {
   "spend.spike": "Unusual spend", "summary.weekly": "Weekly summary", "request.*": "Budget requests", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
   "reconciliation.*": "Cost report differs or fails", "trust.unsafe": "Unsafe trust", "price.*": "Prices missing or changed",
   "cache.failing": "Prompt cache failing",
+  "certificate.expiring": "Certificate expiring",
+  "token.expiring": "Access token expiring",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
 };
 
@@ -52,6 +54,11 @@ export function says(a: Alert, zone: string): string {
     const { model, provider, excess } = a.details as { model: string; provider?: string; excess: Amount };
     return `keeps missing the prompt cache of ${model}${provider ? ` at ${provider}` : ""}: ${show("usd", excess)} extra in its latest calls`;
   }
+  if (a.event.endsWith(".expiring")) {
+    const { name, node, expires_at } = a.details as { name: string; node?: string; expires_at: string };
+    const what = node ? `the ${name} certificate of ${node}` : `the access token ${name}`;
+    return `needs to renew ${what}, which is valid until ${shortDate(expires_at, zone)}`;
+  }
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
   if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} on a usual day${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
@@ -60,7 +67,7 @@ export function says(a: Alert, zone: string): string {
 
 export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount }) : undefined);
 
-export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" || a.event.startsWith("reconciliation.") ? "full" : /^(budget|cache|credit|spend)\./.test(a.event) ? "warm" : "");
+export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" || a.event.startsWith("reconciliation.") ? "full" : /^(budget|cache|certificate|credit|spend|token)\./.test(a.event) ? "warm" : "");
 
 /** Where the calls behind a spike are. */
 export const placeOfSpike = (a: Alert): { page: string; q: Query } =>
