@@ -24,6 +24,7 @@ export type Account = {
   "purge_at"?: string;
   "sign_in"?: SignInRule;
   "timezone"?: string;
+  "timezone_rules"?: string;
   "updated_at"?: string;
 };
 
@@ -427,6 +428,7 @@ export type Cluster = {
   "segments"?: SegmentCopies;
   "state": string;
   "term": Integer;
+  "time_zones"?: TimeZones;
 };
 
 export type ClusterNode = {
@@ -1827,6 +1829,7 @@ export type PriceBook = {
 export type PriceCatalog = {
   "created_at": string;
   "models": Integer;
+  "published_at"?: string;
   "serial": Integer;
   "source": string;
 };
@@ -2525,6 +2528,11 @@ export type TeamSpend = {
   "parent": string;
   "people": Integer;
   "spend"?: MonthSpend;
+};
+
+export type TimeZones = {
+  "published_at": string;
+  "release": string;
 };
 
 export type Token = {

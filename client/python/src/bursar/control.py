@@ -28,6 +28,7 @@ Account = TypedDict("Account", {
     "purge_at": NotRequired[str],
     "sign_in": NotRequired[SignInRule],
     "timezone": NotRequired[str],
+    "timezone_rules": NotRequired[str],
     "updated_at": NotRequired[str],
 })
 
@@ -704,6 +705,11 @@ SegmentCopies = TypedDict("SegmentCopies", {
     "unavailable": int,
 })
 
+TimeZones = TypedDict("TimeZones", {
+    "published_at": str,
+    "release": str,
+})
+
 Cluster = TypedDict("Cluster", {
     "applied": int,
     "cluster_version": int,
@@ -718,6 +724,7 @@ Cluster = TypedDict("Cluster", {
     "segments": NotRequired[SegmentCopies],
     "state": str,
     "term": int,
+    "time_zones": NotRequired[TimeZones],
 })
 
 Contribution = TypedDict("Contribution", {
@@ -2350,6 +2357,7 @@ PriceBook = TypedDict("PriceBook", {
 PriceCatalog = TypedDict("PriceCatalog", {
     "created_at": str,
     "models": int,
+    "published_at": NotRequired[str],
     "serial": int,
     "source": str,
 })
