@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
@@ -38,4 +39,17 @@ func FuzzADateIsTheStartOfItsDay(f *testing.F) {
 			t.Fatalf("%s in %s is read as %s, which is not its first moment", text, zone, got.In(zone))
 		}
 	})
+}
+
+func TestADateStillNamesItsBudgetAfterItsZoneHasChanged(t *testing.T) {
+	const zone = "America/Vancouver"
+	rules := period.Rules("").Adopt("2026f", time.Date(2027, 1, 10, 0, 0, 0, 0, time.UTC).UnixMilli())
+	s := &Conn{zones: map[string]period.Zone{"acme": rules.Zone("UTC")}}
+	stored := []client.Cadence{{Every: "month", Timezone: zone, Anchor: new(time.Date(2027, 12, 1, 8, 0, 0, 0, time.UTC))}}
+	for text, hour := range map[string]int{"2026-12-01": 8, "2027-12-01": 8, "2027-12-02": 7} {
+		date, _ := parseTime(text)
+		if got := s.readAnchor(t.Context(), "acme", date, zone, stored); got.Hour() != hour {
+			t.Errorf("%s is read as %v, want %d:00 UTC", text, got, hour)
+		}
+	}
 }

@@ -176,6 +176,9 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("account", "set"), "align-budgets") {
 		r.fillEdits()
 	}
+	if strings.Contains(r.help("salvage"), "--before") {
+		r.fillZones()
+	}
 	if r.has("account", "set") {
 		r.fillSubjects(north)
 	}

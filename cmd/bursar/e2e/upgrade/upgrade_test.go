@@ -135,7 +135,18 @@ func replaceNode(c *e2e.Cluster, i int) {
 	c.WaitReady(i)
 }
 
-const rollingTeam = "team"
+const (
+	rollingTeam = "team"
+	changedZone = "America/Vancouver" // its rules change with cluster version 9
+)
+
+func rootBalances(c *e2e.Cluster) []client.Balance {
+	var balances client.List[client.Balance]
+	e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
+		return c.Get(0, "/v1/accounts/"+e2e.Account+"/balances?entity="+e2e.Account, &balances)
+	})
+	return balances.Items
+}
 
 // underLoad starts three nodes of a program and runs roll while applications call: through the SDK
 // with all nodes as endpoints, and through the load balancer where there is one. No call may fail
@@ -146,7 +157,13 @@ func underLoad(t *testing.T, program string, roll func(c *e2e.Cluster, progress 
 		n.Program = program
 		n.ExtraArgs = []string{"--stop-delay", "1s"} // for load balancers to look away
 	})
+	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme", Timezone: changedZone})
 	c.MakeTeam(rollingTeam, 10_000_000)
+	for _, every := range []string{"day", "month", "year"} {
+		budget := client.Assignment{Entity: e2e.Account, Capability: "requests", Limit: new(int64(1e7)), Cadence: client.Cadence{Every: every, Timezone: changedZone}}
+		c.Put(0, "/v1/accounts/"+e2e.Account+"/assignments", client.Assignments{Assignments: []client.Assignment{budget}})
+	}
+	before := rootBalances(c)
 	var endpoints []string
 	for _, node := range c.Nodes {
 		endpoints = append(endpoints, "http://"+node.HTTP)
@@ -183,6 +200,13 @@ func underLoad(t *testing.T, program string, roll func(c *e2e.Cluster, progress 
 		done += caller.calls.Load()
 	}
 	c.Settles(rollingTeam, done, e2e.ReadyWithin)
+	for i, b := range rootBalances(c) {
+		was := before[i]
+		isKept := b.PeriodStart.Equal(was.PeriodStart) && b.ResetsAt.Equal(*was.ResetsAt) && b.Used == done
+		if !isKept && time.Now().Before(*was.ResetsAt) {
+			t.Errorf("after %d calls, the budget %+v is %+v", done, was, b)
+		}
+	}
 	var events int64
 	for id, lines := range c.Ledger(0) {
 		if events++; len(lines) != 1 {
