@@ -38,7 +38,7 @@ func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
 	}
 	if changes != nil {
 		m.inHand.set(entries[len(entries)-1]) // the observer acts on it
-		defer m.endEntry()
+		defer m.endEntry(false)
 		m.tell(changes)
 	}
 	return outcomes, nil
@@ -91,7 +91,7 @@ const maxRunBytes = 32 << 10
 func (m *Machine) applyRun(entries []Entry, outcomes []Outcome, p *pending) (n int, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	defer m.endEntry()
+	defer m.endEntry(true)
 	defer func() {
 		if err != nil { // still under the lock, so that no reader pins a store beside an entry that was applied by half
 			m.fail.set(fmt.Errorf("apply entry %d: %w", m.Applying().Index, err))

@@ -13,20 +13,25 @@ import (
 
 // published is the state after the latest run of entries.
 type published struct {
-	index, term uint64
-	zoneRules   period.Rules
+	index     uint64
+	zoneRules period.Rules
 }
 
-// publish is called before the state's lock is released, so no View is ahead of Applied.
+// publish is called before the state's lock is released, so no View is ahead of it.
 func (m *Machine) publish() {
-	m.published.Store(&published{index: m.s.index, term: m.s.term, zoneRules: m.s.zoneRules()})
+	m.published.Store(&published{index: m.s.index, zoneRules: m.s.zoneRules()})
 }
 
-// Applied returns the index and term of the last entry applied. It does not wait for the entry that is being applied.
+// Applied returns the index and term of the last entry applied. It waits for a running entry, so a node at which one is
+// stuck sends no heartbeat, and the others go on without it.
 func (m *Machine) Applied() (index, term uint64) {
-	p := m.published.Load()
-	return p.index, p.term
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.s.index, m.s.term
 }
+
+// AppliedSoFar is the index of Applied without the wait.
+func (m *Machine) AppliedSoFar() uint64 { return m.published.Load().index }
 
 // entryInHand is the entry that is being applied, or the zero Entry.
 type entryInHand struct {
@@ -60,11 +65,15 @@ func (p *EntryPanic) Error() string {
 
 // endEntry is deferred while an entry is in hand. A panic goes on with the entry's name. Memory may be changed by
 // half then, so the entry is never skipped, and nothing more is committed.
-func (m *Machine) endEntry() {
+func (m *Machine) endEntry(holdsLock bool) {
 	value := recover()
 	if value == nil {
 		m.inHand.set(Entry{})
 		return
+	}
+	if !holdsLock {
+		m.mu.Lock()
+		defer m.mu.Unlock()
 	}
 	p := &EntryPanic{Entry: m.Describe(m.Applying()), Value: value, Stack: debug.Stack()}
 	if m.onPanic != nil {

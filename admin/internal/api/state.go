@@ -13,8 +13,7 @@ import (
 
 // Applied returns the log index that this node has applied.
 func (a *API) Applied() uint64 {
-	index, _ := a.machine.Applied()
-	return index
+	return a.machine.AppliedSoFar()
 }
 
 // View reads the replica at one index.

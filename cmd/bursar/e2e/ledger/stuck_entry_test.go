@@ -135,10 +135,12 @@ func onlyTheLeaderPanics(t *testing.T, program string) {
 	sendPoison(c, 0)
 	index := namedEntry(c, 0, "has panicked")
 	c.WaitReady(1)
+	c.HTTP.Timeout = e2e.ReadyWithin // a write waits for the silent node's staleness bound
 	spend(c, 1, "after")
 	if err := c.Insist(http.MethodDelete, keys+"/"+key.ID, nil, nil); err != nil {
 		t.Fatal(err)
 	}
+	c.Nodes[1].Stop(syscall.SIGTERM, e2e.StopWithin) // so that its state on disk has all that it has applied
 	for _, n := range c.Nodes {
 		n.Kill()
 	}

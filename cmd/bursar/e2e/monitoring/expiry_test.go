@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -51,7 +52,7 @@ func TestOnlyANodeWithoutPeersOutlivesItsCertificate(t *testing.T) {
 		t.Error("a peer that overlooks the date gets a handshake")
 	}
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
-		if out := c.MustBursar(0, "alerts", "ops"); strings.Count(out, "certificate.expiring") != 1 || !strings.Contains(out, "node-1 peer: valid until") {
+		if out := c.MustBursar(0, "alert", "list", "ops"); strings.Count(out, "certificate.expiring") != 1 || !strings.Contains(out, "node-1 peer: valid until") {
 			return fmt.Errorf("the alerts are\n%s", out)
 		}
 		return nil
@@ -61,7 +62,7 @@ func TestOnlyANodeWithoutPeersOutlivesItsCertificate(t *testing.T) {
 	c.AddNode().UseTLS(dir)
 	c.Start(1)
 	c.WaitReady(1)
-	c.Nodes[0].Kill()
+	c.Nodes[0].Stop(syscall.SIGTERM, e2e.StopWithin)
 	expire(t, dir, "ca")
 	c.Start(0)
 	if code := c.Nodes[0].Wait(e2e.StopWithin); code != e2e.ExitUsage || !strings.Contains(c.Nodes[0].Tail(), "ca.pem: the certificate has expired") {
