@@ -43,10 +43,9 @@ func (t Tokens) announce(ctx context.Context, propose func(context.Context, fsm.
 	return nil
 }
 
-// alertOf returns nil if none is due. A token that was made for less than the notice was meant to end soon.
+// alertOf returns nil if none is due.
 func (t Tokens) alertOf(k *fsm.Token, now time.Time) (alert fsm.Body) {
-	isLasting := k.ExpiresAt-k.CreatedAt > notice.ExpiryNotice.Milliseconds()
-	if !isLasting || k.ExpiresAt <= now.UnixMilli() {
+	if !notice.IsTokenExpiring(time.UnixMilli(k.CreatedAt), time.UnixMilli(k.ExpiresAt), now) {
 		return nil
 	}
 	expiry := notice.Expiry{Name: k.Name, ExpiresAt: time.UnixMilli(k.ExpiresAt)}

@@ -36,3 +36,9 @@ func (x Expiry) Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body 
 	a.Details, _ = json.Marshal(x) // so near a time can be written
 	return Body(Command{Report: &Report{Alert: a}})
 }
+
+// IsTokenExpiring reports whether an access token is to be announced. One that was made for less than the notice was meant to end soon.
+func IsTokenExpiring(created, expires, now time.Time) bool {
+	left := expires.Sub(now)
+	return expires.Sub(created) > ExpiryNotice && left > 0 && left <= ExpiryNotice
+}

@@ -47,14 +47,20 @@ func (z *zone) period(c Cadence, at int64) (start, end int64) {
 	return c.plainPeriod(z, at)
 }
 
-// localAnchor returns the local time that an anchor stands for. An anchor at the cluster's midnight was given as a
-// date. Any other was read from a real clock, which has followed the new rules before the cluster did.
+// plannedMS is how far ahead anchors may have been set before an adoption.
+const plannedMS = 2 * 366 * DayMS
+
+// localAnchor returns the local time that an anchor stands for. An anchor at midnight by the old rules was given as a
+// date, and keeps it. Any other was read from a real clock, which has followed the new rules before the cluster did.
 func (z *zone) localAnchor(anchor int64) int64 {
-	local := anchor + z.span(anchor).offset
-	if z.update == nil || floorMod(local, DayMS) == 0 {
-		return local
+	u := z.update
+	if u == nil {
+		return anchor + z.span(anchor).offset
 	}
-	return z.update.after.localAnchor(anchor)
+	if old := u.before.localAnchor(anchor); floorMod(old, DayMS) == 0 && anchor < u.at+plannedMS {
+		return old
+	}
+	return u.after.localAnchor(anchor)
 }
 
 // listedMS is how far beyond an adoption changes of the clocks are listed; then the zone's yearly rule applies. The

@@ -94,6 +94,8 @@ func TestAfterAnAdoptionPeriodsFollowTheNewRules(t *testing.T) {
 		{Cadence{Every: EveryYear}, "2028-06-01", "2029-01-01T07"},
 		{monthlyFrom("2026-12-01T08:00:00Z"), "2027-07-10", "2027-08-01T07"}, // a date, by the old rules
 		{monthlyFrom("2026-12-01T07:00:00Z"), "2027-07-10", "2027-08-01T07"}, // the real midnight
+		{monthlyFrom("2027-12-01T08:00:00Z"), "2027-07-10", "2027-08-01T07"}, // a date ahead
+		{monthlyFrom("2029-12-01T08:00:00Z"), "2027-07-10", "2027-08-01T08"}, // 01:00
 	} {
 		c.cadence.Timezone = "America/Vancouver"
 		if _, end := rules.Period(c.cadence, instant(c.day+"T20:00:00Z")); end != instant(c.end+":00:00Z") {

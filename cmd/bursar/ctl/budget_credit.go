@@ -97,10 +97,14 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 				made, err = s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
 			}
 		}
-		if errors.Is(err, client.ErrConflict) && (c.Until.isDate() || c.Anchor.isDate()) { // it may be a repeat of a grant whose dates were read in UTC
-			c.Until.readInUTC()
-			c.Anchor.readInUTC()
-			made, err = s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
+		if errors.Is(err, client.ErrConflict) && (c.Until.isDate() || c.Anchor.isDate()) {
+			zone, _ := s.zoneOf(ctx, c.Account) // readDates has reported its error
+			ofUntil, ofAnchor := earlierReadings(zone), earlierReadings(zone.Rules.Zone(c.Timezone))
+			for i := 0; i < len(ofUntil) && errors.Is(err, client.ErrConflict); i++ {
+				c.Until.readIn(ofUntil[i])
+				c.Anchor.readIn(ofAnchor[i])
+				made, err = s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
+			}
 		}
 		return creditTable(s, capability).one(made, err)
 	})

@@ -92,8 +92,9 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 	var was client.Default
 	keepsTeams := d.Subject == "member" && d.TeamLimits == nil
 	needsZone := slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return b.Cadence.Timezone == "" })
+	hasAnchor := slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return b.Cadence.Anchor != nil })
 	var err error
-	if keepsTeams || needsZone {
+	if keepsTeams || needsZone || hasAnchor {
 		was, err = s.Default(ctx, account, d.ID)
 		if err != nil && !isHidden(err) {
 			return was, fmt.Errorf("reading the default's time zone and team limits: %w", err)
@@ -103,6 +104,11 @@ func (s *Conn) putDefault(ctx context.Context, account string, d client.Default)
 		d.TeamLimits = was.TeamLimits
 	}
 	if !needsZone {
+		for i, b := range d.Budgets {
+			if anchor := b.Cadence.Anchor; anchor != nil {
+				d.Budgets[i].Cadence.Anchor = new(s.readAnchor(ctx, account, *anchor, b.Cadence.Timezone, cadencesLike(b, was.Budgets)))
+			}
+		}
 		was.Budgets = nil
 	} else {
 		if errors.Is(err, client.ErrForbidden) { // as it is for a new one, if the caller reads only some places

@@ -91,9 +91,14 @@ func (c *raiseCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 			raise.Until = new(time.UnixMilli(taken.Numbers["until_ms"]).UTC())
 			made, err = s.Raise(ctx, c.Account, c.Assignment, raise)
 		}
-		if taken, ok := errors.AsType[*client.Problem](err); ok && c.Until.isDate() && taken.Numbers["until_ms"] == c.Until.date.UnixMilli() { // a repeat of one whose date was read in UTC
-			c.Until.readInUTC()
-			made, err = s.Raise(ctx, c.Account, c.Assignment, raise)
+		if taken, ok := errors.AsType[*client.Problem](err); ok && c.Until.isDate() {
+			zone, _ := s.zoneOf(ctx, c.Account) // readDates has reported its error
+			for _, earlier := range earlierReadings(zone) {
+				if c.Until.readIn(earlier); c.Until.UnixMilli() == taken.Numbers["until_ms"] {
+					made, err = s.Raise(ctx, c.Account, c.Assignment, raise)
+					break
+				}
+			}
 		}
 		return raiseTable(s, capability).one(made, err)
 	})

@@ -56,6 +56,9 @@ func (m *moment) UnmarshalText(b []byte) (err error) {
 	if m.Time, err = parseTime(string(b)); isDate(m.Time) {
 		m.date = m.Time
 	}
+	if err == nil && m.IsZero() {
+		m.Time = m.Add(time.Nanosecond) // Go's zero time would count as no flag, and so as no expiry
+	}
 	return err
 }
 
@@ -78,10 +81,10 @@ func (m *moment) orNil() *time.Time {
 
 func (m *moment) isDate() bool { return !m.date.IsZero() }
 
-// readInUTC reads a date as release 0.5.0 did.
-func (m *moment) readInUTC() {
+// readIn reads a date in a zone. A time stays as it is.
+func (m *moment) readIn(zone period.Zone) {
 	if m.isDate() {
-		m.Time = m.date.UTC()
+		m.Time = inLocation(m.date, zone)
 	}
 }
 
@@ -134,16 +137,29 @@ func (s *Conn) readAnchor(ctx context.Context, account string, anchor time.Time,
 		return anchor
 	}
 	own, _ := s.zoneOf(ctx, account) // the write says what is wrong, if anything is
-	for rules := own.Rules; ; rules = rules.Previous() {
-		start := inLocation(anchor, rules.Zone(zone))
+	for _, earlier := range earlierRules(own.Rules.Zone(zone)) {
+		start := inLocation(anchor, earlier)
 		isStored := func(c client.Cadence) bool { return c.Timezone == zone && c.Anchor != nil && c.Anchor.Equal(start) }
 		if slices.ContainsFunc(stored, isStored) {
 			return start
 		}
-		if rules == "" {
-			return inLocation(anchor, own.Rules.Zone(zone))
-		}
 	}
+	return inLocation(anchor, own.Rules.Zone(zone))
+}
+
+// earlierRules returns a zone as it was before each update of its rules.
+func earlierRules(zone period.Zone) (earlier []period.Zone) {
+	for zone.Rules != "" {
+		zone.Rules = zone.Rules.Previous()
+		earlier = append(earlier, zone)
+	}
+	return earlier
+}
+
+// earlierReadings returns the zones in which a command that is repeated may first have read its date: by earlier rules, or
+// in UTC as release 0.5.0 did.
+func earlierReadings(zone period.Zone) []period.Zone {
+	return append(earlierRules(zone), period.Zone{})
 }
 
 // readDates reads the command's dates in its account's zone. An anchor has the zone of its budget or grant instead.
@@ -159,7 +175,7 @@ func (s *Conn) readDates(ctx context.Context, k *kong.Context) error {
 		} else if err != nil && !isHidden(err) {
 			return err
 		}
-		m.Time = inLocation(m.date, zone)
+		m.readIn(zone)
 	}
 	return nil
 }
@@ -176,7 +192,7 @@ func inZone[R any](s *Conn, columns []column[R]) []column[R] {
 	return mapped(columns, func(c column[R]) column[R] {
 		if inUTC := c.cell; slices.Contains(timeColumns, c.title) {
 			c.cell = func(row R) string {
-				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil {
+				if t, err := time.Parse(time.RFC3339, inUTC(row)); err == nil && t.UnixMilli() < period.MaxTime { // later, its local year may be 10000
 					return t.In(zone.Location()).Format(time.RFC3339)
 				}
 				return inUTC(row)

@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/durable"
 	"github.com/bursar-dev/bursar/internal/input"
 )
@@ -95,7 +96,8 @@ func (f *documentFlags) into(w io.Writer, s *Conn, ask func(s *Conn, contentType
 	if err := json.Unmarshal(answer.Bytes(), &decoded); err != nil {
 		return err
 	}
-	return printStatement(w, &decoded)
+	zone, _ := s.zoneOf(context.Background(), decoded.Account) // a time says its offset, so other rules are right, too
+	return printStatement(w, &decoded, zone)
 }
 
 var statementTotalColumns = []column[client.StatementTotal]{
@@ -124,7 +126,7 @@ func statementRowColumns(currency string) []column[statementRow] {
 }
 
 // printStatement prints what fits into a terminal: totals, and the money in each row.
-func printStatement(w io.Writer, s *client.Statement) error {
+func printStatement(w io.Writer, s *client.Statement, zone period.Zone) error {
 	what := "Preview"
 	if s.Final {
 		what = "Statement " + text(s.ID)
@@ -132,7 +134,7 @@ func printStatement(w io.Writer, s *client.Statement) error {
 	if s.Invoice.Number != nil {
 		what += ", invoice " + *s.Invoice.Number
 	}
-	local := func(t time.Time) string { return t.In(change.Location(s.Timezone)).Format(time.RFC3339) }
+	local := func(t time.Time) string { return t.In(zone.Rules.Zone(s.Timezone).Location()).Format(time.RFC3339) }
 	fmt.Fprintf(w, "%s of %s, %s to %s: %s\n\n", what, cmp.Or(s.EntityName, s.Account), local(s.From), local(s.To), amountDue(&s.Invoice))
 	if err := writeTable(w, statementTotalColumns, s.Totals); err != nil {
 		return err

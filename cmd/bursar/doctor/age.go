@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/notice"
 )
 
 // Providers change prices every few months, and some country its clocks nearly every year.
@@ -44,4 +46,18 @@ func checkZoneAge(c Check, zones *client.TimeZones) {
 		return
 	}
 	c.age("the rules of release "+zones.Release, zones.PublishedAt, maxZoneAge, "upgrade Bursar: where a country has changed its clocks since, days end at the wrong hour")
+}
+
+// checkTokenExpiries names the access tokens that the alert token.expiring does. It says nothing if there are none.
+func checkTokenExpiries(ctx context.Context, r *Report, admin *client.Admin) {
+	tokens, err := within(ctx, func(ctx context.Context) ([]client.Token, error) { return client.Collect(admin.Tokens(ctx)) })
+	if err != nil {
+		r.Check("tokens", "").unread(err)
+	}
+	for _, k := range tokens {
+		if k.ExpiresAt != nil && notice.IsTokenExpiring(*k.CreatedAt, *k.ExpiresAt, time.Now()) {
+			r.Check("tokens", k.ID).Warn(fmt.Sprintf("%q expires on %s", k.Name, k.ExpiresAt.Format(time.DateOnly)),
+				"give its programs a new one from `bursar token create`, then revoke it")
+		}
+	}
 }

@@ -8,7 +8,7 @@
 //	cluster.go   restores, versions, clocks and distance
 //	members.go   dead and removed nodes, quorum, cluster ids and slow disks
 //	service.go   providers, prices and backups
-//	age.go       how old the prices and the time zones are
+//	age.go       how old the prices and the time zones are; tokens that expire soon
 //	keys.go      customers' keys that may name other entities
 //	credits.go   second budgets that stand in the way of credits
 //	credits_forfeited.go   credits that a forfeit has taken

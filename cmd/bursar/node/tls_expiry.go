@@ -79,8 +79,9 @@ func (n *Node) isOnlyMember() bool {
 	return len(members) == 1 && members[0] == n.C.Name
 }
 
-// announceCertificates raises the alert certificate.expiring. Each node knows only its own certificates.
+// announceCertificates raises the alert certificate.expiring, and logs it daily. Each node knows only its own certificates.
 func (n *Node) announceCertificates(ctx context.Context) error {
+	warned := map[string]time.Time{}
 	for pause.ForTick(ctx, certificatePoll) {
 		for use, end := range n.certificateEnds() {
 			var alert fsm.Body
@@ -88,7 +89,11 @@ func (n *Node) announceCertificates(ctx context.Context) error {
 				expiry := notice.Expiry{Name: use, Node: n.C.Name, ExpiresAt: end}
 				alert = expiry.Announce(v, fsm.Alert{Event: fsm.EventCertificateExpiring, Target: n.C.Name + "/" + use}, time.Now())
 			})
-			if alert != nil && n.propose(ctx, alert) == nil { // otherwise it is due again at the next look
+			if alert != nil {
+				_ = n.propose(ctx, alert) // if that fails, it is due again at the next look
+			}
+			if time.Until(end) <= notice.ExpiryNotice && time.Since(warned[use]) >= 24*time.Hour {
+				warned[use] = time.Now()
 				n.log.Warn("renew the "+use+" certificate", "not_after", end.UTC())
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster"
@@ -62,14 +63,18 @@ func (c *SalvageCmd) wayAround(e fsm.EntryInfo, logEnd uint64) string {
 }
 
 // listDropped prints what the backup leaves out on request.
-func listDropped(w io.Writer, out *cluster.Salvaged) {
+func listDropped(w io.Writer, out *cluster.Salvaged, events []string) {
 	if len(out.Dropped) > 0 {
-		fmt.Fprintln(w, "These entries are dropped. After the restore, repeat those that you need, revocations first:")
+		fmt.Fprintln(w, "These entries are dropped. After the restore, repeat the writes that you need, revocations first; nodes redo their own:")
 	}
 	for _, e := range out.Dropped {
 		fmt.Fprintln(w, " ", e)
 	}
-	for _, event := range out.DroppedEvents {
-		fmt.Fprintf(w, "The event %q is dropped.\n", event)
+	for _, event := range events {
+		if slices.Contains(out.DroppedEvents, event) {
+			fmt.Fprintf(w, "The event %q is dropped.\n", event)
+		} else {
+			fmt.Fprintf(w, "The event %q is not among those to settle, so --drop-event has not changed anything for it.\n", event)
+		}
 	}
 }
