@@ -23,7 +23,7 @@ func (m *Machine) Apply(entries []Entry) ([]Outcome, error) {
 	if err := m.fail.err(); err != nil {
 		return nil, err
 	}
-	if m.tailSize() >= maxTailBytes {
+	if m.tailSize() >= m.fullTailBytes() {
 		if err := m.Commit(); err != nil {
 			return nil, err
 		}

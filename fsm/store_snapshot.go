@@ -316,7 +316,7 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store, s *state, err 
 	if err := m.fs.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, err
 	}
-	if st, err = openStore(m.fs, dir, m.fail, false); err != nil {
+	if st, err = openStore(m.fs, dir, m.fail, false, m.smallStore); err != nil {
 		return nil, nil, err
 	}
 	h, err := st.fill(r)
@@ -329,7 +329,7 @@ func (m *Machine) buildStore(dir string, r io.Reader) (st *store, s *state, err 
 	if err := st.close(); err != nil {
 		return nil, nil, err
 	}
-	if st, err = openStore(m.fs, dir, m.fail, true); err != nil {
+	if st, err = openStore(m.fs, dir, m.fail, true, m.smallStore); err != nil {
 		return nil, nil, err
 	}
 	if _, err := st.format(); err != nil {

@@ -54,6 +54,7 @@ type NodeConfig struct {
 	Sealing         cluster.Sealing
 	Engine          report.Engine // nil: none
 	NoBuiltinPrices bool
+	SmallStore      bool                   // see fsm.Options
 	PricesURL       *url.URL               // nil: prices are not refreshed
 	Metrics         []prometheus.Collector // of the process, served with the node's own
 	SpendMetrics    string                 // SpendOff, SpendAccounts, or else by model
