@@ -52,6 +52,11 @@ const (
 )
 
 // Console measures the CPU time of the main pages' requests for one generated company, at several lengths of its history.
+//
+// Each length gets one node with pseudonyms and a default of $20 a day. All ledgers have the same sessions, and a
+// longer one has more calls in each. Once all lines are sealed, the nodes take turns at each request. A figure is the
+// median CPU time of all of a node's threads. "This month" is that of the history's last day, so compare runs of the
+// same date. Loading takes minutes, because every member signs in to create a key.
 type Console struct {
 	People int
 	Calls  []int
@@ -153,7 +158,7 @@ func (n *consoleNode) load(ctx context.Context, c *company.Company) error {
 	if _, err := root.PutDefault(ctx, c.Account, client.Default{ID: "everybody", Subject: "member", Budgets: []client.Budget{daily}}); err != nil {
 		return err
 	}
-	keys, err := c.Create(ctx, company.Install{Root: root, Control: n.Admins[0], Parent: c.Account, Password: password})
+	keys, err := c.Create(ctx, company.Install{Root: root, Controls: n.Admins, Parent: c.Account, Password: password})
 	if err != nil {
 		return err
 	}

@@ -104,6 +104,8 @@ type Health struct {
 	Live   int    `json:"live" doc:"those of them that are live"`
 	Leader bool   `json:"leader" doc:"the node knows a leader; without one, nothing can be changed"`
 	Ready  bool   `json:"ready" doc:"the node can serve checks, as in /readyz"`
+
+	Notice string `json:"notice,omitempty" doc:"a line for every page of the console, as while bursar dev loads its demo"`
 }
 
 // Setup makes a cluster's first account and its owner. It works once, while no account has an owner.

@@ -57,6 +57,9 @@ type Company struct {
 	People  []Person // the first len(Teams) are the leads, in the order of Teams
 	Budget  int64    // nano-dollars that no month needs, not even that of the spike
 
+	// Applications call without a key, each for the entity whose id is its name. Whoever sets them creates those.
+	Applications []Service
+
 	eventsPerCall float64 // follows from Size.Calls
 }
 
@@ -104,7 +107,7 @@ func New(account string, since time.Time, size Size) *Company {
 	teams := min(len(teamNames), (size.People+smallestTeam-1)/smallestTeam)
 	teams = max(teams, size.People/usualTeam)
 	for i := range teams {
-		c.Teams = append(c.Teams, newTeam(i))
+		c.Teams = append(c.Teams, newTeam(i, size.People/teams))
 	}
 	for i := range size.People {
 		c.People = append(c.People, c.newPerson(i))
@@ -124,14 +127,15 @@ func numbered(name string, i, round int) string {
 	return name + " " + strconv.Itoa(i/round+1)
 }
 
-func newTeam(i int) Team {
+// newTeam gives a small team's job fewer calls, so that people spend most in a company of any size.
+func newTeam(i, people int) Team {
 	name := numbered(teamNames[i%len(teamNames)], i, len(teamNames))
 	id := strings.ToLower(strings.ReplaceAll(name, " ", "-"))
 	dice := diceOf(id, time.Time{})
 	job := Service{
 		Name:   id + "-" + jobNames[i%len(jobNames)],
 		Model:  []string{sonnet, gpt, gptMini}[i%3],
-		Calls:  15 + dice.IntN(30),
+		Calls:  max(5, (15+dice.IntN(30))*min(people, usualTeam)/usualTeam),
 		Input:  20_000 + dice.IntN(80_000),
 		Output: 1_000 + dice.IntN(3_000),
 		Cached: 20 * (i % 4),

@@ -123,3 +123,17 @@ func TestNamesAreUniqueInALargeCompany(t *testing.T) {
 	}
 	within(t, "names", float64(len(names)), 936, 936)
 }
+
+func TestMostCallsOfTheDemoHaveASessionOnEveryDate(t *testing.T) {
+	for day := range 7 {
+		c := New("acme", since.AddDate(0, 0, day), Size{People: 60})
+		events := c.Events(nil, c.Since.AddDate(0, 0, -7), c.Since)
+		var inSessions float64
+		for _, e := range events {
+			if e.Subjects["session"] != "" && e.Metadata["bursar.thread"] != "" {
+				inSessions++
+			}
+		}
+		within(t, "share of calls in sessions", inSessions/float64(len(events)), 0.7, 1)
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/bursar-dev/bursar/client"
 )
 
@@ -19,31 +21,31 @@ type Keys map[string]string
 // Install says where a company is created.
 type Install struct {
 	Root     *client.Admin
-	Control  string // URL of the control plane
-	Parent   string // the entity below which the company goes
-	Password string // of all its people
+	Controls []string // URLs of the control planes. People join at all of them, because each limits its sign-ins
+	Parent   string   // the entity below which the company goes
+	Password string   // of all its people
 }
 
 // Create makes the teams with their budgets and shared keys, and has each person join and create a key.
-// That takes a fifth of a second for each, because a node limits its sign-ins. If it was cut short, another
-// call completes it.
+// If it was cut short, another call completes it.
 func (c *Company) Create(ctx context.Context, in Install) (Keys, error) {
-	keys := Keys{}
 	if len(c.Teams) == 0 {
-		return keys, nil
+		return Keys{}, nil
 	}
 	if err := c.createTeams(ctx, in); err != nil {
 		return nil, fmt.Errorf("creating the teams: %w", err)
 	}
-	for k, err := range in.Root.Keys(ctx, c.Account, "") {
-		if err != nil {
-			return nil, err
+	var members []client.Member
+	for _, p := range c.People {
+		roles := []client.HeldRole{{Role: "member", Entity: p.Team}}
+		if p.Lead {
+			roles = append(roles, client.HeldRole{Role: "team_lead", Entity: p.Team})
 		}
-		if k.Owner != nil {
-			keys[k.Owner.Email] = k.ID
-		} else {
-			keys[k.Name] = k.ID
-		}
+		members = append(members, client.Member{Email: p.Email, Name: p.Name, Roles: roles})
+	}
+	keys, err := in.Join(ctx, c.Account, members)
+	if err != nil {
+		return nil, err
 	}
 	for _, t := range c.Teams {
 		if keys[t.job.Name] != "" {
@@ -54,23 +56,6 @@ func (c *Company) Create(ctx context.Context, in Install) (Keys, error) {
 			return nil, fmt.Errorf("creating the key %s: %w", t.job.Name, err)
 		}
 		keys[t.job.Name] = k.ID
-	}
-	members := map[string]client.Member{}
-	for m, err := range in.Root.Members(ctx, c.Account) {
-		if err != nil {
-			return nil, err
-		}
-		members[m.Email] = m
-	}
-	for _, p := range c.People {
-		if keys[p.Email] != "" {
-			continue
-		}
-		id, err := c.createPerson(ctx, in, p, members[p.Email])
-		if err != nil {
-			return nil, fmt.Errorf("adding %s: %w", p.Email, err)
-		}
-		keys[p.Email] = id
 	}
 	return keys, nil
 }
@@ -101,43 +86,74 @@ func (c *Company) createTeams(ctx context.Context, in Install) error {
 	return nil
 }
 
-// createPerson returns the id of the person's new key. earlier is the member that an interrupted Create has left, or zero.
-func (c *Company) createPerson(ctx context.Context, in Install, p Person, earlier client.Member) (string, error) {
-	if earlier.ID != "" { // an invitation's link is shown only once, so start again
-		if err := in.Root.RemoveMember(ctx, c.Account, earlier.ID); err != nil {
-			return "", err
+// Join has people join an account, and returns all of its keys. Those whose first role is member create a key there.
+// A node admits about five people a second. If Join was cut short, another call completes it.
+func (in Install) Join(ctx context.Context, account string, people []client.Member) (Keys, error) {
+	keys, err := in.keys(ctx, account)
+	if err != nil {
+		return nil, err
+	}
+	members := map[string]client.Member{}
+	for m, err := range in.Root.Members(ctx, account) {
+		if err != nil {
+			return nil, err
+		}
+		members[m.Email] = m
+	}
+	joining, joinCtx := errgroup.WithContext(ctx)
+	joining.SetLimit(2 * len(in.Controls)) // so that each node has the next password waiting
+	for i, who := range people {
+		earlier := members[who.Email]
+		lacksKey := needsKey(who) && keys[who.Email] == ""
+		if earlier.Status != "active" || lacksKey {
+			joining.Go(func() error { return in.join(joinCtx, in.Controls[i%len(in.Controls)], account, who, earlier.ID) })
 		}
 	}
-	roles := []client.HeldRole{{Role: "member", Entity: p.Team}}
-	if p.Lead {
-		roles = append(roles, client.HeldRole{Role: "team_lead", Entity: p.Team})
+	if err := joining.Wait(); err != nil {
+		return nil, err
 	}
-	var key client.Key
-	err := in.Join(ctx, c.Account, client.Member{Email: p.Email, Name: p.Name, Roles: roles}, func(own *client.Admin) (err error) {
-		key, err = own.CreateKey(ctx, c.Account, client.Key{Name: "laptop", Entity: p.Team, Own: true})
-		return err
-	})
-	return key.ID, err
+	return in.keys(ctx, account)
 }
 
-// Join invites a person, accepts, and calls then, if it is set, while they are signed in. The error matches
-// client.ErrConflict if they are a member already.
-func (in Install) Join(ctx context.Context, account string, who client.Member, then func(own *client.Admin) error) error {
+func needsKey(who client.Member) bool { return who.Roles[0].Role == "member" }
+
+func (in Install) keys(ctx context.Context, account string) (Keys, error) {
+	keys := Keys{}
+	for k, err := range in.Root.Keys(ctx, account, "") {
+		switch {
+		case err != nil:
+			return nil, err
+		case k.Owner != nil:
+			keys[k.Owner.Email] = k.ID
+		default:
+			keys[k.Name] = k.ID
+		}
+	}
+	return keys, nil
+}
+
+// join invites a person, who accepts. earlier is the id of the member that an interrupted Join has left, or "".
+func (in Install) join(ctx context.Context, control, account string, who client.Member, earlier string) error {
+	if earlier != "" { // an invitation's link is shown only once, so start again
+		if err := in.Root.RemoveMember(ctx, account, earlier); err != nil {
+			return err
+		}
+	}
 	m, err := in.Root.InviteMember(ctx, account, who)
 	if err != nil {
 		return fmt.Errorf("inviting %s: %w", who.Email, err)
 	}
-	if m.Invitation == nil { // a member who had another role
-		return nil
+	if m.Invitation == nil {
+		return fmt.Errorf("%s has joined meanwhile: %w", who.Email, client.ErrOutcomeUnknown)
 	}
 	acceptance := client.Acceptance{Token: path.Base(m.Invitation.Link), Name: who.Name, Password: in.Password}
-	own, _, err := acceptance.Accept(ctx, []string{in.Control})
+	own, _, err := acceptance.Accept(ctx, []string{control})
 	if err != nil {
 		return fmt.Errorf("accepting the invitation of %s: %w", who.Email, err)
 	}
 	defer own.Close()
-	if then != nil {
-		err = then(own)
+	if needsKey(who) {
+		_, err = own.CreateKey(ctx, account, client.Key{Name: "laptop", Entity: who.Roles[0].Entity, Own: true})
 	}
 	return errors.Join(err, own.SignOut(ctx))
 }

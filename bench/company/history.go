@@ -74,6 +74,7 @@ func (x *call) event(account string) client.Event {
 	}
 	if x.session != "" {
 		e.Subjects = client.Subjects{"session": x.session, "project": x.project}
+		e.Metadata["bursar.thread"] = "main" // as a gateway marks an agent's calls, whose cache misses are then analyzed
 	}
 	if x.uncertain {
 		e.Basis, e.Uncertain = client.BasisCounted, []string{"usage.estimated"}
@@ -112,13 +113,16 @@ func (c *Company) day(day time.Time) []call {
 	for i, t := range c.Teams {
 		job := t.job
 		if i == 0 && day.Equal(c.Since.AddDate(0, 0, -SpikeDay)) {
-			job = job.looping(day)
+			job = job.looping(day, len(c.People))
 		}
 		calls := job.day(day)
 		for j := range calls {
 			calls[j].team = t.ID
 		}
 		add(calls)
+	}
+	for _, application := range c.Applications {
+		all = append(all, application.day(day)...)
 	}
 	return all
 }
@@ -132,20 +136,21 @@ func (c *Company) Events(keys Keys, from, to time.Time) []client.Event {
 				continue
 			}
 			e := x.event(c.Account)
-			e.Key = keys[x.caller]
+			if isApplication := x.team == ""; isApplication {
+				e.Entities = []string{x.caller}
+			} else {
+				e.Key = keys[x.caller]
+			}
 			events = append(events, e)
 		}
 	}
-	slices.SortFunc(events, ByTime)
+	slices.SortFunc(events, func(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	return events
 }
 
-// ByTime orders events by their time, and then by their id.
-func ByTime(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) }
-
 // Bounds of a request of Record.
 const (
-	batchEvents  = 1_000
+	batchEvents  = 500
 	batchTimeout = time.Minute // a busy machine takes many seconds
 )
 

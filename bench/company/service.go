@@ -1,10 +1,6 @@
 package company
 
-import (
-	"time"
-
-	"github.com/bursar-dev/bursar/client"
-)
+import "time"
 
 // Service is a caller that does about the same on every working day.
 type Service struct {
@@ -15,18 +11,10 @@ type Service struct {
 	Cached        int // percent of the input, from a cache
 }
 
-// Events returns the service's calls of one day, charged to the entity whose id is its name.
-func (s Service) Events(account string, day time.Time) []client.Event {
-	var events []client.Event
-	for _, x := range s.day(day) {
-		e := x.event(account)
-		e.Entities = []string{s.Name}
-		events = append(events, e)
-	}
-	return events
-}
+// servicePause is the time between two calls of a run. The longest run, the spike's, still ends within its day.
+const servicePause = 15 * time.Second
 
-// day returns the service's calls of one day, most of them in working hours.
+// day returns the service's calls of one day: one run, which begins on the hour.
 func (s Service) day(day time.Time) []call {
 	dice := diceOf(s.Name, day)
 	around := func(n int) int64 { return int64(n) * int64(40+dice.IntN(60)+dice.IntN(60)) / 100 }
@@ -34,12 +22,10 @@ func (s Service) day(day time.Time) []call {
 	if isWeekend(day) {
 		n /= 5
 	}
+	start := day.Add(time.Duration(1+dice.IntN(16)) * time.Hour)
 	calls := make([]call, n)
 	for i := range calls {
-		at := day.Add(8*time.Hour + time.Duration(dice.IntN(10*3600))*time.Second)
-		if dice.IntN(8) == 0 {
-			at = day.Add(time.Duration(dice.IntN(24*3600)) * time.Second)
-		}
+		at := start.Add(time.Duration(i) * servicePause)
 		input, output := around(s.Input), around(s.Output)
 		calls[i] = call{
 			caller: s.Name, number: int64(i + 1), model: s.Model, at: at,
@@ -50,8 +36,8 @@ func (s Service) day(day time.Time) []call {
 }
 
 // looping returns the service as it is on the day of its spike, when it retries a long prompt without end.
-func (s Service) looping(day time.Time) Service {
-	s.Calls, s.Input = 1_200, 140_000
+func (s Service) looping(day time.Time, people int) Service {
+	s.Calls, s.Input = min(4*people, 1_200), 140_000
 	if isWeekend(day) {
 		s.Calls *= 5 // a loop takes no day off
 	}

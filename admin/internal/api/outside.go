@@ -26,6 +26,8 @@ type Outside struct {
 	Gateway             http.RoundTripper // the node's own gateway, for test calls; nil: they go to GatewayURL
 
 	ProviderAllow outbound.Addresses // besides Allow, for the cluster's providers and never an account's own
+
+	Notice func() string // a line for every page of the console, or ""; may be nil
 }
 
 // ReachedAt returns an address of Outside as the sender of r can use it. The result is shown to that sender

@@ -15,7 +15,11 @@ func (h *Handlers) healthRoutes() {
 }
 
 func (h *Handlers) getHealth(context.Context, *api.Nothing) (*api.Response[client.Health], error) {
-	return &api.Response[client.Health]{Index: h.Applied(), Body: healthOf(h.nodeStates(), h.Cluster().Status().Leader != "", h.Ready() == nil)}, nil
+	health := healthOf(h.nodeStates(), h.Cluster().Status().Leader != "", h.Ready() == nil)
+	if notice := h.Outside().Notice; notice != nil {
+		health.Notice = notice()
+	}
+	return &api.Response[client.Health]{Index: h.Applied(), Body: health}, nil
 }
 
 func healthOf(nodes []client.ClusterNode, leader, ready bool) client.Health {

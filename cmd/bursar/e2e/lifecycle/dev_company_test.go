@@ -55,6 +55,14 @@ func TestDevCompletesItsCompanyOnceAfterAKill(t *testing.T) {
 			t.Errorf("%s is %s with %d keys, want active with one", m.Email, m.Status, m.ActiveKeys)
 		}
 	}
+	newest := want.Since.AddDate(0, 0, -30)
+	lines, err := client.Collect(root.Ledger(ctx, "acme", client.LedgerFilter{Entity: want.Teams[0].ID}))
+	if err != nil || len(lines) == 0 {
+		t.Fatalf("%d lines: %v", len(lines), err)
+	}
+	if first, last := lines[len(lines)-1].At, lines[0].At; first.Before(newest) || !last.Before(newest) {
+		t.Errorf("a call of %v was recorded first, and one of %v last; want the newest days first", first, last)
+	}
 	var sent, recorded int64
 	for _, e := range want.Events(nil, want.Begin(), want.Since) {
 		sent += e.Usage["input_tokens"]
