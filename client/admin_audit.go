@@ -115,8 +115,9 @@ type AuditEntry struct {
 
 	Names map[string]string `json:"names,omitempty" doc:"the names behind the entry's pseudonyms, unless they were erased; the hashes do not cover them"`
 
-	Title   string        `json:"title,omitempty" doc:"in a page: whose budget or raise the entry is about, such as daily budget of ada@example.com in Web; the hashes do not cover it"`
-	Changes []ChangeWords `json:"changes,omitempty" doc:"in a page: how from and to differ, for people; the hashes do not cover them"`
+	Sentence string        `json:"sentence,omitempty" doc:"in a page: who did what to whom, by their present names. It is for people, and its wording may change; the hashes do not cover it"`
+	Title    string        `json:"title,omitempty" doc:"in a page: whose budget or raise the entry is about, such as daily budget of ada@example.com in Web; the hashes do not cover it"`
+	Changes  []ChangeWords `json:"changes,omitempty" doc:"in a page: how from and to differ, for people; the hashes do not cover them"`
 }
 
 // Actor is who made a change.

@@ -2,13 +2,13 @@ package api
 
 import "strings"
 
-// action returns what the audit trail calls the route's writes, whether they are done or refused. So one
+// AuditAction returns what the audit trail calls an operation's writes, whether they are done or refused. So one
 // filter finds both. It follows from the operation's id: put-entities is entity.put.
-func (rt *Route) action() string {
-	if action, ok := irregularActions[rt.ID]; ok {
+func AuditAction(operation string) string {
+	if action, ok := irregularActions[operation]; ok {
 		return action
 	}
-	verb, noun, _ := strings.Cut(strings.Replace(rt.ID, "-my-", "-", 1), "-")
+	verb, noun, _ := strings.Cut(strings.Replace(operation, "-my-", "-", 1), "-")
 	if stem, ok := strings.CutSuffix(noun, "ies"); ok {
 		noun = stem + "y"
 	}

@@ -41,7 +41,7 @@ type auditedAmounts struct {
 	Totals     map[string]int64 `json:"totals" unit:"key" label:"total of"`
 }
 
-// wordEntry gives an entry its title and its changes. Pseudonyms stay in them, as in its documents.
+// wordEntry gives an entry its sentence, its title and its changes. Pseudonyms stay in the last two, as in its documents.
 func (h *Handlers) wordEntry(e *client.AuditEntry) {
 	noun, _, _ := strings.Cut(e.Action, ".")
 	account := api.OrEmpty(e.Account)
@@ -55,21 +55,26 @@ func (h *Handlers) wordEntry(e *client.AuditEntry) {
 	if budget == nil {
 		budget = from
 	}
-	if noun != "assignment" && strings.HasPrefix(e.Target, "asg_") { // a raise or a grant, whose document lacks its budget
+	subject := auditSubject{entry: e, account: account, before: from, latest: budget}
+	budgetID := cmp.Or(change.Text(budget["assignment"]), e.Target)
+	lacksBudget := noun != "assignment" || budget == nil // the document of a raise, a grant or a request; a refusal has none
+	if lacksBudget && strings.HasPrefix(budgetID, "asg_") {
 		budget = nil
-		if a, err := h.Machine().Assignment(account, e.Target); err == nil {
+		if a, err := h.Machine().Assignment(account, budgetID); err == nil {
 			budget = change.ObjectOf(client.Assignment{Entity: a.Entity, Subject: a.Subject, Capability: a.Capability, Cadence: wire.Cadence(a.Cadence), Models: a.Models})
 		}
 	}
 	if budget["cadence"] != nil && budget["entity"] != nil {
 		scope.Capability = change.Text(budget["capability"])
-		e.Title = api.Shown(scope.BudgetWords(change.BudgetOf(budget)))
+		subject.budget = new(change.BudgetOf(budget))
+		e.Title = api.Shown(scope.BudgetWords(*subject.budget))
 	}
 	for _, d := range scope.Diff(cmp.Or(auditedSettings()[noun], auditedSettings()[""]), from, to) {
 		if !d.OnlyDefault() && len(e.Changes) < maxAuditChanges {
 			e.Changes = append(e.Changes, api.ShownWords(scope.Describe(d)))
 		}
 	}
+	h.Machine().View(func(v *fsm.View) { e.Sentence = subject.sentence(v) })
 }
 
 // auditedResource returns a document of the trail as the API has the resource, or nil. The trail's own spellings are

@@ -10,5 +10,5 @@
 //	alert_channel.go   who gets them
 //	alert_cache.go     the leader's look for broken prompt caches
 //	alert_spike.go     the leader's look for unusual spend
-//	audit*.go          the audit trail, its changes in words, and its signed checkpoints
+//	audit*.go          the audit trail, its entries as sentences, and its signed checkpoints
 package ops

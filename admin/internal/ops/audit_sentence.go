@@ -1,0 +1,276 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// A sentence is made when its entry is read, and never stored. So an erased name is gone from it too. Names are looked
+// up only in the entry's own account, because a refused write may name an id of another tenant.
+
+// maxSentenceChanges bounds the settings that a sentence names.
+const maxSentenceChanges = 3
+
+var (
+	// phrasePart matches {part}, or [before {part} after].
+	phrasePart  = regexp.MustCompile(`(?:\[([^{]*))?\{([^}]+)\}(?:([^\[\]{]*)\])?`)
+	generatedID = regexp.MustCompile(`\b[a-z]+_[0-9A-Z]{26}\b`)
+	pseudonym   = regexp.MustCompile(`^~\d+$`)
+)
+
+// firstTokenNames are the names that a node gives to the cluster's first root token.
+var firstTokenNames = []string{"first start", "BURSAR_ROOT_TOKEN"}
+
+// auditSubject is what an entry is about.
+type auditSubject struct {
+	entry   *client.AuditEntry // with its changes
+	account string
+	before  change.Object  // nil: the resource is new, or nothing has changed
+	latest  change.Object  // the document after the change, or else the one before
+	budget  *change.Budget // nil: none, or it is gone
+}
+
+// sentence says who did what to whom: "Ada Lovelace invited Grace Hopper as Member of Web."
+func (s *auditSubject) sentence(v *fsm.View) string {
+	verb, rest, _ := strings.Cut(s.phrase(), " ")
+	rest = phrasePart.ReplaceAllStringFunc(rest, func(match string) string {
+		groups := phrasePart.FindStringSubmatch(match)
+		text := s.part(v, groups[2])
+		if text == "" {
+			return ""
+		}
+		return groups[1] + api.Shown(text) + groups[3]
+	})
+	actor := api.Shown(s.actor(v))
+	if !s.isRefused() {
+		past := cmp.Or(irregularVerbs[verb], strings.TrimSuffix(verb, "e")+"ed")
+		return fmt.Sprintf("%s %s %s.", actor, past, strings.TrimSuffix(rest, "."))
+	}
+	if s.hasFailed() {
+		return fmt.Sprintf("%s failed to %s %s.", actor, verb, rest)
+	}
+	if s.isElsewhere() {
+		rest += " outside this account"
+	}
+	if s.entry.Count > 1 {
+		return fmt.Sprintf("%s tried %d times to %s %s, and was refused.", actor, s.entry.Count, verb, rest)
+	}
+	return fmt.Sprintf("%s tried to %s %s, and was refused.", actor, verb, rest)
+}
+
+func (s *auditSubject) isRefused() bool { return s.entry.Reason != "" }
+
+// hasFailed reports whether the entry is of a node's own work, which the trail records like a refusal if it fails.
+func (s *auditSubject) hasFailed() bool { return s.entry.Reason == "not_refreshed" }
+
+// isElsewhere reports whether the write was aimed at another account. No other "not found" is on the trail.
+func (s *auditSubject) isElsewhere() bool { return strings.HasPrefix(s.entry.Reason, "not_found") }
+
+func (s *auditSubject) phrase() string {
+	phrase := cmp.Or(AuditPhrase(s.entry.Action), "perform {action}[ on {target}]") // of a newer node
+	if object, isPut := strings.CutPrefix(phrase, "put "); isPut {
+		phrase = "create " + object + "|change " + object + "[: {changes}]"
+	}
+	creates, changes, hasBoth := strings.Cut(phrase, "|")
+	isNew := s.before == nil && !s.isRefused()
+	if hasBoth && !isNew {
+		return changes
+	}
+	return creates
+}
+
+func (s *auditSubject) actor(v *fsm.View) string {
+	who := s.entry.Actor
+	stored := s.revealed(who.Name)
+	switch who.Type {
+	case fsm.ActorNode:
+		if s.isRefused() && !s.hasFailed() { // the node has only counted the attempts
+			return "Somebody"
+		}
+		return "Bursar"
+	case fsm.ActorToken:
+		token := cmp.Or(v.Token(who.ID), new(fsm.Token))
+		name := cmp.Or(stored, token.Name)
+		if token.Role == fsm.RoleRoot && slices.Contains(firstTokenNames, name) {
+			return "The root token"
+		}
+		return strings.TrimSpace("The access token " + name)
+	case fsm.ActorKey:
+		return strings.TrimSpace("The key " + cmp.Or(s.name(v, who.ID), stored))
+	case fsm.ActorEmbed:
+		return "A user of an embedded view"
+	case fsm.ActorMember:
+		return cmp.Or(s.name(v, who.ID), stored, "A former member")
+	}
+	return cmp.Or(stored, who.ID, "Bursar")
+}
+
+// part returns a part of a phrase, or "" if the entry lacks it.
+func (s *auditSubject) part(v *fsm.View, part string) string {
+	if noun, isTarget := strings.CutPrefix(part, "the "); isTarget {
+		return s.namedTarget(v, noun)
+	}
+	if field, isOld := strings.CutPrefix(part, "old "); isOld {
+		return s.name(v, change.Text(s.before[field]))
+	}
+	switch part {
+	case "action":
+		return s.entry.Action
+	case "target":
+		return s.target(v)
+	case "member":
+		return cmp.Or(s.member(v), "a member")
+	case "other member":
+		if member := s.member(v); member != s.actor(v) {
+			return member
+		}
+		return ""
+	case "roles":
+		return s.roles(v)
+	case "budget":
+		return s.budgetWords(v)
+	case "amount", "limit":
+		return s.amount(v, part)
+	case "changes":
+		return s.changes()
+	}
+	return s.name(v, change.Text(s.latest[part]))
+}
+
+// name returns what people call an id. It returns "" for a generated id that has no name.
+func (s *auditSubject) name(v *fsm.View, id string) string {
+	if person := people.Of(v).Person(id); person != nil {
+		if m := people.Of(v).MemberByEmail(s.account, person.Email); m != nil {
+			id = m.ID
+		}
+	}
+	name := cmp.Or(api.MemberOrKeyName(v, s.account, id), api.EntityName(v, s.account, id))
+	if name == id && generatedID.MatchString(id) {
+		return ""
+	}
+	return s.revealed(name)
+}
+
+// revealed returns the name behind a pseudonym, or "" if that is erased. Any other text stays.
+func (s *auditSubject) revealed(text string) string {
+	if pseudonym.MatchString(text) {
+		return s.entry.Names[text]
+	}
+	return text
+}
+
+func (s *auditSubject) target(v *fsm.View) string {
+	id := s.entry.Target
+	noun, _, _ := strings.Cut(s.entry.Action, ".")
+	documented := s.revealed(cmp.Or(change.Text(s.latest["name"]), change.Text(s.latest["group"])))
+	if policy := access.Of(v).Policy(s.account, id); noun == "policy" && policy != nil {
+		documented = cmp.Or(documented, policy.Name) // the document of its bindings has no name
+	}
+	lacksTarget := s.isRefused() && id == s.account && noun != "account" // its path named only the account
+	switch {
+	case lacksTarget, s.isElsewhere():
+		return ""
+	case generatedID.MatchString(id), slices.Contains([]string{"account", "buyer", "entity", "key", "subject"}, noun):
+		return cmp.Or(s.name(v, id), documented)
+	}
+	return cmp.Or(documented, s.revealed(id)) // a policy or a provider may have the id of an entity
+}
+
+// namedTarget returns "the team Web", or "a team".
+func (s *auditSubject) namedTarget(v *fsm.View, noun string) string {
+	name := s.target(v)
+	if e := v.Entity(s.account, s.entry.Target); noun == "entity" && name != "" && e != nil {
+		noun = change.Noun(e.Type)
+	}
+	switch {
+	case name != "":
+		return "the " + noun + " " + name
+	case strings.ContainsAny(noun[:1], "aeioM"): // M as in MCP
+		return "an " + noun
+	}
+	return "a " + noun
+}
+
+func (s *auditSubject) member(v *fsm.View) string {
+	id := cmp.Or(change.Text(s.latest["member"]), s.entry.Target)
+	if id == s.account || s.isElsewhere() {
+		return ""
+	}
+	return s.name(v, id)
+}
+
+// roles returns "Member of Web, Team lead of Web".
+func (s *auditSubject) roles(v *fsm.View) string {
+	var held []string
+	for _, grant := range change.Objects(s.latest["roles"]) {
+		id := change.Text(grant["role"])
+		role := cmp.Or(people.Of(v).Role(s.account, id), new(people.Role))
+		held = append(held, cmp.Or(role.Name, id)+" of "+s.name(v, change.Text(grant["entity"])))
+	}
+	return change.Some(held)
+}
+
+// scope words budgets and amounts within a view.
+func (s *auditSubject) scope(v *fsm.View) change.Scope {
+	return change.Scope{
+		Account:  s.account,
+		Zone:     change.Location(cmp.Or(v.Account(s.account), new(fsm.Account)).Timezone),
+		NameOf:   func(id string) string { return cmp.Or(s.name(v, id), "a former key") },
+		Decimals: func(id string) int { return int(cmp.Or(v.Capability(id), new(fsm.Capability)).Decimals) },
+	}
+}
+
+func (s *auditSubject) budgetWords(v *fsm.View) string {
+	if s.budget == nil {
+		return "a budget"
+	}
+	budget := *s.budget
+	if kind, value, hasSubject := strings.Cut(budget.Subject, ":"); hasSubject {
+		value = cmp.Or(s.revealed(value), "an erased person")
+		if m := people.Of(v).MemberByEmail(s.account, value); m != nil && kind == fsm.SubjectMember {
+			value = s.name(v, m.ID)
+		}
+		budget.Subject = kind + ":" + value
+	}
+	return "the " + s.scope(v).BudgetWords(budget)
+}
+
+func (s *auditSubject) amount(v *fsm.View, field string) string {
+	n, err := strconv.ParseInt(fmt.Sprint(s.latest[field]), 10, 64)
+	if err != nil || s.budget == nil {
+		return ""
+	}
+	return s.scope(v).Amount(s.budget.Capability, n)
+}
+
+// changes returns "limit from $20.00 to $50.00" for one plain change, and otherwise only the settings' names.
+func (s *auditSubject) changes() string {
+	all := s.entry.Changes
+	if len(all) == 1 {
+		c := all[0]
+		values := c.From + " " + c.To
+		isPlain := !strings.ContainsAny(values, "(~") && !generatedID.MatchString(values) // no object, pseudonym or id
+		if isPlain {
+			return fmt.Sprintf("%s from %s to %s", c.Setting, cmp.Or(c.From, "none"), cmp.Or(c.To, "none"))
+		}
+	}
+	var names []string
+	for _, c := range all[:min(len(all), maxSentenceChanges)] {
+		names = append(names, c.Setting)
+	}
+	if more := len(all) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}
