@@ -47,6 +47,20 @@ func (v *View) Account(id string) *Account {
 	return nil
 }
 
+// OnlyAccount returns the id of the cluster's account, or "" if it has none or several.
+func (v *View) OnlyAccount() (only string) {
+	for id, tn := range v.s.accounts {
+		if tn.purging {
+			continue
+		}
+		if only != "" {
+			return ""
+		}
+		only = id
+	}
+	return only
+}
+
 // EntityType returns an entity type, or nil.
 func (v *View) EntityType(id string) *EntityType { return v.s.types[id] }
 

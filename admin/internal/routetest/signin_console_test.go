@@ -21,3 +21,22 @@ func TestABrowserFindsTheConsole(t *testing.T) {
 		t.Errorf("GET /console/: %d %s", r.Status, r.Body)
 	}
 }
+
+func TestTheSignInPageLearnsOfSSOOnlyWhileThereIsOneAccount(t *testing.T) {
+	t.Parallel()
+	f := admintest.NewFront(t)
+	offers := func(want string) {
+		t.Helper()
+		if got := strings.TrimSpace(string(f.Call("", "GET", "/console/sign-in", "").Body)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	offers(`{"one_account":true}`)
+	issuer := newIdentityProvider(t, "http://localhost:7080/v1/session/oidc/acme/idp/callback").Issuer()
+	f.Must("PUT", "/v1/accounts/acme/identity-providers/idp", `{"issuer":"`+issuer+`","client_id":"bursar","client_secret":"s","domains":["acme.test"]}`)
+	offers(`{"one_account":true,"account":"acme","providers":["idp"]}`)
+	f.Must("PUT", "/v1/accounts/acme", `{"sign_in":{"require":"oidc"}}`)
+	offers(`{"one_account":true,"account":"acme","providers":["idp"],"sso_only":true}`)
+	f.Must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
+	offers(`{"one_account":false}`)
+}

@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
@@ -27,6 +28,7 @@ func (h *Handlers) consoleRoutes(mux *http.ServeMux) {
 		w.Header().Set("Content-Type", api.TypeJSON)
 		fmt.Fprintf(w, `{"signed_in":%t}`+"\n", err == nil)
 	})
+	mux.HandleFunc("GET "+api.ConsolePath+"sign-in", h.serveSignInOptions)
 	mux.HandleFunc("POST "+sessionPath, func(w http.ResponseWriter, r *http.Request) {
 		if err := h.signInToken(w, r); err != nil {
 			h.Refuse(w, r, err)
@@ -41,6 +43,31 @@ func (h *Handlers) consoleRoutes(mux *http.ServeMux) {
 		}
 		w.WriteHeader(http.StatusNoContent)
 	})
+}
+
+// signInOptions is what the sign-in page offers to somebody who has not signed in.
+type signInOptions struct {
+	OneAccount bool     `json:"one_account"`
+	Account    string   `json:"account,omitempty"` // only with Providers, whose links have it
+	Providers  []string `json:"providers,omitempty"`
+	SSOOnly    bool     `json:"sso_only,omitempty"`
+}
+
+// serveSignInOptions says nothing of any account if there are several, because tenants must not learn of each other.
+func (h *Handlers) serveSignInOptions(w http.ResponseWriter, _ *http.Request) {
+	var options signInOptions
+	h.Machine().View(func(v *fsm.View) {
+		account := v.OnlyAccount()
+		options.OneAccount = account != ""
+		options.SSOOnly = people.Of(v).Requires(account) == people.RequireOIDC
+		for _, p := range people.Of(v).Providers(account) {
+			options.Account = account
+			options.Providers = append(options.Providers, p.ID)
+		}
+	})
+	w.Header().Set("Content-Type", api.TypeJSON)
+	w.Header().Set("Cache-Control", "no-store")
+	json.NewEncoder(w).Encode(options) // fails only if the caller has gone
 }
 
 func (h *Handlers) signInToken(w http.ResponseWriter, r *http.Request) error {
