@@ -20,6 +20,9 @@ type Account struct {
 	EndUserHeader *string `json:"end_user_header,omitempty" omitted:"stays" maxLength:"64" doc:"a request header from which gateways take the subject end_user, such as X-OpenWebUI-User-Email. Empty: none; if omitted, it stays"`
 	MemberHeader  *string `json:"member_header,omitempty" omitted:"stays" maxLength:"64" doc:"a request header that gateways read like Bursar-Member. Empty: none; if omitted, it stays"`
 
+	HelpText *string `json:"help_text,omitempty" omitted:"stays" maxLength:"200" doc:"one line of plain text that says where to get help; refusals end with it, and Home shows it. Empty: none; if omitted, it stays"`
+	HelpURL  *string `json:"help_url,omitempty" omitted:"stays" maxLength:"300" label:"help link" doc:"an http or https link that follows help_text. Empty: none; if omitted, it stays"`
+
 	Pseudonymize *[]string `json:"pseudonymize,omitempty" omitted:"stays" label:"pseudonyms" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user; if omitted, they stay"`
 
 	AlignBudgets *bool `json:"align_budgets,omitempty" omitted:"stays" unset:"false" label:"alignment of new budgets" doc:"true: a new budget takes the account's time zone, and counts its period so far if it accepts backfill, unless its write says otherwise. The setup turns it on. Absent in a response: false; if omitted, it stays"`
@@ -38,6 +41,7 @@ func (a *Admin) PutAccount(ctx context.Context, account Account) (Account, error
 	return write[Account](ctx, a, http.MethodPut, accountPath(account.ID), repeatable, Account{
 		Name: account.Name, Timezone: account.Timezone, DetectSubjects: account.DetectSubjects, Pseudonymize: account.Pseudonymize,
 		EndUserHeader: account.EndUserHeader, MemberHeader: account.MemberHeader, EmbedOrigins: account.EmbedOrigins, AlignBudgets: account.AlignBudgets,
+		HelpText: account.HelpText, HelpURL: account.HelpURL,
 	})
 }
 

@@ -133,6 +133,7 @@ type CheckResponse struct {
 	ToolLists          []ToolLists `json:"tool_lists,omitempty"`          // if the check's Tool is SERVER/ alone: those that policies enforce
 
 	RequestURL string `json:"request_url,omitempty"` // where the member whose key was refused can request more
+	Help       string `json:"help,omitempty"`        // the account's own help text and link, with which Message ends
 	Fallback   string `json:"fallback,omitempty"`    // a budget for some models has refused, and a policy names this model to try
 
 	// Degraded says that no node of Bursar answered and this client granted the

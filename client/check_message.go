@@ -11,6 +11,13 @@ import (
 // RefusalMessage says why a call was refused, whose budget it was and when that resets. Nodes and gateways word
 // their refusals with it. An application reads CheckResponse.Message.
 func RefusalMessage(why *CheckResponse) string {
+	if why.Help == "" {
+		return explainRefusal(why)
+	}
+	return explainRefusal(why) + " " + why.Help
+}
+
+func explainRefusal(why *CheckResponse) string {
 	d := why.DeniedBy
 	mayBeToken := why.Code == CodeKeyUnknown || why.Code == CodeKeyExpired
 	switch {

@@ -173,6 +173,8 @@ type GatewaySettings struct {
 	EndUserHeader string `json:"end_user_header,omitempty"` // see Account.EndUserHeader
 	MemberHeader  string `json:"member_header,omitempty"`
 
+	Help string `json:"help,omitempty"` // see CheckResponse.Help
+
 	NewEndUser bool `json:"new_end_user,omitempty"` // the query has one id, and no end user of that spelling has a budget
 }
 

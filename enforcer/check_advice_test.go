@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/gateway"
 )
 
 func TestOnlyABudgetForSomeModelsNamesAFallback(t *testing.T) {
@@ -49,4 +50,23 @@ func TestOnlyAMemberIsToldWhereToRequestMore(t *testing.T) {
 			t.Errorf("key_%d: %s", tc.key, a.text)
 		}
 	}
+}
+
+func TestARefusalEndsWithItsAccountsHelp(t *testing.T) {
+	t.Parallel()
+	n := newEvesNode(t)
+	n.commit(gateway.Body(gateway.Command{PutSettings: &gateway.Settings{Account: "acme", HelpText: "Ask us.", HelpURL: "https://wiki.example/ai"}}))
+	expect := func(key byte, tokens int, wantsHelp bool) {
+		t.Helper()
+		a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"tokens":%d}}`, secretOf(key), tokens))
+		message, _ := a.json["message"].(string)
+		if strings.HasSuffix(message, ". Ask us. https://wiki.example/ai") != wantsHelp || (a.json["help"] != nil) != wantsHelp {
+			t.Errorf("key_%d, %d tokens: %s", key, tokens, a.text)
+		}
+	}
+	expect(1, 501, true)
+	expect(1, 1, false)
+	expect(9, 1, false) // an unknown key
+	n.commit(access.Body(access.RevokeKey{Account: "acme", ID: "key_1"}))
+	expect(1, 1, true)
 }

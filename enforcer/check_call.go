@@ -158,6 +158,8 @@ type Decision struct {
 	Chain        []Row       // only with Explain
 	Index        uint64      // log index of the state decided on
 
+	Help string `msgpack:",omitempty"` // of a refusal: the account's help text and link
+
 	// Of a call that a budget has refused; see advise.
 	DeniedName string `msgpack:",omitempty"` // of the budget's entity
 	RequestURL string `msgpack:",omitempty"` // where the key's member can request more

@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -180,9 +181,13 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 }
 
 // advise adds to a budget's refusal what its caller needs to go on: the name of the budget's entity, where
-// to request more, and a model to try instead. Every decision learns of its derived capabilities.
+// to request more, and a model to try instead. Every decision learns of its derived capabilities, and every
+// refusal of the account's help text, unless the caller is a stranger.
 func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	e.noteDerived(d, sc)
+	if !d.Allowed && d.Code != CodeKeyUnknown {
+		e.m.View(func(v *fsm.View) { d.Help = gateway.Of(v).Help(c.Account) })
+	}
 	a := d.Denied.Assignment
 	if a == nil {
 		d.Foreign = d.BoundTo != "" && sc.isForeign(d.BoundTo)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"syscall"
 	"time"
 
@@ -61,13 +62,44 @@ func (g *Gateway) denyModel(w http.ResponseWriter, r *http.Request, d provider.D
 	if own, ok := errors.AsType[*gatewayError](err); ok && own.lacks != "" {
 		g.lacked(own)
 	}
-	resp := refusalOf(r, d, err)
+	resp := refusalOf(r, d, g.withHelp(r, err))
 	g.reportResponse(w, r, resp, model, err)
 	if err != errMemory && resp.StatusCode != http.StatusRequestEntityTooLarge {
 		g.answer(w, resp)
 		return
 	}
 	respondEarly(w, r, func() { g.answer(w, resp) })
+}
+
+// withHelp adds the account's help text to a refusal that the gateway has decided. A node's refusal has it already.
+func (g *Gateway) withHelp(r *http.Request, refusal error) error {
+	switch e := refusal.(type) {
+	case *noProviderError:
+		helped := *e
+		helped.message = strings.TrimSpace(e.message + " " + g.helpFor(r))
+		return &helped
+	case *guardrail.Error:
+		helped := *e
+		helped.Message = strings.TrimSpace(e.Message + " " + g.helpFor(r))
+		return &helped
+	}
+	if d := *decisionOf(refusal); d.Code == client.CodeModelUnpriced && d.Help == "" {
+		d.Help = g.helpFor(r)
+		return &client.DeniedError{Decision: &d}
+	}
+	return refusal
+}
+
+// helpFor returns the help text of the caller's account, or "".
+func (g *Gateway) helpFor(r *http.Request) string {
+	account, _ := g.knownCaller(r)
+	if account == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), settingsWait)
+	defer cancel()
+	settings, _ := g.settings.of(ctx, g.opts.Client, account) // the refusal stands without it
+	return settings.Help
 }
 
 // respondEarly responds while the body may still be coming. Many clients read nothing until they have sent it all, and

@@ -282,6 +282,7 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	w.stringField("message", wire.Verdict(d).Message)
 	w.optional("detail", d.Detail)
 	w.optional("request_url", d.RequestURL)
+	w.optional("help", d.Help)
 	w.optional("fallback", d.Fallback)
 	a := d.Denied.Assignment
 	if a == nil {

@@ -23,6 +23,7 @@ func (s *server) settings(r *request) *problem {
 		return client.GatewaySettings{
 			Subjects: kept, DetectSubjects: kept && !stored.NoDetection, EndUserHeader: stored.EndUserHeader, MemberHeader: stored.MemberHeader,
 			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
+			Help:       stored.Help(),
 			NewEndUser: len(q.IDs) == 1 && !v.HasValue(q.Account, fsm.SubjectEndUser, q.IDs[0]),
 		}
 	})

@@ -369,7 +369,7 @@ components:
         model: &model {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The model. Unless `usage` has `usd`, the cost comes from its prices.'}
         alias: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The name by which the caller has reached the model. Policies compare it with their `alias:NAME` items.'}
         provider: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'The id of the provider that the call is sent to. Policies compare it with their lists of providers.'}
-        tool: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'An MCP tool, as `SERVER/TOOL`. Policies judge it by their lists of tools, and do not judge the model. `SERVER/` alone asks for `tool_lists`. With one amount of 0 as its usage, the check meets no budget or rate limit.'}
+        tool: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'An MCP tool, as `SERVER/TOOL`. Policies check it by their lists of tools, and do not check the model. `SERVER/` alone asks for `tool_lists`. With one amount of 0 as its usage, the check meets no budget or rate limit.'}
         service_tier: &tier
           type: string
           enum: [standard, batch, flex, priority, fast, ultrafast]
@@ -410,7 +410,7 @@ components:
           type: array
           maxItems: ${parts}
           items: {$ref: '#/components/schemas/Alternative'}
-          description: Models that may serve instead of `model`, with the same usage. Policies judge each, and the most expensive one counts.
+          description: Models that may serve instead of `model`, with the same usage. Policies check each, and the most expensive one counts.
         <<: &conditions
           price_as:
             type: array
@@ -497,6 +497,7 @@ components:
         bound_to: {type: string, description: The entity or key through which that policy applies.}
         message: {type: string, description: 'Of a denial: the sentence that the gateway shows to a person. Its wording may change.'}
         detail: {type: string, description: 'The reason for the denial, for people.'}
+        help: {type: string, description: "The account's own help text and link, with which `message` ends."}
         request_url: {type: string, description: Where the key's owner can request a raise.}
         fallback: {type: string, description: A model that a policy names to try instead.}
         holds: {type: string, enum: [full], description: A policy asks you to reserve the whole output limit.}

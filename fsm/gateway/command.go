@@ -36,6 +36,9 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if x := c.PutSettings; x != nil && x.Help() != "" {
+		return fsm.Version9
+	}
 	if p := c.PutProvider; p != nil && (p.Preset != "" || p.StandInPrices) {
 		return fsm.Version8
 	}

@@ -11,6 +11,21 @@ type Settings struct {
 	// The request headers that name a call's end user and its member. From cluster version 7 on.
 	EndUserHeader string `msgpack:"eh,omitempty"`
 	MemberHeader  string `msgpack:"mh,omitempty"`
+
+	// Where the account's people get help. From cluster version 9 on.
+	HelpText string `msgpack:"ht,omitempty"`
+	HelpURL  string `msgpack:"hu,omitempty"`
+}
+
+// Help returns what ends the account's refusals, or "". The link comes last, so that no punctuation sticks to it.
+func (x Settings) Help() string {
+	switch {
+	case x.HelpURL == "":
+		return x.HelpText
+	case x.HelpText == "":
+		return "Help: " + x.HelpURL
+	}
+	return x.HelpText + " " + x.HelpURL
 }
 
 // Settings returns the settings of an account.
@@ -23,6 +38,14 @@ func (s *State) Settings(account string) Settings {
 	return x
 }
 
+// Help is Settings(account).Help for the path of a check, which must not allocate a string for the account.
+func (s *State) Help(account []byte) string {
+	if s == nil {
+		return ""
+	}
+	return s.settings[string(account)].Help()
+}
+
 func (x Settings) document() any {
 	d := map[string]any{"detect_subjects": !x.NoDetection}
 	if x.EndUserHeader != "" {
@@ -30,6 +53,12 @@ func (x Settings) document() any {
 	}
 	if x.MemberHeader != "" {
 		d["member_header"] = x.MemberHeader
+	}
+	if x.HelpText != "" {
+		d["help_text"] = x.HelpText
+	}
+	if x.HelpURL != "" {
+		d["help_url"] = x.HelpURL
 	}
 	return d
 }

@@ -66,7 +66,7 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 	if in.Body.ID != "" && in.Body.ID != in.Account {
 		return nil, api.InvalidField("id", "is %q, but the path says %q", in.Body.ID, in.Account)
 	}
-	if err := checkUserHeaders(&in.Body); err != nil {
+	if err := cmp.Or(checkUserHeaders(&in.Body), checkHelp(&in.Body)); err != nil {
 		return nil, err
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone, AlignBudgets: in.Body.AlignBudgets}
@@ -105,7 +105,7 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 }
 
 func hasGatewaySettings(x *client.Account) bool {
-	return x.DetectSubjects != nil || x.EndUserHeader != nil || x.MemberHeader != nil
+	return x.DetectSubjects != nil || x.EndUserHeader != nil || x.MemberHeader != nil || x.HelpText != nil || x.HelpURL != nil
 }
 
 func checkUserHeaders(x *client.Account) error {
@@ -113,6 +113,16 @@ func checkUserHeaders(x *client.Account) error {
 		if err := input.CheckUserHeader(name); name != "" && err != nil {
 			return api.InvalidField([]string{"end_user_header", "member_header"}[i], "%v", err)
 		}
+	}
+	return nil
+}
+
+func checkHelp(x *client.Account) error {
+	if err := input.CheckHelpText(api.OrEmpty(x.HelpText)); err != nil {
+		return api.InvalidField("help_text", "%v", err)
+	}
+	if err := input.CheckHelpURL(api.OrEmpty(x.HelpURL)); err != nil {
+		return api.InvalidField("help_url", "%v", err)
 	}
 	return nil
 }
@@ -125,6 +135,7 @@ func (h *Handlers) putGatewaySettings(ctx context.Context, account string, x *cl
 		s.NoDetection = !*x.DetectSubjects
 	}
 	s.EndUserHeader, s.MemberHeader = *cmp.Or(x.EndUserHeader, &s.EndUserHeader), *cmp.Or(x.MemberHeader, &s.MemberHeader)
+	s.HelpText, s.HelpURL = *cmp.Or(x.HelpText, &s.HelpText), *cmp.Or(x.HelpURL, &s.HelpURL)
 	return h.Propose(ctx, gateway.Body(gateway.Command{PutSettings: &s}))
 }
 
@@ -159,7 +170,8 @@ func (h *Handlers) readAccount(id string) (*api.Response[client.Account], error)
 func describeAccount(registry huma.Registry) {
 	s := registry.SchemaFromRef(registry.Schema(reflect.TypeFor[client.Account](), true, "").Ref)
 	s.AnyOf = []*huma.Schema{{Required: []string{"name"}}, {Required: []string{"sign_in"}}, {Required: []string{"embed_origins"}}, {Required: []string{"detect_subjects"}}, {Required: []string{"pseudonymize"}},
-		{Required: []string{"end_user_header"}}, {Required: []string{"member_header"}}, {Required: []string{"align_budgets"}}}
+		{Required: []string{"end_user_header"}}, {Required: []string{"member_header"}}, {Required: []string{"align_budgets"}},
+		{Required: []string{"help_text"}}, {Required: []string{"help_url"}}}
 }
 
 func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
@@ -174,6 +186,7 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 	if out.EndUserHeader, out.MemberHeader = api.OrNull(settings.EndUserHeader), api.OrNull(settings.MemberHeader); settings.NoDetection {
 		out.DetectSubjects = new(false)
 	}
+	out.HelpText, out.HelpURL = api.OrNull(settings.HelpText), api.OrNull(settings.HelpURL)
 	if x.AlignBudgets {
 		out.AlignBudgets = new(true)
 	}

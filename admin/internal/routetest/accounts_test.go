@@ -124,3 +124,32 @@ func TestSubjectDetectionStaysAsItWasSet(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAccountsHelpStaysUntilItIsCleared(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t)
+	const path, link = "/v1/accounts/acme", "https://wiki.example/ai"
+	for _, step := range []struct {
+		body       string
+		text, link any
+	}{
+		{`{"help_text":"Frag <uns>.","help_url":"` + link + `"}`, "Frag <uns>.", link},
+		{`{"name":"Acme","detect_subjects":false}`, "Frag <uns>.", link},
+		{`{"help_text":""}`, nil, link},
+		{`{"help_url":""}`, nil, nil},
+	} {
+		if r := p.Must("PUT", path, step.body); r.JSON["help_text"] != step.text || r.JSON["help_url"] != step.link {
+			t.Errorf("after %s: %s", step.body, r.Body)
+		}
+	}
+	for field, values := range map[string][]string{
+		"help_text": {`a\nb`, `\u001b[2J`, `\u202eabc`, strings.Repeat("x", 201)},
+		"help_url":  {"javascript:alert(1)", "wiki.example", "https://", "https://a:b@wiki.example", link + " x", link + strings.Repeat("x", 300)},
+	} {
+		for _, value := range values {
+			if r := p.Call(p.Root, "PUT", path, `{"`+field+`":"`+value+`"}`); r.Status != 400 || !strings.Contains(string(r.Body), field) {
+				t.Errorf("%s %s: %d %s", field, value, r.Status, r.Body)
+			}
+		}
+	}
+}

@@ -21,7 +21,7 @@ type accountCmd struct {
 	Summary  accountSummaryCmd  `cmd:"" help:"List accounts with this month's spend, balance and utilization; search and sort them."`
 	Get      accountGetCmd      `cmd:"" help:"Show an account."`
 	SignIn   accountSignInCmd   `cmd:"" help:"Set an account's sign-in requirement: SSO or 2FA."`
-	Set      accountSetCmd      `cmd:"" help:"Change an account's gateway settings, or its pseudonyms."`
+	Set      accountSetCmd      `cmd:"" help:"Change an account's gateway settings, its help text, or its pseudonyms."`
 	Freeze   accountFreezeCmd   `cmd:"" help:"Freeze an account: refuse all its checks. Usage is still recorded."`
 	Unfreeze accountUnfreezeCmd `cmd:"" help:"Unfreeze an account."`
 
@@ -121,6 +121,9 @@ type accountSetCmd struct {
 	EndUserHeader *string `env:"-" help:"Take end_user from this request header, such as X-OpenWebUI-User-Email; '' for none." placeholder:"HEADER"`
 	MemberHeader  *string `env:"-" help:"Read this request header like Bursar-Member; '' for none." placeholder:"HEADER"`
 
+	HelpText *string `env:"-" help:"Where to get help, in one line. Refusals end with it, and Home shows it; '' for none." placeholder:"TEXT"`
+	HelpURL  *string `env:"-" help:"A link that follows the help text; '' for none." placeholder:"URL"`
+
 	AlignBudgets *bool `negatable:"" env:"-" help:"Have a new budget take the account's time zone, and count its period so far. On for an account that the setup has created."`
 
 	Pseudonymize []string `env:"-" help:"Subjects that get pseudonyms in new ledger lines and audit entries, so that people can be erased, such as member,end_user; or none." placeholder:"SUBJECT"`
@@ -130,7 +133,7 @@ type accountSetCmd struct {
 
 func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if len(namedFields(k)) == 0 {
-		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --align-budgets, or --pseudonymize")}
+		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects, --end-user-header, --member-header, --help-text, --help-url, --align-budgets, or --pseudonymize")}
 	}
 	return c.With(k, func(s *Conn) error {
 		stored, err := s.Account(ctx, c.Account)
@@ -145,12 +148,17 @@ func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				column[client.Account]{title: "END USER HEADER", cell: func(a client.Account) string { return orDash(a.EndUserHeader) }},
 				column[client.Account]{title: "MEMBER HEADER", cell: func(a client.Account) string { return orDash(a.MemberHeader) }})
 		}
+		if c.HelpText != nil || c.HelpURL != nil {
+			columns = append(columns,
+				column[client.Account]{title: "HELP TEXT", cell: func(a client.Account) string { return orDash(a.HelpText) }},
+				column[client.Account]{title: "HELP URL", cell: func(a client.Account) string { return orDash(a.HelpURL) }})
+		}
 		if c.AlignBudgets != nil {
 			columns = append(columns, column[client.Account]{title: "ALIGN BUDGETS", cell: func(a client.Account) string { return yes(a.AlignBudgets != nil) }})
 		}
 		return table(s, columns).one(s.PutAccount(ctx, client.Account{
 			ID: c.Account, Name: stored.Name, DetectSubjects: c.DetectSubjects, Pseudonymize: pseudonymized(c.Pseudonymize), EndUserHeader: c.EndUserHeader, MemberHeader: c.MemberHeader,
-			AlignBudgets: c.AlignBudgets,
+			AlignBudgets: c.AlignBudgets, HelpText: c.HelpText, HelpURL: c.HelpURL,
 		}))
 	})
 }

@@ -173,6 +173,10 @@ func (r *recorder) fill() {
 	if r.has("provider", "route") {
 		r.fillSellers()
 	}
+	if strings.Contains(r.help("account", "set"), "help-text") {
+		r.run("account", "create", "helped", "Helped")
+		r.run("account", "set", "helped", "--help-text", "Ask in #ai-help.", "--help-url", "https://wiki.example/ai")
+	}
 	if strings.Contains(r.help("account", "set"), "align-budgets") {
 		r.fillEdits()
 	}
