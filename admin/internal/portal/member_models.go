@@ -126,7 +126,7 @@ func (o *modelOffer) candidates(book *price.Book) (named, known []string) {
 		}
 	}
 	slices.Sort(named)
-	slices.SortFunc(known, func(a, b string) int { return cmp.Compare(b, a) }) // of a family, the latest first
+	slices.Sort(known)
 	return named, known
 }
 

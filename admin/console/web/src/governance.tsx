@@ -13,6 +13,7 @@ import { Budgets } from "./pages/Budgets";
 import { Refusals } from "./pages/Refusals";
 import { Requests } from "./pages/Requests";
 import { Boundary } from "./parts/Boundary";
+import { Freshness } from "./parts/Freshness";
 import { place } from "./place";
 import { theme, variables } from "./theme";
 
@@ -46,6 +47,7 @@ function Frame() {
     <>
       {shown.length > 1 && <nav className="embed-pages" aria-label="Pages">{shown.map((p) => <Link key={p.id} to="/$account/$page" params={{ account, page: p.id }} search={{}} aria-current={p.id === page ? "page" : undefined}>{p.name}</Link>)}</nav>}
       <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}>{me.known && ready && <Outlet />}</Reachable></main>
+      <Freshness />
     </>
   );
 }

@@ -8,7 +8,7 @@ test("an hour is shown by minute and by two groups, and a sum opens its lines", 
   await expect(page.getByRole("combobox", { name: "Steps" })).toHaveValue("Minutes");
   await page.getByRole("combobox", { name: "Then by" }).click();
   await page.getByRole("option", { name: "Then by user" }).click();
-  const sum = page.getByRole("row", { name: "Editor" }).locator("data").first();
+  const sum = page.getByRole("row", { name: "Erin" }).locator("data").first();
   await expect(sum).toHaveAttribute("value", String(total.usage.usd));
   await sum.click();
   await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(total.events + 1));

@@ -80,7 +80,9 @@ test("an account switches to aligned budgets, and the audit trail words their ch
     expect(written).toMatchObject({ assignments: [{ cadence: { timezone: "Europe/Berlin" } }] });
   }
   await open(`/${account.id}/audit?action=assignment.`);
-  const row = page.getByRole("row", { name: /Change budget/ });
+  const row = page.getByRole("row", { name: /The root token changed/ });
   await expect(row).toContainText("monthly budget of Web shop");
-  await expect(row).toContainText("limit $20.00 → $35.50");
+  await expect(row).toContainText("limit from $20.00 to $35.50");
+  await row.click();
+  await expect(page.getByRole("complementary").getByRole("row", { name: "limit" })).toHaveText("limit$20.00$35.50");
 });

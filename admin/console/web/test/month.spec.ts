@@ -40,7 +40,7 @@ test("a company's first month", async ({ page, install, playwright }) => {
     await button(page, "Everybody gets $20 a day").click();
     await expect(button(page, "Create key")).toBeVisible();
     await send(page.request, "PUT", `${base}/v1/prices`, { "house-7b": prices });
-    await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Overview", "People", "Keys", "Budgets", "Activity", "Settings"]);
+    await expect(page.getByRole("navigation").getByRole("link")).toHaveText(["Overview", "People", "Keys", "Budgets", "Activity", "Settings", "Home"]);
   });
 
   const urls = await send<{ gateway_url: string; data_url: string }>(page.request, "GET", `${base}/v1/me`);

@@ -48,7 +48,10 @@ test("on a phone in the dark, every page fits the screen and has enough contrast
 test("a token signs in, a wrong one is told why, and nothing of it is stored", async ({ page }) => {
   await page.goto(url); // a browser that is sent to the node finds the console
   await expect(page).toHaveURL(/\/console\/$/);
-  await expect(page.getByLabel("Token", { exact: true })).toBeVisible();
+  await expect(page.getByLabel("Email")).toBeFocused();
+  await expect(page.getByRole("main")).not.toContainText("root-token");
+  await expect.poll(() => barriers(page)).toEqual([]);
+  await page.getByRole("button", { name: "Use an access token" }).click();
   await expect.poll(() => barriers(page)).toEqual([]);
   await page.getByLabel("Token", { exact: true }).fill("bt_wrong");
   await page.getByRole("button", { name: "Sign in" }).click();
@@ -62,7 +65,7 @@ test("a token signs in, a wrong one is told why, and nothing of it is stored", a
   await expect(page.getByRole("heading", { level: 1, name: "Overview" })).toBeVisible();
   await page.getByRole("button", { name: "You" }).click();
   await page.getByRole("menuitem", { name: "Sign out" }).click();
-  await expect(page.getByLabel("Token", { exact: true })).toBeVisible();
+  await expect(page.getByLabel("Email")).toBeVisible();
   await page.reload();
-  await expect(page.getByLabel("Token", { exact: true })).toBeVisible();
+  await expect(page.getByLabel("Email")).toBeVisible();
 });

@@ -57,7 +57,7 @@ test("a policy is made and bound, and shows whose calls it holds", async ({ open
   await expect(details.getByRole("link", { name: "insights" })).toBeVisible();
   expect((await ask("/v1/accounts/acme/policies/careful")).rate_limits[0].limit).toBe(60);
   await page.goto(page.url().replace(/#.*/, "#/acme/policies?entity=analyst"));
-  await expect(page.getByRole("region", { name: "Effective policy for Analyst" })).toContainText("60 requests/minute");
+  await expect(page.getByRole("region", { name: "Effective policy for Dave" })).toContainText("60 requests/minute");
 });
 
 test("a policy is replayed against the ledger, and an edit keeps what the form does not show", async ({ open }) => {

@@ -3,6 +3,7 @@ import type { Locator, Page } from "@playwright/test";
 import { as, dollars, emptyAccount, invite, join, unique } from "./company";
 import { ask, check, expect, ingest, settling, test, url, watch } from "./console";
 import { generatedAccount } from "./generated";
+import { everyView, goTo, openAccount } from "./views";
 
 const spend = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Approvals"];
 const all = [...spend, "Keys", "Policies", "Members", "Teams", "Audit", "Statements", "Prices", "Providers", "Settings"];
@@ -17,44 +18,6 @@ const roles = {
   team_lead: { at: "crawl", demo: "support", menu: ["Home", ...spend, "Keys", "Members", "Teams", "Prices"] },
   member: { at: "search", demo: "chatbot", menu: ["Home", "Explore", "Ledger", "Refusals", "Keys"] }, // and Approvals after a first request
 };
-
-/** Goes to an address without loading the page again. */
-const goTo = (page: Page, address: string) => page.evaluate((hash) => { location.hash = hash; }, address.replace(/^[^#]*#/, ""));
-
-/** Opens an account. Only the first loads the page. */
-async function openAccount(page: Page, account: string) {
-  await (page.url().startsWith(url) ? goTo(page, `/${account}`) : page.goto(`${url}/console/#/${account}`));
-  await expect(page.locator(`nav a[href*="/${account}/"]`).first()).toBeVisible();
-}
-
-/** By CSS: a search by role computes the accessible name of every element. */
-const linksOf = (page: Page, css: string) => page.locator(css).evaluateAll((all) => all.map((a) => ({ href: a.getAttribute("href")!, name: (a.querySelector(".mantine-NavLink-label") ?? a).textContent })));
-
-/** Expects the pages that the menu leads to, and calls visit for each that is not skipped, and for each of its views and tabs. */
-async function everyView(page: Page, menu: string[], settled: () => Promise<void>, visit: () => Promise<void>, skipped: string[] = []) {
-  const offered: string[] = [];
-  await settled();
-  for (const item of await linksOf(page, "nav a")) {
-    await goTo(page, item.href).then(settled);
-    const section = await linksOf(page, ".section-pages a");
-    for (const { href, name } of section.length ? section : [item]) {
-      if (/Cluster|Customers|Accounts/.test(name) || offered.includes(name)) continue; // these depend on the cluster
-      offered.push(name);
-      if (skipped.includes(name)) continue;
-      await goTo(page, href);
-      await expect(page.locator("#main h1")).toHaveText(name);
-      await settled();
-      const views = page.locator('.head [aria-label="View"] label, .page > .mantine-Tabs-root [role="tab"]');
-      for (let i = 0, n = await views.count(); i < Math.max(1, n); i++) {
-        if (i > 0) await views.nth(i).dispatchEvent("click").then(settled); // a page opens with its first
-        await visit();
-        const rowLedAway = (await page.locator("#main h1").textContent()) !== name; // a person has a page of their own
-        if (rowLedAway) await goTo(page, href).then(settled);
-      }
-    }
-  }
-  expect(offered.toSorted()).toEqual(menu.toSorted());
-}
 
 /** Opens the first row, if there is one, and expects no error. */
 async function expectNoError(page: Page, settled: () => Promise<void>, faults: string[]) {

@@ -71,7 +71,7 @@ test("a limit says whom it would have refused, and the end of a budget what hold
   await details.getByRole("button", { name: "Change Monthly spend" }).click();
   await details.getByLabel("New limit").fill("10");
   const said = details.getByRole("status").filter({ hasText: "It would have refused" });
-  await expect(said).toContainText(/Analyst \d+×/i);
+  await expect(said).toContainText(/Dave \d+×/);
   const from = new Date(Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth() - 1, 1)).toISOString();
   const { refused } = await ask("/v1/accounts/acme/simulations", "POST", { from, assignments: [{ entity: "analyst", capability: "usd", limit: 10_000_000_000, cadence: "month" }] });
   const shown = Number(/(\d+) calls/.exec((await said.textContent())!)![1]);
@@ -108,7 +108,7 @@ test("a call's cost is explained by its terms, and new calls come in on top", as
   await calls.getByRole("row").nth(1).click();
   const details = page.getByRole("complementary");
   await expect(details.getByText("Total", { exact: true })).toBeVisible();
-  const { items } = await ask("/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&limit=2");
+  const { items } = await ask(`/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&limit=2&from=${day(-29).toISOString()}`);
   await expect(details.locator("header data")).toHaveAttribute("value", String(items[0].usage.usd));
   await page.keyboard.press("j");
   await expect(page).toHaveURL(new RegExp(`line=${items[1].seq}\\b`));
@@ -129,8 +129,10 @@ test("a call's cost is explained by its terms, and new calls come in on top", as
 
 test("the demo's broken cache is two clicks from the overview, and leads to its ledger lines", async ({ open }) => {
   const page = await open("/acme/overview?range=30d");
-  await page.getByRole("link", { name: "Cache misses cost about" }).click();
-  await page.getByRole("row", { name: /^Member 29 / }).click();
+  await amountIn(page, "Cost of cache misses").click();
+  await page.getByLabel("Find a member").fill("Merry");
+  await expect(page).toHaveURL(/search=Merry/);
+  await page.getByRole("row", { name: /^Merry Meerkat 29 / }).click();
   await page.getByRole("list", { name: "Latest misses" }).getByRole("link").first().click();
   await expect(page.getByRole("complementary")).toContainText("migrate-tests");
 });

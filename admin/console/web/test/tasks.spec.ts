@@ -53,7 +53,7 @@ test("one form adds a team with its budget, its lead and its members", async ({ 
   expect(await ask(`${path}/entities/research`)).toMatchObject({ type: "team", parent: "web" });
   expect(await ask(`${path}/assignments?entity=research`)).toMatchObject({ items: [{ limit: dollars(500) }] });
   expect(await ask(`${path}/defaults`)).toMatchObject({ items: [{ under: account, subject: "member", budgets: [{ limit: null }], team_limits: [{ entity: "research", limit: dollars(20) }], approval_limits: { usd: dollars(50) } }] });
-  await expect(page.getByRole("region", { name: "Budget", exact: true })).toContainText("Each member gets $20.00 a day");
+  await expect(page.getByRole("region", { name: "Budget", exact: true })).toContainText("Each member gets $20.00/day");
 });
 
 test("one form lets leads approve, and keeps the rest of the default", async ({ open }) => {

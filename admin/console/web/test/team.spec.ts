@@ -28,7 +28,7 @@ test("a team's lead sorts the members by spend, and reads the tables on a phone"
   await page.goto(`${url}/console/#/${account}/members`);
   const names = page.locator("#main .row[data-index] .who");
   await expect(names).toHaveText(["Cy", "Bo", "Ada Lovelace"]);
-  await expect(page.getByRole("row", { name: /^Cy/ })).toContainText(/\$19\.50.*\$19\.50.*97% of \$20 \/ day.*(ago|now)/);
+  await expect(page.getByRole("row", { name: /^Cy/ })).toContainText(/\$19\.50.*\$19\.50.*97% of \$20\.00\/day.*(ago|now)/);
   // Bo has not accepted, and his budget may count calls elsewhere.
   await expect(page.getByRole("row", { name: /^Bo/ })).toContainText(/\$3\.00.*\$3\.00–/);
   await page.getByRole("button", { name: "Name" }).click();
@@ -36,7 +36,7 @@ test("a team's lead sorts the members by spend, and reads the tables on a phone"
   await expect(page.getByRole("columnheader", { name: "Name" })).toHaveAttribute("aria-sort", "ascending");
 
   await page.setViewportSize(phone);
-  for (const [name, text] of [["members", "$20 / day"], ["ledger", "$19.50"], ["alerts", "new key"], ["refusals", "Ada Lovelace (cli)"]] as const) {
+  for (const [name, text] of [["members", "$20.00/day"], ["ledger", "$19.50"], ["alerts", "new key"], ["refusals", "Ada Lovelace (cli)"]] as const) {
     await page.goto(`${url}/console/#/${account}/${name}`);
     await expect(page.locator("#main h1")).toHaveText(name, { ignoreCase: true });
     await expect(page.locator("#main .row.stacked", { hasText: text }).first()).toBeVisible();

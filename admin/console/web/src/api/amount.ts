@@ -35,12 +35,29 @@ function rounded(amount: bigint, decimals: number, places: number): string {
   return `${amount < 0n ? "−" : ""}$${whole.format(BigInt(text.slice(0, -places)))}.${text.slice(-places)}`;
 }
 
-/** For tables and sentences. Dollars are in cents, and below $0.10 have two significant digits: "$1.50", "$0.05", "$0.0043", "1,234,567". */
+/** For sentences. Dollars are in cents, and below $0.10 have two significant digits: "$1.50", "$0.05", "$0.0043", "1,234,567". */
 export function show(capability: string, amount: Amount): string {
   if (capability !== "usd") return exact(capability, amount);
   const value = BigInt(amount);
   const digits = (value < 0n ? -value : value).toString().length;
   return rounded(value, 9, Math.min(9, Math.max(2, 11 - digits))).replace(/(\.\d\d\d*?)0*$/, "$1");
+}
+
+/** The decimals of a column of dollars: cents, unless even its largest amount needs more. */
+export function placesFor(column: (Amount | string | null | undefined)[]): number {
+  const largest = column.reduce<number>((most, amount) => Math.max(most, Math.abs(Number(amount)) || 0), 0);
+  if (largest === 0 || largest >= 1e8) return 2;
+  return largest >= 1e6 ? 4 : 6;
+}
+
+/** The decimals of a column of single calls or of prices, where fractions of a cent matter. */
+export const finePlaces = 4;
+
+/** Dollars in a column. An amount that would round to nothing is "<$0.01". */
+export function fixed(amount: Amount, places: number): string {
+  const value = BigInt(amount);
+  const step = 10n ** BigInt(9 - places);
+  return value > 0n && 2n * value < step ? `<${rounded(step, 9, places)}` : rounded(value, 9, places);
 }
 
 /** For figures at a glance: "$12,345", "26.4M". */

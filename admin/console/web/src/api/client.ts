@@ -86,6 +86,11 @@ export const session = {
     if (yes) await health();
     return yes;
   },
+  /** What the sign-in page offers. A node says nothing of any account if it has several. */
+  async options() {
+    const answer = await fetch(`${node}/console/sign-in`);
+    return (await answer.json()) as { one_account?: boolean; account?: string; providers?: string[]; sso_only?: boolean };
+  },
   /** With an access token. */
   async withToken(token: string) {
     // A session is a write. Without a leader the token alone opens the console, until the page is reloaded.

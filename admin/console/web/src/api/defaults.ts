@@ -2,10 +2,15 @@
 import { api, take, type Schemas } from "./client";
 import { useAsk } from "./queries";
 import { sameMeasure } from "./stops";
+import { count, limitText } from "./words";
 
 export type Default = Schemas["Default"];
 
 export const useDefaults = (enabled = true) => useAsk(["defaults"], (account) => take(api.GET("/v1/accounts/{account}/defaults", { params: { path: { account }, query: { limit: 1000 } } })), { enabled });
+
+/** Also those that are set above the caller's part of the account. */
+export const useInheritedDefaults = (enabled: boolean) =>
+  useAsk(["defaults", "inherited"], (account) => take(api.GET("/v1/accounts/{account}/defaults", { params: { path: { account }, query: { limit: 1000, inherited: true } } })), { enabled });
 
 /** "end_user" as "End user". */
 export const subjectName = (subject: string) => subject.charAt(0).toUpperCase() + subject.slice(1).replaceAll("_", " ");
@@ -17,4 +22,20 @@ export const each = (d: Pick<Default, "type" | "subject">) => (d.subject || d.ty
 export function limitOfTeam(d: Default, budget: Schemas["Budget"], path: string[]) {
   const limits = d.team_limits?.filter((l) => sameMeasure(l, budget)) ?? [];
   return path.flatMap((id) => limits.filter((l) => l.entity === id)).at(-1);
+}
+
+/** What defaults give at the end of a path from the account, and which entity has set it. They all apply, so of like budgets the lowest counts. */
+export function limitsAt(defaults: Default[], path: string[]) {
+  const all = defaults.flatMap((of) => of.budgets.map((usual) => {
+    const team = limitOfTeam(of, usual, path);
+    return { of, budget: { ...usual, limit: (team ?? usual).limit }, setAt: team?.entity ?? of.under };
+  }));
+  const lowestFirst = all.toSorted((a, b) => Number(a.budget.limit ?? Number.MAX_VALUE) - Number(b.budget.limit ?? Number.MAX_VALUE));
+  return all.filter((a) => a === lowestFirst.find((b) => each(a.of) === each(b.of) && a.budget.enforcement === b.budget.enforcement && sameMeasure(a.budget, b.budget)));
+}
+
+/** A default's budgets where no one team is meant: "$20.00/day, except in 2 teams". */
+export function defaultText(d: Default): string {
+  const teams = new Set(d.team_limits?.map((l) => l.entity)).size;
+  return d.budgets.map(limitText).join(" and ") + (teams ? `, except in ${count(teams, "team")}` : "");
 }

@@ -1,7 +1,7 @@
 // What cache misses cost, and why spend changed.
 import type { Amount } from "./amount";
 import { api, take, type Schemas } from "./client";
-import { useAsk } from "./queries";
+import { live, useAsk } from "./queries";
 import type { Span } from "./time";
 
 export type CacheGroup = Schemas["CacheGroup"];
@@ -24,7 +24,7 @@ export function useCacheUsage(span: Span, asked: CacheQuery) {
   return useAsk(
     ["cache", query],
     (account) => take(api.GET("/v1/accounts/{account}/usage/cache", { params: { path: { account }, query } })),
-    { refetchInterval: 30_000, placeholderData: undefined },
+    { refetchInterval: (q) => (q.state.data?.pending_lines ? live : 30_000), placeholderData: undefined },
   );
 }
 

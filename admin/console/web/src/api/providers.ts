@@ -19,10 +19,10 @@ export function useProviders() {
 export type Health = Schemas["ProviderHealth"];
 
 /** The last hour of each provider. An operator sees all accounts' requests to the cluster's providers, anybody else the account's. */
-export function useHealth(): Health[] {
+export function useHealth(enabled = true): Health[] {
   const { operator } = useMe();
-  const own = useAsk(["provider health"], (account) => take(api.GET("/v1/accounts/{account}/provider-health", { params: { path: { account } } })));
-  const all = useAsk(["provider health", "all"], () => take(api.GET("/v1/provider-health")), { enabled: operator });
+  const own = useAsk(["provider health"], (account) => take(api.GET("/v1/accounts/{account}/provider-health", { params: { path: { account } } })), { enabled });
+  const all = useAsk(["provider health", "all"], () => take(api.GET("/v1/provider-health")), { enabled: enabled && operator });
   return [...(own.data?.items ?? []).filter((h) => h.own || !operator), ...(all.data?.items ?? [])];
 }
 

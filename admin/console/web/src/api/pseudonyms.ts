@@ -22,6 +22,6 @@ export function namedEntry(entry: Schemas["AuditEntry"]): Schemas["AuditEntry"] 
   };
   const changes = entry.changes?.map((c) => ({ setting: text(c.setting), from: text(c.from), to: text(c.to) }));
   const actor = { ...entry.actor, name: text(entry.actor.name) };
-  const texts = { target: text(entry.target), reason: text(entry.reason), title: entry.title && text(entry.title) };
+  const texts = { target: text(entry.target), reason: text(entry.reason) };
   return { ...entry, ...texts, actor, changes, from: within(entry.from), to: within(entry.to) };
 }

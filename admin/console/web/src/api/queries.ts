@@ -18,7 +18,7 @@ const rest = { times: 20, most: 30_000 };
 /** How long the last two answers to each question took. One slow answer may be a hiccup. */
 const durations = new Map<string, number[]>();
 
-/** Asks for something of the account in the address. The answer before stays on the screen until the next is there. */
+/** Asks for something of the account in the address. The answer before stays on the screen until the next is there, and parts/Freshness.tsx marks it. */
 export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, options: Partial<UseQueryOptions<T, Problem>> = {}) {
   const { account } = useAddress();
   const queryKey = [account, ...key], id = hashKey(queryKey);
@@ -30,7 +30,9 @@ export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, 
   }
   const every = options.refetchInterval ?? live;
   const refetchInterval = typeof every === "number" ? () => Math.max(every, Math.min(rest.most, rest.times * Math.min(...(durations.get(id) ?? [0])))) : every;
-  return useQuery<T, Problem>({ queryKey, queryFn, enabled: account !== "", placeholderData: keepPreviousData as never, ...options, refetchInterval });
+  // It does not stay if no next one will come, or under another account's name.
+  const earlier = (data: T, of?: { queryKey: unknown[] }) => (options.enabled !== false && of?.queryKey[0] === account ? data : undefined);
+  return useQuery<T, Problem>({ queryKey, queryFn, enabled: account !== "", placeholderData: earlier as never, ...options, refetchInterval });
 }
 
 /** Changes something, and has whatever is on the screen asked for again. */
@@ -63,7 +65,7 @@ export function useAccount() {
   const one = useQuery<Schemas["Account"], Problem>({ queryKey: ["accounts", "one", account], queryFn: () => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), enabled: further, ...slow });
   const found = listed ?? one.data;
   const missing = further ? one.error?.status === 404 || one.error?.status === 403 : all.isSuccess && account !== "" && !listed;
-  return { id: account, name: found?.name ?? account, zone: found?.timezone ?? "UTC", frozen: found?.frozen ?? false, missing, pending: all.isPending || (further && one.isPending) };
+  return { id: account, name: found?.name ?? account, zone: found?.timezone ?? "UTC", frozen: found?.frozen ?? false, help: { text: found?.help_text ?? "", url: found?.help_url ?? "" }, missing, pending: all.isPending || (further && one.isPending) };
 }
 
 const usual = ["usd", "tokens", "requests", "input_tokens", "output_tokens"]; // these come first in every list

@@ -37,13 +37,19 @@ export const codes: Record<string, string> = {
   guardrail_blocked: "Blocked by a guardrail", guardrail_unavailable: "Guardrail unavailable", guardrail_unsupported: "Cannot be scanned", invalid_request: "Invalid request",
 };
 
+/** Whose budget has refused. */
+const holderOf = (d: Refusal["denied_by"]) => d?.subject?.replace(/^member:/, "") ?? d?.entity;
+
+/** The ids whose names `reason` needs. */
+export const namedIn = (r: Refusal) => [r.denied_by?.subject?.startsWith("member:") ? holderOf(r.denied_by) : r.denied_by?.entity, r.bound_to];
+
 /** Why, in half a sentence. */
 export function reason(r: Refusal, name: (id: string) => string): string {
   const d = r.denied_by;
   const left = d ? BigInt(d.limit) - BigInt(d.used) - BigInt(d.reserved) : 0n;
   if (r.provider) return `${r.provider}: ${r.detail}`;
-  if (d?.credit_remaining != null) return `${d.subject?.replace(/^member:/, "") ?? name(d.entity)} has too few credits: ${show(d.capability, left > 0n ? left : 0n)} left`;
-  if (d) return `${d.subject?.replace(/^member:/, "") ?? name(d.entity)} has ${show(d.capability, left > 0n ? left : 0n)} left of ${d.unallocated ? "its unallocated " : ""}${limitText(d)}`;
+  if (d?.credit_remaining != null) return `${name(holderOf(d)!)} has too few credits: ${show(d.capability, left > 0n ? left : 0n)} left`;
+  if (d) return `${name(holderOf(d)!)} has ${show(d.capability, left > 0n ? left : 0n)} left of ${d.unallocated ? "its unallocated " : ""}${limitText(d)}`;
   if (r.policy) return `Policy ${r.policy}${r.bound_to ? ` on ${name(r.bound_to)}` : ""}`;
   return r.detail ?? "";
 }

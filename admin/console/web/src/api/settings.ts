@@ -14,6 +14,7 @@ export const settings: Setting[] = [
   tab(undefined, "Delete the account", "close remove purge", "operator"),
   tab(undefined, "Pseudonyms", "privacy gdpr erase", "account:read"),
   tab(undefined, "Account name and time zone", "rename timezone", "account:read"),
+  tab(undefined, "Help text and link", "support contact refusal message", "account:read"),
   tab(undefined, "Detect end users and sessions", "subjects", "account:read"),
   tab("tokens", "Access tokens", "api admin service auditor backup", "token:read"),
   tab("trusts", "Trusted tokens", "trust jwt oidc github actions gitlab kubernetes ci workload identity", "token:read"),

@@ -1,6 +1,7 @@
 // Whom a change would stop. Each function is a check for useCheckedSave, and says nothing if the caller may not look.
 import { show } from "./amount";
 import { api, take, type Schemas } from "./client";
+import { ownedName } from "./names";
 import type { Balance } from "./queries";
 import { fromNow, periodOf } from "./time";
 import { budgetName, count } from "./words";
@@ -70,7 +71,7 @@ export async function stoppedByPolicy(account: string, id: string, to: Proposal,
   if (!ids.length) return undefined;
   const names = await take(api.POST("/v1/accounts/{account}/names", { params: { path: { account } }, body: { ids: ids.slice(0, named + 1) } }));
   return {
-    title: `This stops calls of ${someOf(ids.map((entity) => names.items.find((n) => n.id === entity)?.name || entity))}`,
+    title: `This stops calls of ${someOf(ids.map((entity) => ownedName(names.items.find((n) => n.id === entity) ?? { name: entity })))}`,
     says: `It would have refused ${after.refused.toLocaleString("en")} of the last 30 days’ ${count(after.calls, "call")}. To see them first without refusing any, set the policy’s mode to Observe.`,
   };
 }

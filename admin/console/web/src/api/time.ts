@@ -119,7 +119,8 @@ export function moment(at: Date | string, zone: string, now = new Date()): strin
   if (!valid(at)) return noDate;
   const day = isoDay(at, zone);
   if (day === isoDay(now, zone)) return clock(at, zone);
-  return `${new Date(at).getFullYear() === now.getFullYear() ? shortDate(at, zone) : date(at, zone)}, ${clock(at, zone)}`;
+  const isNear = Math.abs(new Date(at).getTime() - now.getTime()) < 180 * 24 * hour; // in January, December needs no year
+  return `${isNear ? shortDate(at, zone) : date(at, zone)}, ${clock(at, zone)}`;
 }
 
 const relative = new Intl.RelativeTimeFormat("en", { numeric: "auto" });

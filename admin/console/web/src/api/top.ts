@@ -1,3 +1,4 @@
+import { colourOfModel } from "../charts/colours";
 import { palette, restColour } from "../theme";
 import { toUnits, type Amount } from "./amount";
 import { api, take, type Schemas } from "./client";
@@ -44,13 +45,18 @@ export function less(total: TopItem, items: TopItem[]): TopItem {
   return { id: null, name: "", usage, events: left((item) => item.events) };
 }
 
+/** How a chart names what is in no group, and colours a group. */
+type Look = { none: string; colour: (item: TopItem, rank: number) => string };
+export const byModel: Look = { none: "No model", colour: (item) => (item.id ? colourOfModel(item.id) : restColour) };
+export const byRank: Look = { none: "None", colour: (_, rank) => palette[rank % palette.length]! };
+
 /** The course of a ranking as a chart takes it, with every bucket of the span, empty ones too. */
-export function toChart(t: Top, span: Span, zone: string, capability: string, none: string, bucket = span.bucket) {
+export function toChart(t: Top, span: Span, zone: string, capability: string, { none, colour }: Look, bucket = span.bucket) {
   const buckets = fill(span, bucket, zone);
   const at = new Map(t.series.map((s) => [new Date(s.bucket).getTime(), s]));
   const units = (a: Amount | undefined) => toUnits(capability, a ?? 0);
   const charted = t.items.slice(0, t.series[0]?.amounts.length ?? 0);
-  const series = charted.map((item, i) => ({ name: nameOfItem(item, none), colour: palette[i % palette.length]!, values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])) }));
+  const series = charted.map((item, i) => ({ name: nameOfItem(item, none), colour: colour(item, i), values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])) }));
   const outsideGroups = (s?: Top["series"][number]) => (s?.overall ? units(s.overall) - units(s.total) : 0);
   const rest = buckets.map((b) => units(at.get(b.getTime())?.rest) + outsideGroups(at.get(b.getTime())));
   const others = t.groups - charted.length;

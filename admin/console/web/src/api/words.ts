@@ -31,5 +31,7 @@ export function limitText(b: { capability: string; limit?: Amount | null; cadenc
   return `${amount}${period === "never" ? " lifetime" : `/${period}`}${onModels(b.models)}`;
 }
 
+export const dollarLimit = (limit: Amount | null | undefined, cadence: Cadence) => limitText({ capability: "usd", limit, cadence });
+
 /** "Research team" as an id: "research-team". */
 export const slug = (name: string) => name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "");

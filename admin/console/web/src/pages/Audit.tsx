@@ -1,4 +1,4 @@
-// Who did what, from → to; the chain of hashes is recomputed by a click.
+// Who did what to whom, in sentences that the node words. The chain of hashes is recomputed by a click.
 import { Alert, Button, Menu, Select, Text } from "@mantine/core";
 import { IconDownload, IconShieldCheck } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
@@ -9,11 +9,9 @@ import { useName } from "../api/names";
 import { namedEntry } from "../api/pseudonyms";
 import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { moment } from "../api/time";
-import { noun } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
 import { Grid, type Column } from "../parts/Grid";
-import { Name } from "../parts/Name";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { Copyable } from "../parts/Same";
@@ -61,14 +59,16 @@ export function Audit() {
       )}
       <div className={open ? "split open" : "split"}>
         <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
-          selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="No entries match" />
+          selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="No entries match" phone={{ second: (e) => moment(e.at, zone), height: 88 }} />
         {open && (
-          <Beside title={actionText(open)} sub={<>{moment(open.at, zone)} · <code>{open.action}</code></>} close={() => set({ entry: undefined })}>
+          <Beside title={open.sentence ?? open.action} sub={<>{moment(open.at, zone)} · <code>{open.action}</code></>} close={() => set({ entry: undefined })}>
             <dl className="parts">
-              <div><dt>Target</dt><dd><Target of={open} /><br /><small>{open.target}</small></dd></div>
-              <div><dt>Actor</dt><dd><Button variant="subtle" size="compact-xs" aria-label="Filter by this actor" onClick={() => set({ actor: open.actor.id })}><Actor of={open} /></Button><small>{open.actor.type}</small></dd></div>
+              {open.reason && <div><dt>Refused</dt><dd>{open.reason}</dd></div>}
+              <div><dt>Actor ID</dt><dd><code>{open.actor.id}</code></dd></div>
+              {open.target && <div><dt>Target ID</dt><dd><code>{open.target}</code></dd></div>}
               {open.ip && <div><dt>IP address</dt><dd>{open.ip}</dd></div>}
             </dl>
+            <Button variant="default" flex="none" onClick={() => set({ actor: open.actor.id })}>Filter by this actor</Button>
             <Difference all={open.changes ?? []} />
             <Text size="xs" c="dimmed">Entry {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
             <Copyable text={open.hash} />
@@ -79,44 +79,12 @@ export function Audit() {
   );
 }
 
-const shownChanges = 3;
-
-/** The first changes of an entry in one line, limits before the others. */
-function summary(changes: Schemas["ChangeWords"][]): string {
-  const isLimit = (c: Schemas["ChangeWords"]) => Number(c.setting.startsWith("limit"));
-  const shown = [...changes].sort((a, b) => isLimit(b) - isLimit(a)).slice(0, shownChanges);
-  const text = shown.map((c) => (c.from ? `${c.setting} ${c.from} → ${c.to || "removed"}` : `${c.setting} ${c.to}`)).join(", ");
-  return changes.length > shownChanges ? `${text}, and ${changes.length - shownChanges} more` : text;
-}
-
 const columnsOf = (zone: string): Column<Entry>[] => [
-  { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
-  { name: "Actor", width: "minmax(4rem, 1fr)", cell: (e) => <b className="who"><Actor of={e} /></b> },
-  { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => <span title={e.action}>{actionText(e)}</span> },
-  { name: "Target", width: "minmax(5.5rem, 2.4fr)", mid: true, cell: (e) => <Target of={e} /> },
-  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{summary(e.changes ?? [])}</span> },
+  { name: "Time", width: "10.6rem", mid: true, cell: (e) => <time dateTime={e.at} className="dim">{moment(e.at, zone)}</time> },
+  { name: "What happened", width: "minmax(0, 1fr)", wraps: true, cell: (e) => <span title={e.sentence} className={e.outcome === "refused" ? "warm" : undefined}>{e.sentence}</span> },
 ];
 
-/** The trail has only the ids of people. */
-const Actor = ({ of: e }: { of: Entry }) => <>{e.actor.name === "BURSAR_ROOT_TOKEN" ? "Root token" : e.actor.name || <Name id={e.actor.id} />}</>;
-
-const things: Record<string, string> = { assignment: "budget", default: "default budget", totp: "authenticator", keyset: "signing keys", invoice: "invoice settings" };
-const phrases: Record<string, string> = { "member.roles": "Change roles", "entity.policies": "Change policies", "session.create": "Sign in", "session.delete": "Sign out", "session.fail": "Failed sign-in", "account.sign_in": "Change sign-in rules", "account.gateway": "Change gateway settings", "account.embed_origins": "Change embedding sites" };
-
-/** An action such as assignment.put, in words: "Create budget". */
-function actionText({ action, from }: Entry): string {
-  const [thing = "", verb = ""] = action.split(".");
-  const text = phrases[action] ?? `${verb === "put" ? (from ? "change" : "create") : verb} ${things[thing] ?? thing}`.replaceAll("_", " ").trim();
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
-
-/** What was changed, by the name that people have for it. */
-function Target({ of: e }: { of: Entry }) {
-  const of = (e.to ?? e.from ?? {}) as { name?: string; entity?: string; capability?: string };
-  if (e.title) return <>{e.title}</>;
-  if (of.capability && of.entity) return <><Name id={of.entity} />: {noun(of.capability)}</>;
-  return <>{of.name || <Name id={e.target} />}</>;
-}
+const actorName = ({ actor }: Entry) => (["BURSAR_ROOT_TOKEN", "first start"].includes(actor.name) ? "Root token" : actor.name);
 
 /** Members, and whoever else is in the list. Sign-ins are recorded under the person, and all else under the member. */
 function ActorFilter({ seen }: { seen: Entry[] }) {
@@ -125,7 +93,7 @@ function ActorFilter({ seen }: { seen: Entry[] }) {
   const chosen = useName(query.actor);
   const all = new Map([
     ...(query.actor ? [[query.actor, chosen] as const] : []),
-    ...seen.flatMap((e) => (e.actor.name ? [[e.actor.id, `${e.actor.name} (${e.actor.type})`] as const] : [])),
+    ...seen.flatMap((e) => (e.actor.name ? [[e.actor.id, `${actorName(e)} (${e.actor.type})`] as const] : [])),
     ...members.data?.items.flatMap((m) => (m.person ? [[m.id!, m.name || m.email!] as const, [m.person, `${m.name || m.email} (sign-ins)`] as const] : [])) ?? [],
   ]);
   return (

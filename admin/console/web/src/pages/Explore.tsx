@@ -7,7 +7,7 @@ import { previous } from "../api/compare";
 import { useOwnCalls, useScope } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { bucketsFor } from "../api/time";
-import { allGroups, toChart, top, topQuery, totalOf, type TopQuery } from "../api/top";
+import { allGroups, byModel, byRank, toChart, top, topQuery, totalOf, type TopQuery } from "../api/top";
 import { Chart } from "../charts";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
@@ -52,7 +52,7 @@ function Spend() {
     return { ...(await top(a, span, { ...ask, before })), by, comparedWith: before?.label ?? "" };
   });
   const chart = useMemo(
-    () => data && toChart(data, span, zone, capability, "None", bucket),
+    () => data && toChart(data, span, zone, capability, data.by === "model" ? byModel : byRank, bucket),
     [data, span, zone, capability, bucket],
   );
   const zoom = useZoom(chart?.buckets, bucket);

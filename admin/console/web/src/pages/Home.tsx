@@ -13,6 +13,7 @@ import { Boundary } from "../parts/Boundary";
 import { MemberCache } from "../parts/CacheCost";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
+import { Help } from "../parts/Help";
 import { Copyable, quote } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
 import { UsableModels } from "../parts/UsableModels";
@@ -32,6 +33,7 @@ export function Home() {
   return (
     <div className="page home">
       <Head title="Home" note={data && (data.member.name || data.member.email)}>{add}</Head>
+      <Help />
       <Failure error={error} />
       {!data && !error && <section className="card"><Waiting /></section>}
       {data && (

@@ -3,6 +3,7 @@ import { Button, Menu, Select } from "@mantine/core";
 import { IconDownload } from "@tabler/icons-react";
 import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
+import { finePlaces } from "../api/amount";
 import { download, type Problem } from "../api/client";
 import { useLines, type LineFilter } from "../api/lines";
 import { useMe, useOwnCalls, useScope } from "../api/me";
@@ -107,7 +108,7 @@ const columnsOf = (zone: string, model?: string): Column<Line>[] => [
   { name: "Model", width: "minmax(7rem, 1.3fr)", mid: true, cell: (l) => <Models line={l} /> },
   { name: "Input", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="input_tokens" value={amountOf(l, "input_tokens", model)} /> },
   { name: "Output", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="output_tokens" value={amountOf(l, "output_tokens", model)} /> },
-  { name: "Cost", width: "8rem", right: true, cell: (l) => <Cost line={l} model={model} /> },
+  { name: "Cost", width: "8rem", right: true, places: finePlaces, cell: (l) => <Cost line={l} model={model} /> },
 ];
 
 function NoCalls({ filtered }: { filtered: boolean }) {

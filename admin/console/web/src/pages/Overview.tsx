@@ -4,22 +4,23 @@ import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
 import { placeOfSpike, says, spikeOf } from "../api/alerts";
-import { dollars } from "../api/amount";
+import { dollars, placesFor, show } from "../api/amount";
 import { api, take } from "../api/client";
 import { changeText, previous } from "../api/compare";
-import { each, useDefaults } from "../api/defaults";
+import { defaultText, each, useDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
+import { useHealth as useProviderHealth } from "../api/providers";
 import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
-import { reason, useRefusals, whoWas } from "../api/refusals";
+import { namedIn, reason, useRefusals, whoWas } from "../api/refusals";
 import { useGuardrailHealth, useMCPHealth } from "../api/services";
-import { nameOfItem, remaindersOf, toChart, top, totalOf, type Top } from "../api/top";
+import { byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
-import { budgetName, limitText } from "../api/words";
+import { budgetName } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
-import { CacheNote } from "../parts/CacheCost";
+import { CacheTile } from "../parts/CacheCost";
 import { Card, Head } from "../parts/Card";
 import { useChannels } from "../parts/Channels";
 import { forecast } from "../parts/forecast";
@@ -30,6 +31,7 @@ import { Holder, placeOf } from "../parts/BudgetCells";
 import { ForecastTile } from "../parts/ForecastTile";
 import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
+import { Ranking } from "../parts/Ranking";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { useTypes } from "../parts/useTypes";
 import { Tasks } from "../tasks";
@@ -37,33 +39,37 @@ import { grouping, only } from "./explore/groups";
 import { useUndecided } from "./Requests";
 import { Checklist } from "./setup/Checklist";
 
+/** Up to this day of a month, the page opens on the last 30 days, because the month has little to show. */
+const earlyDays = 14;
+
 export function Overview() {
   const { query } = useAddress();
   const { zone } = useAccount();
   const me = useMe();
-  const span = useSpan("month", "minute");
+  const standard = Number(isoDay(new Date(), zone).slice(-2)) <= earlyDays ? "30d" : "month";
+  const span = useSpan(standard, "minute");
   const entity = useScope("ledger:read");
   const models = useAsk(["top", "model", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, series: true, limit: 6 }), { enabled: me.can("ledger:read") });
-  const chart = useMemo(() => models.data && toChart(models.data, span, zone, "usd", "No model"), [models.data, span, zone]);
+  const chart = useMemo(() => models.data && toChart(models.data, span, zone, "usd", byModel), [models.data, span, zone]);
   const pick = useZoom(chart?.buckets, span.bucket);
 
   if (!me.can("ledger:read")) return <Page><Boundary name="Runs out first" box="card wide"><RunsOut /></Boundary></Page>;
   const total = models.data?.total;
-  const cache = <CacheNote span={span}><Cached usage={total?.usage} /></CacheNote>;
-  if (total && Number(total.events) === 0 && !query.range) return <Page range><Checklist /></Page>;
+  const perCall = !!total?.events && `${show("usd", BigInt(total.usage.usd ?? 0) / BigInt(total.events))} each on average`;
+  if (total && Number(total.events) === 0 && !query.range) return <Page range={standard}><Checklist /></Page>;
   return (
-    <Page range>
+    <Page range={standard}>
       <Failure error={models.error} />
       <div className="tiles five">
         <Tile name="Spend" span={span} note={<Change span={span} now={total?.usage.usd} />}><Amount short capability="usd" value={total && (total.usage.usd ?? 0)} /></Tile>
-        <Tile name="Calls" span={span}><Amount short capability="requests" value={total?.events} /></Tile>
-        <Tile name="Tokens" span={span} note={cache}><Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} /></Tile>
-        <Tile name="Cost per call" span={span} note="on average"><Amount capability="usd" value={total?.events ? BigInt(total.usage.usd ?? 0) / BigInt(total.events) : undefined} /></Tile>
+        <Tile name="Calls" span={span} note={perCall}><Amount short capability="requests" value={total?.events} /></Tile>
+        <Tile name="Tokens" span={span} note={<Cached usage={total?.usage} />}><Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} /></Tile>
+        <Boundary name="Cache misses" box="tile"><CacheTile span={span} /></Boundary>
         <ForecastTile entity={entity} />
       </div>
       <div className="overview">
         <Card title="Spend by model" wide>
-          {chart ? <Chart label={`Spend by model, ${span.label}`} height={232} times={chart.times} series={chart.series} format={dollars} onPick={pick} /> : !models.error && <Waiting rows={9} />}
+          {chart ? <Chart label={`Spend by model, ${span.label}`} height={296} times={chart.times} series={chart.series} format={dollars} onPick={pick} /> : !models.error && <Waiting rows={9} />}
           {chart && <ul className="legend">{chart.series.map((s) => <li key={s.name}><i style={{ background: s.colour }} />{s.name}</li>)}</ul>}
         </Card>
         <Boundary name="Top spenders" box="card"><Spenders span={span} /></Boundary>
@@ -74,8 +80,8 @@ export function Overview() {
   );
 }
 
-const Page = ({ children, range }: { children: ReactNode; range?: boolean }) => (
-  <div className="page"><Head title="Overview"><PlacePicker permission="ledger:read" />{range && <RangePicker />}</Head><Tasks />{children}</div>
+const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
+  <div className="page"><Head title="Overview"><PlacePicker permission="ledger:read" />{range && <RangePicker standard={range} />}</Head><Tasks />{children}</div>
 );
 
 function Tile({ name, span, note, children }: { name: string; span: Span; note?: ReactNode; children: ReactNode }) {
@@ -115,32 +121,15 @@ function Spenders({ span }: { span: Span }) {
       if (found && (last || hasHalf)) return { ...found, who };
     }
   });
-  const most = Number(data?.items[0]?.usage.usd ?? 0);
+  const level = levels.find((l) => l.value === data?.who);
   return (
     <Card title="Top spenders"
       tools={<Select size="xs" w={140} aria-label="Level" allowDeselect={false} value={data?.who ?? null} onChange={(v) => set({ who: v ?? undefined }, { replace: true })} data={levels} />}>
       <Failure error={error} />
       {!data && !error && <Waiting />}
-      {data && (
-        <ol className="ranking">
-          {data.items.map((i) => (
-            <li key={`${i.kind} ${i.id}`}>
-              <To plain page="ledger" q={{ entity, ...only(data.who, i), range: span.name }}>
-                <span className="ranking-bar" style={{ width: `${most ? (Number(i.usage.usd ?? 0) / most) * 100 : 0}%` }} />
-                <span className="ranking-name">{nameOfItem(i, "")}</span><Amount capability="usd" value={i.usage.usd ?? 0} />
-              </To>
-            </li>
-          ))}
-          <Rest data={data} level={levels.find((l) => l.value === data.who)?.label ?? ""} />
-        </ol>
-      )}
+      {data && <Ranking of={data} none={`No ${level?.label.toLowerCase()}`} lines={(item) => ({ entity, ...only(data.who, item), range: span.name })} />}
     </Card>
   );
-}
-
-function Rest({ data, level }: { data: Top; level: string }) {
-  if (!data.items.length) return <Text size="sm" c="dimmed">No spend is attributed at this level.</Text>;
-  return remaindersOf(data, `No ${level.toLowerCase()}`).map((rest) => <li key={rest.name} className="ranking-rest"><span>{rest.name}</span><Amount capability="usd" value={rest.usage.usd ?? 0} /></li>);
 }
 
 /** The budgets that are fullest, and when they will be full if it goes on so. */
@@ -152,12 +141,12 @@ function RunsOut() {
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodParts(periodOf(r.cadence)).every)).slice(0, 7);
   const defaults = useDefaults(rows?.length === 0).data?.items; // nobody has used one yet
   return (
-    <Card title="Runs out first" wide tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
+    <Card title="Runs out first" wide places={placesFor(rows?.map((r) => (r.capability === "usd" ? r.limit : 0)) ?? [])} tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={6} />}
       {rows?.length === 0 && !!defaults?.length && (
         <Empty title="Default budgets apply">
-          {defaults.slice(0, 5).map((d) => <To key={d.id} page="budgets" q={{ view: "defaults", default: d.id }} size="sm">Each {each(d)}: {d.budgets.map(limitText).join(" and ")}</To>)}
+          {defaults.slice(0, 5).map((d) => <To key={d.id} page="budgets" q={{ view: "defaults", default: d.id }} size="sm">Each {each(d)}: {defaultText(d)}</To>)}
         </Empty>
       )}
       {rows?.length === 0 && defaults?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
@@ -195,11 +184,14 @@ function Decisions({ span }: { span: Span }) {
     .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
   const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
   const broken = [
+    ...useProviderHealth(me.holds("provider:read")).map((h) => ({ h: { ...h, id: h.provider }, kind: "provider", page: "providers", q: {} })),
     ...useGuardrailHealth().map((h) => ({ h, kind: "guardrail", page: "policies", q: { view: "guardrails" } })),
     ...useMCPHealth().map((h) => ({ h, kind: "MCP server", page: "providers", q: {} })),
-  ].filter(({ h }) => h.status === "failing");
-  const refused = useRefusals().refused?.filter((r) => !r.observed).slice(0, 3) ?? [];
-  const { name } = useNames(refused.flatMap((r) => [...whoWas(r), r.denied_by?.entity, r.bound_to]));
+  ].filter(({ h }) => h.status !== "ok");
+  const enforced = useRefusals().refused?.filter((r) => !r.observed) ?? [];
+  const failed = enforced.filter((r) => r.code === "provider_failed");
+  const refused = enforced.filter((r) => !failed.includes(r)).sort((a, b) => b.times.length - a.times.length).slice(0, 3);
+  const { name } = useNames(refused.flatMap((r) => [...whoWas(r), ...namedIn(r)]));
   const { calls = 0, more, reason: commonest, models = [] } = uncertain.data ?? {};
   const since = span.to ? between(span.from) : span.name; // these are counted up to now
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
@@ -207,6 +199,11 @@ function Decisions({ span }: { span: Span }) {
   if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || (pending[0]!.by_call ? "calls are waiting" : "no reason given")}`, page: "requests", q: { request: pending[0]!.id! } });
   for (const a of spikes) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
   for (const { h, kind, ...where } of broken) all.push({ n: "!", what: `The ${kind} ${h.id} is failing`, why: h.last_error ?? "", ...where });
+  for (const provider of new Set(failed.map((r) => r.provider))) {
+    const there = failed.filter((r) => r.provider === provider);
+    const n = there.flatMap((r) => r.times).length;
+    all.push({ n: String(n), what: `${n === 1 ? "call" : "calls"} failed at ${provider}`, why: there[0]!.detail ?? "", page: "refusals", q: { code: "provider_failed" } });
+  }
   if (failing.length) all.push({ n: String(failing.length), what: `alert ${failing.length === 1 ? "channel is" : "channels are"} failing`, why: `${failing[0]!.id}: ${failing[0]!.failing}`, page: "alerts", q: { view: "channels", channel: failing[0]!.id } });
   for (const r of refused) {
     all.push({ n: `${r.times.length}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r, name), page: "refusals", q: { refusal: r.id } });
@@ -217,7 +214,7 @@ function Decisions({ span }: { span: Span }) {
     const where = me.holds("ledger:read") && models.some(Boolean) ? { page: "prices", q: {} } : { page: "ledger", q: { flag: "unpriced", range: since } };
     all.push({ n: String(models.length), what: `${models.length === 1 ? "model" : "models"} without a price`, why: `${names}: ${me.operates ? "set a price, then reprice the calls" : "a cluster admin can set prices"}`, ...where });
   }
-  if (Number(strange.data?.events)) all.push({ n: String(strange.data!.events), what: "unattributed calls", why: `${strange.data!.items.slice(0, 2).map((i) => i.entity ?? "unnamed").join(", ")}: create the entities, or fix the client`, page: "ledger", q: { flag: "unattributed", range: span.name } });
+  if (Number(strange.data?.events)) all.push({ n: String(strange.data!.events), what: `unattributed ${Number(strange.data!.events) === 1 ? "call" : "calls"}`, why: `${strange.data!.items.slice(0, 2).map((i) => i.entity ?? "unnamed").join(", ")}: create the entities, or fix the client`, page: "ledger", q: { flag: "unattributed", range: span.name } });
   if (lost) all.push({ n: String(lost), what: "events rejected", why: rejected.data!.items[0]?.detail ?? "", page: "settings", q: { show: "rejected" } });
   const waiting = strange.isLoading || uncertain.isLoading || rejected.isLoading;
   return (

@@ -9,7 +9,7 @@ import { api, take } from "../api/client";
 import { useMay, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
-import { codes, reason, useRefusals, whoWas, type Refused } from "../api/refusals";
+import { codes, namedIn, reason, useRefusals, whoWas, type Refused } from "../api/refusals";
 import { fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
 import { Amount } from "../parts/Amount";
@@ -20,6 +20,7 @@ import { Holder, placeOf, valueOf } from "../parts/BudgetCells";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
 import { Grid, type Column } from "../parts/Grid";
+import { Help } from "../parts/Help";
 import { Name } from "../parts/Name";
 import { CreditForm } from "../parts/CreditForm";
 import { CreditBalance } from "../parts/Credits";
@@ -62,7 +63,7 @@ const columnsOf = (zone: string): Column<Refused>[] => [
 const unrepeatable = ["invalid_request", "ip_blocked", "member_blocked", "entity_blocked", "key_unknown", "model_unpriced", "no_provider", "provider_blocked", "provider_failed", "too_many_subjects", "guardrail_blocked", "guardrail_unavailable", "guardrail_unsupported"];
 
 function Reason({ of: r }: { of: Refused }) {
-  const { name } = useNames([r.denied_by?.entity, r.bound_to]);
+  const { name } = useNames(namedIn(r));
   return <span className="dim">{reason(r, name)}</span>;
 }
 
@@ -107,6 +108,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
           <>A call for {r.model} failed at <b>{r.provider}</b>: {r.detail}. The latest had the request ID {r.request_id}.</>
         ) : (r.detail ?? "The key or the account does not accept calls.")}
       </Text>
+      <Help />
       {d && hasCredits(d) && <CreditBalance of={d} />}
       {d && !hasCredits(d) && (
         <table className="sum" aria-label="Proof">

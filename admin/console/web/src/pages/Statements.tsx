@@ -3,11 +3,12 @@ import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core"
 import { IconFileTypePdf, IconLock, IconTable } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
+import { placesFor } from "../api/amount";
 import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMay, useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
-import { Amount } from "../parts/Amount";
+import { Amount, Precision } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
 import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
 import { Head } from "../parts/Card";
@@ -97,7 +98,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
   const within = (r: { group?: string | null }) => (s.layout.group_by ? `${r.group ?? "Unassigned"} · ` : "");
   const rate = (r: { charge?: Schemas["RowCharge"] }) => (r.charge && r.charge.percent !== "0" ? ` (${r.charge.percent.startsWith("-") ? "" : "+"}${r.charge.percent}%)` : "");
   return (
-    <section className="card sheet" aria-label={monthName(month)}>
+    <section className="card sheet" aria-label={monthName(month)}><Precision value={placesFor(usage.map((r) => r.usage.usd))}>
       <header>
         <h2>{s.entity_name && `${s.entity_name}, `}{monthName(month)}</h2>
         {s.final ? <Badge color="teal" variant="light" size="sm">final since {s.finalized_at && date(s.finalized_at, zone)}</Badge> : <Badge color="orange" variant="light" size="sm">preview</Badge>}
@@ -137,7 +138,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
       <Text size="xs" c="dimmed" mt="sm">
         {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? " It never changes: late events go into the next statement as adjustments." : " It changes with every call until it is finalized."}
       </Text>
-    </section>
+    </Precision></section>
   );
 }
 

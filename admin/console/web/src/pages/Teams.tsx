@@ -3,8 +3,7 @@ import { useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
-import { brief } from "../api/amount";
-import { count } from "../api/words";
+import { count, dollarLimit } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { Name } from "../parts/Name";
@@ -79,8 +78,7 @@ const pace: Filter<Row> = {
 
 function budgetText({ id, budget }: Row) {
   if (!budget) return id ? "No limit" : "";
-  const period = { month: "", never: " in all" }[budget.period] ?? ` / ${budget.period}`;
-  return brief("usd", budget.limit).replace(/\.00$/, "") + period;
+  return dollarLimit(budget.limit, budget.period);
 }
 
 const share = ({ budget }: Row) =>
@@ -147,7 +145,7 @@ const columns: TableColumn<Row>[] = [
   },
   {
     ...dollars("Monthly budget", "budget", (t) => (t.archived ? undefined : monthly(t))),
-    width: "7rem",
+    width: "9rem",
     mid: true,
     cell: (t) => <span className={t.budget ? undefined : "dim"}>{budgetText(t)}</span>,
   },

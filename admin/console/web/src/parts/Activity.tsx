@@ -3,12 +3,12 @@ import { Text } from "@mantine/core";
 import { useMemo } from "react";
 import { To } from "../address";
 import type { Activity } from "../api/activity";
-import { dollars } from "../api/amount";
+import { dollars, finePlaces } from "../api/amount";
 import { useNames } from "../api/names";
 import { useAccount } from "../api/queries";
-import { codes, group, reason } from "../api/refusals";
+import { codes, group, namedIn, reason } from "../api/refusals";
 import { fromNow, span } from "../api/time";
-import { nameOfItem, toChart } from "../api/top";
+import { byModel, nameOfItem, toChart } from "../api/top";
 import { count } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "./Amount";
@@ -20,7 +20,7 @@ export function Spent({ name, usage, calls = 0 }: { name: string; usage: Record<
 
 export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
   const { zone } = useAccount();
-  const chart = useMemo(() => toChart(top, span("30d", zone), zone, "usd", "No model"), [top, zone]);
+  const chart = useMemo(() => toChart(top, span("30d", zone), zone, "usd", byModel), [top, zone]);
   return (
     <Card title="Spend by model" note="last 30 days">
       {Number(top.total.events) === 0 ? <Text size="sm" c="dimmed">No calls in this time.</Text> : (
@@ -36,7 +36,7 @@ export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
 export function RecentCalls({ of: { calls, member } }: { of: Activity }) {
   if (!calls.length) return null;
   return (
-    <Card title="Recent calls" tools={<To page="ledger" q={{ member: member.email }} size="sm">All calls</To>}>
+    <Card title="Recent calls" places={finePlaces} tools={<To page="ledger" q={{ member: member.email }} size="sm">All calls</To>}>
       <div className="table-scroll"><table aria-label="Recent calls">
         <thead><tr><th scope="col">Model</th><th scope="col" className="text">When</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
         <tbody>{calls.map((c) => (
@@ -54,7 +54,7 @@ export function RecentCalls({ of: { calls, member } }: { of: Activity }) {
 
 export function RecentRefusals({ of: { refusals } }: { of: Activity }) {
   const refused = group(refusals);
-  const { name } = useNames(refused.flatMap((r) => [r.denied_by?.entity, r.bound_to]));
+  const { name } = useNames(refused.flatMap(namedIn));
   if (!refused.length) return null;
   return (
     <Card title="Recent refusals">

@@ -1,5 +1,5 @@
-// On every page: a node is down, or the cluster has lost its quorum.
-import { IconAlertTriangle } from "@tabler/icons-react";
+// On every page: a node is down, the cluster has lost its quorum, or the demo is still loading.
+import { IconAlertTriangle, IconInfoCircle } from "@tabler/icons-react";
 import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 import { To, useAddress } from "../address";
@@ -10,7 +10,7 @@ import { count } from "../api/words";
 
 type Health = Schemas["Health"];
 
-export const useHealth = () => useQuery<Health, Problem>({ queryKey: ["health"], queryFn: health, refetchInterval: live, retry: 1 });
+export const useHealth = () => useQuery<Health, Problem>({ queryKey: ["health"], queryFn: health, refetchInterval: (q) => (q.state.data?.notice ? 1_000 : live), retry: 1 });
 
 /** How many more nodes may fail. */
 export function redundancy(h: Health): string {
@@ -31,14 +31,16 @@ export function Banner() {
   const { page, account } = useAddress();
   const me = useMe();
   const queries = useQueryClient();
-  // Reads go another way with and without a leader, so those that failed are made again.
-  const status = error ? "silent" : data?.status, before = useRef(status);
+  // Reads go another way with and without a leader, so those that failed are made again. With each notice, the demo has more to show.
+  const status = error ? "silent" : data?.status;
+  const state = status && `${status} ${data?.notice}`;
+  const before = useRef(state);
   useEffect(() => {
-    if (before.current && before.current !== status) void queries.invalidateQueries({ predicate: (q) => q.queryKey[0] !== "health" });
-    before.current = status;
-  }, [status, queries]);
+    if (before.current && before.current !== state) void queries.invalidateQueries({ predicate: (q) => q.queryKey[0] !== "health" });
+    before.current = state;
+  }, [state, queries]);
   const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait for this one."] : data && trouble(data);
-  if (!said) return null;
+  if (!said) return data?.notice && <div className="banner notice" role="status" aria-label="Notice"><IconInfoCircle size={17} aria-hidden />{data.notice}</div>;
   return (
     <div className={status === "degraded" ? "banner" : "banner down"} role="status" aria-label="Cluster status">
       <IconAlertTriangle size={17} aria-hidden />

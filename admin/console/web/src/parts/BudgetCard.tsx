@@ -14,7 +14,7 @@ import { between, fromNow, moment, periodOf } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { place } from "../place";
 import { Amount } from "./Amount";
-import { Bar } from "./Bar";
+import { Bar, fullness, tone } from "./Bar";
 import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
 import { CreditForm, LowBalanceForm } from "./CreditForm";
@@ -78,7 +78,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
       {prepaid && <CreditHistory budget={b} may={may} />}
       {!prepaid && <dl className="parts">
-        <div><dt><i className="used" />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, ...(b.subject?.startsWith("member:") ? { member: b.subject.slice("member:".length) } : { subject: b.subject }), range: between(new Date(Math.max(0, Date.parse(b.period_start) || 0))) }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
+        <div><dt><i className={`used ${tone(fullness(b))}`} />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, ...(b.subject?.startsWith("member:") ? { member: b.subject.slice("member:".length) } : { subject: b.subject }), range: between(new Date(Math.max(0, Date.parse(b.period_start) || 0))) }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
         {Number(b.reserved) > 0 && <div><dt><i className="held" />Reserved</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
         <div><dt><i className="free" />Remaining</dt><dd>{b.available == null ? "Unlimited" : <Amount capability={b.capability} value={b.available} />}</dd></div>

@@ -16,7 +16,7 @@ export function BudgetCells({ budget: b, others = 0 }: { budget: Balance; others
       <span role="gridcell" className="with-tag"><Bar budget={b} /><FromDefault of={b} /></span>
       <span role="gridcell" className={`right ${tone(fullness(b))}`}>{!hasCredits(b) && <Amount capability={b.capability} value={b.used} />}</span>
       <span role="gridcell" className="right dim mid-only">{hasCredits(b) ? "Prepaid" : b.limit == null ? "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
-      <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <em className="others">+{others}</em>}</span>
+      <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <small> and {others} more</small>}</span>
     </>
   );
 }

@@ -4,12 +4,14 @@ import { Text } from "@mantine/core";
 import { useQueries } from "@tanstack/react-query";
 import { defaultRangeExtractor, useVirtualizer } from "@tanstack/react-virtual";
 import { useCallback, useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
+import { placesFor } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { live, useMainCapability, type Balance, type Kin } from "../api/queries";
 import { BudgetCells } from "./BudgetCells";
 import { fullness } from "./Bar";
-import { Amount } from "./Amount";
+import { Amount, Precision } from "./Amount";
 import { InheritedCell } from "./Inherited";
+import { Name } from "./Name";
 import { Failure, Waiting } from "./Say";
 
 type Props = {
@@ -131,6 +133,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
     e.preventDefault();
   };
 
+  const places = useMemo(() => placesFor(rows.map((r) => ("kin" in r ? r.kin.this_month.usd : 0))), [rows]);
   if (error && !rows.length) return <Failure error={error} />;
   return (
     <div className="treegrid" role="treegrid" aria-label="Budgets" aria-rowcount={rows.length + 1}>
@@ -145,7 +148,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
       {waiting && <Waiting />}
       <div ref={box} role="rowgroup" className="rows">
         <div role="presentation" style={{ height: list.getTotalSize(), position: "relative" }}>
-          {items.map(({ index, start }) => {
+          <Precision value={places}>{items.map(({ index, start }) => {
             const row = rows[index]!;
             const place = { transform: `translateY(${start}px)` };
             if ("more" in row) {
@@ -163,14 +166,14 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
                   {kin.children && !roots.includes(kin.id)
                     ? <button type="button" tabIndex={-1} className={isOpen ? "caret open" : "caret"} aria-label={isOpen ? `Close ${kin.name || kin.id}` : `Open ${kin.name || kin.id}`} onClick={(e) => { e.stopPropagation(); toggle(kin.id); }}>›</button>
                     : level > 0 && <i className="caret" />}
-                  <b>{kin.name || kin.id}</b>
-                  <small>{kin.name && kin.type !== "key" && kin.name.toLowerCase() !== kin.id ? `${kin.id} · ` : ""}{kin.archived ? "archived " : ""}{kin.type}{kin.children ? ` · ${kin.children.toLocaleString("en")}` : ""}</small>
+                  <b title={kin.id}>{kin.type === "key" ? <Name id={kin.id} /> : kin.name || kin.id}</b>
+                  <small>{kin.archived ? "archived " : ""}{kin.type}</small>
                 </span>
                 <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? main} value={kin.this_month[capability ?? main] ?? 0} /></span>
                 {b ? <BudgetCells budget={b} others={kin.budgets.length - 1} /> : <InheritedCell chain={chain} capability={capability} />}
               </div>
             );
-          })}
+          })}</Precision>
         </div>
         {empty && rows.length === 1 && rows.every((r) => "kin" in r && !r.kin.children && !r.kin.budgets.length) && <div role="row"><div role="gridcell" className="nothing">{empty}</div></div>}
       </div>

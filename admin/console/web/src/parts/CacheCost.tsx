@@ -1,23 +1,30 @@
-// What cache misses cost, in a sentence: on Overview, and on a member's page.
+// What cache misses cost: on Overview, and on a member's page.
 import { Code, Text } from "@mantine/core";
-import type { ReactNode } from "react";
 import { To } from "../address";
 import { show } from "../api/amount";
 import { cheaperLifetime, percent, useCacheUsage, type CacheGroup } from "../api/insight";
 import { useScope } from "../api/me";
 import type { Span } from "../api/time";
+import { Amount } from "./Amount";
 import { Card } from "./Card";
 import { useSpan } from "./RangePicker";
 
-/** Its children stand in while nothing has missed. */
-export function CacheNote({ span, children }: { span: Span; children: ReactNode }) {
+export function CacheTile({ span }: { span: Span }) {
   const entity = useScope("ledger:read");
   const total = useCacheUsage(span, { entity }).data?.total;
-  if (!total?.misses) return children;
+  const note = total?.judged_usd
+    ? `${percent(total.excess_usd, total.judged_usd)} of coding agents’ spend`
+    : "No calls of coding agents";
   return (
-    <To page="explore" q={{ view: "cache", range: span.name, entity }}>
-      Cache misses cost about {show("usd", total.excess_usd)} of {show("usd", total.judged_usd)} judged
-    </To>
+    <section className="tile" aria-label="Cost of cache misses">
+      <h2>Cost of cache misses</h2>
+      <strong>
+        <To plain page="explore" q={{ view: "cache", range: span.name, entity }}>
+          <Amount short capability="usd" value={total?.excess_usd} />
+        </To>
+      </strong>
+      <span className="note">{total && note}</span>
+    </section>
   );
 }
 
@@ -27,7 +34,7 @@ export function CacheSummary({ of: total }: { of: CacheGroup }) {
     <>
       <Text size="sm">
         Cache misses cost about <b>{show("usd", total.excess_usd)}</b>: {percent(total.excess_usd, total.judged_usd)} of
-        the {show("usd", total.judged_usd)} that was judged, out of {show("usd", total.usd)} spent.
+        the {show("usd", total.judged_usd)} that was analyzed, out of {show("usd", total.usd)} spent.
       </Text>
       {cheaper && (
         <Text size="sm" mt={4}>

@@ -1,5 +1,6 @@
 import { Title } from "@mantine/core";
 import type { ReactNode } from "react";
+import { Precision } from "./Amount";
 import { Boundary } from "./Boundary";
 
 /** The head of a page: its name, and what chooses what is shown. */
@@ -7,11 +8,12 @@ export function Head({ title, note, children }: { title: string; note?: ReactNod
   return <header className="head"><Title order={1} size="h3">{title}</Title>{note && <span className="head-note">{note}</span>}<div className="head-tools">{children}</div></header>;
 }
 
-export function Card({ title, note, tools, wide, children }: { title: string; note?: ReactNode; tools?: ReactNode; wide?: boolean; children: ReactNode }) {
+/** places: its dollars stand in columns, with so many decimals. */
+export function Card({ title, note, tools, wide, places, children }: { title: string; places?: number; note?: ReactNode; tools?: ReactNode; wide?: boolean; children: ReactNode }) {
   return (
     <section className={wide ? "card wide" : "card"} aria-label={title}>
       <header><h2>{title}</h2>{note && <span className="note">{note}</span>}{tools && <div className="card-tools">{tools}</div>}</header>
-      <Boundary name={title}>{children}</Boundary>
+      <Boundary name={title}><Precision value={places}>{children}</Precision></Boundary>
     </section>
   );
 }

@@ -9,6 +9,7 @@ import { useMay, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount } from "../api/queries";
 import { bucketAt, fromNow, periodOf } from "../api/time";
+import { dollarLimit } from "../api/words";
 import { cadenceIn, useDollars } from "../tasks/fields";
 import { perPeriod } from "../tasks/steps";
 import { SaveButtons, useCheckedSave } from "./CheckedSave";
@@ -98,7 +99,7 @@ function Form({ own, others, place, usual, close }: Props) {
     <form onSubmit={(e) => { e.preventDefault(); if (ready) save.submit(); }}>
       <Stack gap="sm">
         <Text size="sm">
-          {main ? <>Now <b>{show("usd", main.total)} {perPeriod(cadence)}</b>, {main.default ? `like everybody in ${name(main.team ?? main.entity)}` : "a limit of their own"}. {show("usd", main.used)} is used.</> : `There is no limit of their own yet.${fresh.backfill ? "" : " A first one counts calls from now on."}`}
+          {main ? <>Now <b>{dollarLimit(main.total, cadence)}</b>, {main.default ? `like everybody in ${name(main.team ?? main.entity)}` : "a limit of their own"}. {show("usd", main.used)} is used.</> : `There is no limit of their own yet.${fresh.backfill ? "" : " A first one counts calls from now on."}`}
         </Text>
         <SimpleGrid cols={periodChoices.length > 1 ? 2 : 1}>
           {dollars.field("New limit", perPeriod(cadence))}
@@ -125,14 +126,14 @@ function Outcome({ limits, amount, duration, cadence, rest, changes, write }: Ou
       {changes && (
         <Text size="sm">
           {duration === "always"
-            ? <>The limit becomes <b>{show("usd", amount)} {perPeriod(cadence)}</b>.{main?.default && " Later changes for everybody no longer affect it."}{after && after.total !== amount && ` For now it is ${show("usd", atLeast0(after.total))}, because of a temporary change.`}</>
-            : <>The limit is <b>{show("usd", amount)}</b> {duration === "today" ? "today" : `until it resets ${fromNow(main!.resetsAt!)}`}, and then {show("usd", main!.base)} {perPeriod(cadence)} again.</>}
+            ? <>The limit becomes <b>{dollarLimit(amount, cadence)}</b>.{main?.default && " Later changes for everybody no longer affect it."}{after && after.total !== amount && ` For now it is ${show("usd", atLeast0(after.total))}, because of a temporary change.`}</>
+            : <>The limit is <b>{show("usd", amount)}</b> {duration === "today" ? "today" : `until it resets ${fromNow(main!.resetsAt!)}`}, and then {dollarLimit(main!.base, cadence)} again.</>}
           {main && !tighter && (remaining ? ` ${show("usd", remaining)} can still be spent.` : <b> That much is already used, so calls are refused.</b>)}
         </Text>
       )}
       {tighter && (
         <Text size="sm" className="warm" mt={4}>
-          Only <b>{show("usd", tighter.remaining)}</b> can be spent, because the limit of {tighter.name} also applies{tighter.limit !== undefined && tighter.every ? `: ${show("usd", tighter.limit)} ${perPeriod(tighter.every)}` : ""}.
+          Only <b>{show("usd", tighter.remaining)}</b> can be spent, because the limit of {tighter.name} also applies{tighter.limit !== undefined && tighter.every ? `: ${dollarLimit(tighter.limit, tighter.every)}` : ""}.
         </Text>
       )}
       <Box mt="xs"><WritePreview write={write} without={["frees_callers", ...(main ? ["stops_callers"] : []), ...(tighter ? ["other_limit_applies"] : [])]} /></Box>

@@ -2,25 +2,24 @@
 import { Text } from "@mantine/core";
 import { To } from "../address";
 import { show } from "../api/amount";
-import { each, useDefaults, type Default } from "../api/defaults";
+import { each, limitsAt, useInheritedDefaults, type Default } from "../api/defaults";
 import { useChain, useMe } from "../api/me";
 import type { Balance, Kin } from "../api/queries";
 import { limitsAll, sameMeasure } from "../api/stops";
 import { limitText } from "../api/words";
 import { place } from "../place";
 
-/** The defaults that apply at the last entity of a chain or below it, the nearest first. */
-function useDefaultsOf(chain: Kin[]): Default[] {
+/** What defaults give at the last entity of a chain or below it, the nearest first. */
+function useDefaultsOf(chain: Kin[]) {
   const reads = useMe().can("assignment:read") && !place.root;
-  const all = useDefaults(reads).data?.items ?? [];
+  const all = useInheritedDefaults(reads).data?.items ?? [];
   const self = chain.at(-1);
   // One for a type is named only where it is set: the entities that get it show it themselves. A key may be no member's.
   const applies = (d: Default, k: Kin) => (d.subject ? self?.type !== "key" : k === self);
   const membersFirst = all.toSorted((a, b) => Number(b.subject === "member") - Number(a.subject === "member"));
-  return chain.toReversed().flatMap((k) => membersFirst.filter((d) => (d.under ?? chain[0]!.id) === k.id && applies(d, k)));
+  const defaults = chain.toReversed().flatMap((k) => membersFirst.filter((d) => (d.under ?? chain[0]!.id) === k.id && applies(d, k)));
+  return limitsAt(defaults, chain.map((k) => k.id)).map((l) => ({ ...l, text: `Each ${each(l.of)}: ${limitText(l.budget)}` }));
 }
-
-const defaultText = (d: Default) => `Each ${each(d)}: ${d.budgets.map(limitText).join(" and ")}`;
 
 /** Why all calls of the last entity of a chain are refused, if the budgets above it say so. */
 function useStop(chain: Kin[]): string | undefined {
@@ -37,13 +36,12 @@ function useStop(chain: Kin[]): string | undefined {
 /** The cell of the tree's row for the last entity of a chain. It takes the place of all of a budget's cells. */
 export function InheritedCell({ chain, capability }: { chain: Kin[]; capability?: string }) {
   const counts = (b: { capability: string }) => !capability || b.capability === capability;
-  const defaults = useDefaultsOf(chain).filter((d) => d.budgets.some(counts));
+  const defaults = useDefaultsOf(chain).filter((l) => counts(l.budget)).map((l) => l.text);
   const stop = useStop(chain);
   const shared = chain.slice(0, -1).findLast((k) => k.budgets.some((b) => counts(b) && b.limit != null));
-  const says = [...defaults.map(defaultText), ...(shared ? ["Shares a budget above it"] : [])];
-  const details = [...defaults.map(defaultText), ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
+  const says = [...defaults, ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
   if (stop) return <span role="gridcell" className="inherited full" title={`Its calls are refused: ${stop}`}><b>Stopped</b>: nothing is left for it</span>;
-  return <span role="gridcell" className="inherited dim" title={details.join("\n")}>{says[0] ?? "No budget"}{says.length > 1 && <em className="others">+{says.length - 1}</em>}</span>;
+  return <span role="gridcell" className="inherited dim" title={says.join("\n")}>{says[0] ?? "No budget"}<span className="mid-only">{says.slice(1).map((text) => ` · ${text}`)}</span></span>;
 }
 
 /** The same in an entity's panel. */
@@ -54,7 +52,7 @@ export function InheritedList({ chain }: { chain: Kin[] }) {
     <>
       {stop && <Text size="sm" className="full" role="status"><b>Its calls are refused:</b> {stop}.</Text>}
       {defaults.length > 0 && <div className="section"><h3>Default budgets</h3></div>}
-      {defaults.map((d) => <To key={d.id} page="budgets" q={{ view: "defaults", default: d.id }} size="sm">{defaultText(d)}</To>)}
+      {defaults.map((l, i) => <To key={i} page="budgets" q={{ view: "defaults", default: l.of.id }} size="sm">{l.text}</To>)}
     </>
   );
 }

@@ -11,10 +11,10 @@ import { useUndecided } from "../pages/Requests";
 import { noAccount } from "../place";
 import { useTypes } from "./useTypes";
 
-type Section = { name: string; icon: Icon; pages: PageEntry[] };
+type Section = { name: string; icon: Icon; pages: PageEntry[]; personal?: boolean };
 
 const sections = [
-  { name: "Overview", icon: IconChartAreaLine, pages: ["overview", "home"] },
+  { name: "Overview", icon: IconChartAreaLine, pages: ["overview"] },
   { name: "People", icon: IconUsers, pages: ["members", "teams"] },
   { name: "Keys", icon: IconKey, pages: ["keys", "policies"] },
   { name: "Budgets", icon: IconSitemap, pages: ["budgets", "requests"] },
@@ -48,7 +48,10 @@ function useSections(): Section[] {
     return own.filter((p) => p.id !== "requests" || !me.sees("home")).map(alone); // a member's first request is made from Home
   });
   const settings = usual.filter((s) => s.pages.some((p) => sections.at(-1)!.pages.includes(p.id)));
-  return [...usual.filter((s) => !settings.includes(s)), ...seen(used).map(alone), ...settings];
+  const ofAccount = [...usual.filter((s) => !settings.includes(s)), ...seen(used).map(alone), ...settings];
+  const home = seen(["home"]).map(alone);
+  // Beside Overview, Home would read as a second front page.
+  return me.sees("overview") ? [...ofAccount, ...home.map((s) => ({ ...s, personal: true }))] : [...home, ...ofAccount];
 }
 
 /** Pages that keep the time range between them. */
@@ -65,13 +68,14 @@ export function MainMenu({ close }: { close: () => void }) {
   const linkTo = useLinkTo();
   return (
     <div className="nav-group">
-      {useSections().map(({ name, icon: SectionIcon, pages: own }) => {
+      {useSections().flatMap(({ name, icon: SectionIcon, pages: own, personal }) => {
         const first = own[0]!.id, active = own.some((p) => p.id === page), waiting = first === "requests" && undecided > 0;
-        return (
+        return [
+          personal && <small key="personal" className="personal">Your own usage</small>,
           <NavLink key={name} label={name} leftSection={<SectionIcon size={17} stroke={1.7} />} rightSection={waiting && <Badge size="sm" color="orange.9" aria-hidden>{undecided}</Badge>}
             aria-description={waiting ? `${undecided} to decide` : undefined} active={active} aria-current={active ? "page" : undefined} onClick={close}
-            renderRoot={(props) => <Link {...props} {...linkTo(first)} />} />
-        );
+            renderRoot={(props) => <Link {...props} {...linkTo(first)} />} />,
+        ];
       })}
     </div>
   );

@@ -1,4 +1,4 @@
-// By how much a budget's calls have exceeded their reservations, and by how much its limit was passed.
+// By how much a budget's limit was passed, and why.
 import { show } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { useMay } from "../api/me";
@@ -16,15 +16,15 @@ const CAUSES: Record<Schemas["OverspendCause"]["cause"], string> = {
 
 export function Overspend({ budget: b }: { budget: Balance }) {
   const passed = b.limit != null && BigInt(b.used) > BigInt(b.limit);
-  const enabled = useMay("ledger:read", b.entity) && !place.root && b.enforcement === "hard" && b.limit != null && Number(b.used) > 0;
+  const enabled = useMay("ledger:read", b.entity) && !place.root && b.enforcement === "hard" && passed;
   // It reads ledger lines, so it is not asked for as often as a balance.
-  const { data } = useAsk(["overspend", b.assignment, passed], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/overspend", { params: { path: { account, id: b.assignment } } })),
+  const { data } = useAsk(["overspend", b.assignment], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/overspend", { params: { path: { account, id: b.assignment } } })),
     { enabled, refetchInterval: 60_000, staleTime: 60_000 });
   if (!enabled || !data?.causes.length) return null;
   return (
     <dl className="parts" aria-label="Overspend">
       <div><dt>Over the limit{data.complete ? null : <small> Causes are from the latest calls</small>}</dt><dd>{show(b.capability, data.passed)}</dd></div>
-      {data.causes.map((c) => (
+      {data.causes.filter((c) => Number(c.passed) > 0).map((c) => (
         <div key={c.cause}>
           <dt style={{ paddingLeft: 14, display: "block" }}>
             {CAUSES[c.cause]}

@@ -13,6 +13,7 @@ import { NoAccount } from "../pages/setup/NoAccount";
 import { Setup } from "../pages/setup/Setup";
 import { noAccount } from "../place";
 import { AccountMenu } from "./AccountMenu";
+import { Freshness } from "./Freshness";
 import { Guarded } from "./Guarded";
 import { Mark } from "./Mark";
 import { MainMenu, SectionPages } from "./Menu";
@@ -51,6 +52,7 @@ export function Shell() {
       </AppShell.Header>
       <AppShell.Navbar p="xs" aria-label="Pages" className={menu ? undefined : "folded"}><MainMenu close={close} /></AppShell.Navbar>
       <AppShell.Main id="main" tabIndex={-1}><Reachable value={(to) => me.sees(to) || pages.some((p) => p.id === to && p.own)}><Boundary name="The cluster’s status"><Banner /></Boundary><SectionPages /><Outlet /></Reachable></AppShell.Main>
+      <Freshness />
       <Palette />
       <Keys opened={help} close={helpIs.close} />
     </AppShell>

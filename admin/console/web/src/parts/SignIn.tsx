@@ -1,59 +1,206 @@
-// The door: people come in with their email or a passkey, operators and scripts with an access token.
+// Employees sign in with SSO, a password or a passkey. Access tokens are for operators, and behind a link.
 import { Anchor, Button, Code, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { IconFingerprint } from "@tabler/icons-react";
-import { useState, type FormEvent } from "react";
+import { useEffect, useState } from "react";
 import { session, type Problem } from "../api/client";
 import { ForgotPassword } from "./ForgotPassword";
 import { Mark } from "./Mark";
 import { Failure } from "./Say";
-import { SingleSignOn } from "./SingleSignOn";
+import { SingleSignOn, ssoLink } from "./SingleSignOn";
 
-export function SignIn({ problem, forLogin, then }: { problem?: Problem; forLogin?: boolean; then: () => void }) {
+type Way = "usual" | "password" | "token" | "sso" | "forgot";
+type Options = Awaited<ReturnType<typeof session.options>>;
+type Attempt = { busy: boolean; problem?: Problem; make: (signIn: Promise<unknown>) => void };
+
+function problemOf(error: Problem | Error): Problem {
+  if (!(error instanceof Error)) return error;
+  const detail =
+    error instanceof DOMException ? "The browser provided no passkey." : "The node is not responding. Is it running?";
+  return { code: "", detail } as Problem;
+}
+
+export function SignIn({
+  problem: ofLink,
+  forLogin,
+  then,
+}: {
+  problem?: Problem;
+  forLogin?: boolean;
+  then: () => void;
+}) {
+  const [options, setOptions] = useState<Options>();
+  const [way, setWay] = useState<Way>("usual");
   const [email, setEmail] = useState("");
-  const [password, setPassword] = useState("");
-  const [code, setCode] = useState("");
-  const [token, setToken] = useState("");
-  const [wrong, setWrong] = useState(problem);
+  const [problem, setProblem] = useState(ofLink);
   const [busy, setBusy] = useState(false);
-  const [forgot, setForgot] = useState(false);
-  const [sso, setSSO] = useState(false);
-  const asksCode = wrong?.code === "second_factor_required" || code !== "";
-  const enter = (way: Promise<unknown>) => {
+  useEffect(() => {
+    session.options().then(setOptions, () => setOptions({})); // every way is offered then
+  }, []);
+  function make(signIn: Promise<unknown>) {
     setBusy(true);
-    way.then(then, (e: Problem | Error) => setWrong("code" in e && e.code ? (e as Problem) : ({ code: "", detail: e instanceof DOMException ? "The browser provided no passkey." : "The node is not responding. Is it running?" } as Problem))).finally(() => setBusy(false));
-  };
-  const submit = (e: FormEvent) => {
-    e.preventDefault();
-    enter(token.trim() ? session.withToken(token.trim()) : session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }));
-  };
-  if (sso) return <SingleSignOn back={() => setSSO(false)} />;
-  if (forgot) return <ForgotPassword email={email} back={() => setForgot(false)} />;
+    void signIn.then(then, (error: Problem | Error) => setProblem(problemOf(error))).finally(() => setBusy(false));
+  }
+  function choose(next: Way) {
+    setProblem(undefined);
+    setWay(next);
+  }
+  if (!options) return null;
+  if (way === "sso") return <SingleSignOn back={() => choose("usual")} />;
+  if (way === "forgot") return <ForgotPassword email={email} back={() => choose("password")} />;
+
+  const attempt = { busy, problem, make };
+  const providers = options.providers ?? [];
+  const showsPassword = !options.sso_only || way === "password";
+  const employeeWays = (
+    <>
+      {providers.map((provider) => (
+        <Button key={provider} component="a" size="sm" href={ssoLink(options.account!, provider)}>
+          Continue with {providers.length > 1 ? provider : "SSO"}
+        </Button>
+      ))}
+      {showsPassword && providers.length > 0 && <div className="or">or</div>}
+      {showsPassword ? (
+        <PasswordForm
+          attempt={attempt}
+          email={email}
+          setEmail={setEmail}
+          isFirst={!providers.length}
+          forgot={() => choose("forgot")}
+        />
+      ) : (
+        <Link onClick={() => choose("password")}>Use a password</Link>
+      )}
+      {!options.one_account && (
+        <Button size="sm" variant="default" onClick={() => choose("sso")}>
+          Use SSO
+        </Button>
+      )}
+      {showsPassword && "PublicKeyCredential" in window && (
+        <Button
+          size="sm"
+          variant="default"
+          leftSection={<IconFingerprint size={17} />}
+          onClick={() => make(session.withPasskey())}
+        >
+          Use a passkey
+        </Button>
+      )}
+      {!forLogin && <Link onClick={() => choose("token")}>Use an access token</Link>}
+    </>
+  );
   return (
     <main className="sign-in">
-      <Paper withBorder p="xl" w="min(25rem, 100%)" component="form" onSubmit={submit}>
+      <Paper withBorder p="xl" w="min(25rem, 100%)">
         <Stack gap="sm">
           <Mark size={34} />
-          <Title order={1} size="h3">Sign in to Bursar</Title>
+          <Title order={1} size="h3">
+            Sign in to Bursar
+          </Title>
           {forLogin && <Text size="sm">Then you can approve the login from your terminal.</Text>}
-          {wrong?.code === "second_factor_required" ? <Text size="sm" role="alert">Enter the code from your authenticator app, or a recovery code.</Text> : <Failure error={wrong} />}
-          <TextInput type="email" label="Email" autoComplete="username webauthn" autoFocus value={email} onChange={(e) => setEmail(e.currentTarget.value)} />
-          <PasswordInput label="Password" autoComplete="current-password" value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
-          {asksCode && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}
-          <Anchor component="button" type="button" size="xs" ta="left" onClick={() => setForgot(true)}>Forgot your password?</Anchor>
-          {!forLogin && (
-            <>
-              <div className="or">or with an access token</div>
-              <TextInput type="password" label="Token" placeholder="bt_…" autoComplete="off" value={token} onChange={(e) => setToken(e.currentTarget.value)} />
-            </>
+          {problem?.code === "second_factor_required" ? (
+            <Text size="sm" role="alert">
+              Enter the code from your authenticator app, or a recovery code.
+            </Text>
+          ) : (
+            <Failure error={problem} />
           )}
-          <Button type="submit" size="sm" loading={busy} disabled={!token.trim() && !(email.trim() && password)}>Sign in</Button>
-          <Button size="sm" variant="default" onClick={() => setSSO(true)}>Use SSO</Button>
-          {"PublicKeyCredential" in window && <Button size="sm" variant="default" leftSection={<IconFingerprint size={17} />} onClick={() => enter(session.withPasskey())}>Use a passkey</Button>}
-          <Text size="xs" c="dimmed" hidden={forLogin}>
-            First time here? Open the link that <Code>bursar serve</Code> or <Code>bursar dev</Code> has printed. Without one, use the token in the file <Code>root-token</Code> in the data directory.
-          </Text>
+          {way === "token" ? <TokenForm attempt={attempt} back={() => choose("usual")} /> : employeeWays}
         </Stack>
       </Paper>
     </main>
+  );
+}
+
+const Link = (props: { onClick: () => void; children: string }) => (
+  <Anchor component="button" type="button" size="xs" ta="left" {...props} />
+);
+
+type PasswordProps = {
+  attempt: Attempt;
+  email: string;
+  setEmail: (email: string) => void;
+  isFirst: boolean;
+  forgot: () => void;
+};
+
+function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordProps) {
+  const [password, setPassword] = useState("");
+  const [code, setCode] = useState("");
+  const asksCode = attempt.problem?.code === "second_factor_required" || code !== "";
+  return (
+    <Stack
+      gap="sm"
+      component="form"
+      onSubmit={(e) => {
+        e.preventDefault();
+        attempt.make(session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }));
+      }}
+    >
+      <TextInput
+        type="email"
+        label="Email"
+        autoComplete="username webauthn"
+        required
+        withAsterisk={false}
+        autoFocus={isFirst}
+        value={email}
+        onChange={(e) => setEmail(e.currentTarget.value)}
+      />
+      <PasswordInput
+        label="Password"
+        autoComplete="current-password"
+        required
+        withAsterisk={false}
+        value={password}
+        onChange={(e) => setPassword(e.currentTarget.value)}
+        visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }}
+      />
+      {asksCode && (
+        <TextInput
+          label="Code"
+          inputMode="numeric"
+          autoComplete="one-time-code"
+          autoFocus
+          value={code}
+          onChange={(e) => setCode(e.currentTarget.value)}
+        />
+      )}
+      <Link onClick={forgot}>Forgot your password?</Link>
+      <Button type="submit" size="sm" variant={isFirst ? "filled" : "default"} loading={attempt.busy}>
+        Sign in
+      </Button>
+    </Stack>
+  );
+}
+
+function TokenForm({ attempt, back }: { attempt: Attempt; back: () => void }) {
+  const [token, setToken] = useState("");
+  return (
+    <Stack
+      gap="sm"
+      component="form"
+      onSubmit={(e) => {
+        e.preventDefault();
+        attempt.make(session.withToken(token.trim()));
+      }}
+    >
+      <TextInput
+        type="password"
+        label="Token"
+        placeholder="bt_…"
+        autoComplete="off"
+        autoFocus
+        value={token}
+        onChange={(e) => setToken(e.currentTarget.value)}
+      />
+      <Button type="submit" size="sm" loading={attempt.busy} disabled={!token.trim()}>
+        Sign in
+      </Button>
+      <Text size="xs" c="dimmed">
+        For a new install, open the link that <Code>bursar serve</Code> has printed, or use the token in the file{" "}
+        <Code>root-token</Code> in its data directory.
+      </Text>
+      <Link onClick={back}>Back</Link>
+    </Stack>
   );
 }

@@ -6,7 +6,7 @@ import { api, node, take, type Problem } from "../api/client";
 import { Mark } from "./Mark";
 import { Failure } from "./Say";
 
-const start = (account: string, provider: string) =>
+export const ssoLink = (account: string, provider: string) =>
   `${node}/v1/session/oidc/${encodeURIComponent(account)}/${encodeURIComponent(provider)}?return=${encodeURIComponent(location.hash)}`;
 
 export function SingleSignOn({ back }: { back: () => void }) {
@@ -14,7 +14,7 @@ export function SingleSignOn({ back }: { back: () => void }) {
   const [account, setAccount] = useState(new URLSearchParams(location.hash.split("?")[1]).get("account") ?? /^#\/([\w.-]+)\//.exec(location.hash)?.[1] ?? "");
   const find = useMutation<string[], Problem, string>({
     mutationFn: async (id) => (await take(api.GET("/v1/session/oidc/{account}", { params: { path: { account: id } } }))).items,
-    onSuccess: (providers, id) => { if (providers.length === 1) location.assign(start(id, providers[0]!)); },
+    onSuccess: (providers, id) => { if (providers.length === 1) location.assign(ssoLink(id, providers[0]!)); },
   });
   return (
     <main className="sign-in">
@@ -26,7 +26,7 @@ export function SingleSignOn({ back }: { back: () => void }) {
           {find.data?.length === 0 && <Text size="sm" role="alert">No account with this ID has SSO. Ask your admin for the ID.</Text>}
           <TextInput label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(e) => { setAccount(e.currentTarget.value); find.reset(); }} />
           {find.data && find.data.length > 1
-            ? find.data.map((provider) => <Button key={provider} component="a" size="sm" variant="default" href={start(find.variables, provider)}>Continue with {provider}</Button>)
+            ? find.data.map((provider) => <Button key={provider} component="a" size="sm" variant="default" href={ssoLink(find.variables, provider)}>Continue with {provider}</Button>)
             : <Button type="submit" size="sm" loading={find.isPending} disabled={!account.trim()}>Continue</Button>}
           <Anchor component="button" type="button" size="xs" ta="left" onClick={back}>Sign in another way</Anchor>
         </Stack>

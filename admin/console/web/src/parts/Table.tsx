@@ -16,7 +16,7 @@ import {
 import type { ComponentProps, ReactNode } from "react";
 import { useAddress } from "../address";
 import { withHints } from "../api/secrets";
-import { typed, type Amount as Value } from "../api/amount";
+import { placesFor, typed, type Amount as Value } from "../api/amount";
 import type { Problem } from "../api/client";
 import { saveCSV } from "../api/csv";
 import { count } from "../api/words";
@@ -146,7 +146,9 @@ export function Table<T extends object>(props: Props<T>) {
             ...counted.map((row) => cellsOf(exported, row)),
           ]),
   });
-  const shown = columns.filter((c) => !c.exportOnly);
+  const shown = columns
+    .filter((c) => !c.exportOnly)
+    .map((c) => ({ ...c, places: c.value && placesFor(counted.map(c.value)) }));
   const hasTotal = counted.length > 0 && shown.some((c) => c.total);
   return (
     <div className="table">

@@ -3,6 +3,7 @@ import { Text, TextInput, UnstyledButton } from "@mantine/core";
 import { IconSearch } from "@tabler/icons-react";
 import { useState } from "react";
 import type { Activity } from "../api/activity";
+import { finePlaces } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { Amount } from "./Amount";
@@ -14,6 +15,8 @@ type Model = Schemas["UsableModel"];
 
 /** A longer list gets a search field. */
 const shortList = 8;
+
+const cent = 10_000_000;
 
 function callOf({ model, path }: Model, gateway: string): string {
   const messages = [{ role: "user", content: "Hello" }];
@@ -29,11 +32,13 @@ export function UsableModels({ of: { models, calls }, own }: { of: Activity; own
   const [picked, pick] = useState<string>();
   const found = models.items.filter((m) => m.model.toLowerCase().includes(search.trim().toLowerCase()));
   const chosen = found.find((m) => m.model === picked) ?? found[0];
+  const hasFractions = models.items.some((m) => Number(m.input) % cent || Number(m.output) % cent);
+  const places = hasFractions ? finePlaces : 2;
   const pastes = own && gateway;
   const rules = models.policies.flatMap((p) => [p.allow?.length && `Allowed only: ${p.allow.join(", ")}.`, p.block?.length && `Blocked: ${p.block.join(", ")}.`]).filter(Boolean).join(" ");
   const tools = models.items.length > shortList && <TextInput size="xs" type="search" w={150} aria-label="Find a model" placeholder="Find a model" leftSection={<IconSearch size={14} />} value={search} onChange={(e) => setSearch(e.currentTarget.value)} />;
   return (
-    <Card title="Models" note={models.items.length > 0 && "per 1M tokens"} tools={tools}>
+    <Card title="Models" places={places} note={models.items.length > 0 && "per 1M tokens"} tools={tools}>
       {models.items.length === 0 ? <Text size="sm" c="dimmed">{models.served.length || calls.length ? "The providers’ models are not known here. The gateway lists them at /v1/models." : "No provider is connected yet."}</Text> : (
         <div className="usable-models" tabIndex={0} role="group" aria-label="Models and prices">
           <table aria-label="Models">

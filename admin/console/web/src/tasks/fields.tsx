@@ -2,10 +2,9 @@
 import { Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
-import { api, take } from "../api/client";
-import type { Default } from "../api/defaults";
+import { useInheritedDefaults, type Default } from "../api/defaults";
 import { useMe } from "../api/me";
-import { useAccount, useAsk } from "../api/queries";
+import { useAccount } from "../api/queries";
 import { stoppedByDefault } from "../api/stops";
 import { DefaultReplay } from "../parts/DefaultReplay";
 import { useFirstOfType } from "../parts/EntityField";
@@ -47,7 +46,7 @@ function mainOf(d: Default) {
 /** The defaults that give each member dollars, and the one of them that is for the whole account. */
 export function useMemberDefaults() {
   const { id: account } = useAccount();
-  const { data } = useAsk(["defaults", "inherited"], (a) => take(api.GET("/v1/accounts/{account}/defaults", { params: { path: { account: a }, query: { limit: 1000, inherited: true } } })), { enabled: useMe().can("assignment:read") });
+  const { data } = useInheritedDefaults(useMe().can("assignment:read"));
   const all = data?.items.filter((d) => d.subject === "member" && mainOf(d)) ?? [];
   const everybody = all.find((d) => (d.under ?? account) === account);
   const freeID = (id: string): string => (data?.items.some((d) => d.id === id) ? freeID(`${id}-2`) : id);

@@ -52,6 +52,7 @@ export function useTeamLimit(team: string, above: string[], suggested = "") {
     everybody,
     valid: known && dollars.valid,
     isLimited: may ? !!dollars.amount : present != null,
+    cadence: budget.cadence,
     unit: perPeriod(budget.cadence),
     steps: steps(),
     reset: stored && stepTo(undefined),

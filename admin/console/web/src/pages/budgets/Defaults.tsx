@@ -3,7 +3,7 @@ import { Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take } from "../../api/client";
-import { each, useDefaults, type Default } from "../../api/defaults";
+import { defaultText, each, useDefaults, type Default } from "../../api/defaults";
 import { useMay, useMayBelow, useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { count, limitText } from "../../api/words";
@@ -45,7 +45,7 @@ export function Defaults() {
 const columns: Column<Default>[] = [
   { name: "For", width: "minmax(7rem, 1.2fr)", cell: (d) => <><b className="who">Each {each(d)}</b> <small>{d.id}</small></> },
   { name: "Under", width: "minmax(5rem, 1fr)", mid: true, cell: (d) => <Name id={d.under} /> },
-  { name: "Budgets", width: "minmax(7rem, 2fr)", cell: (d) => d.budgets.map(limitText).join(" · ") },
+  { name: "Budgets", width: "minmax(7rem, 2fr)", cell: defaultText },
   { name: "In use by", width: "6rem", right: true, wide: true, cell: (d) => d.values?.toLocaleString("en") ?? "–" },
 ];
 

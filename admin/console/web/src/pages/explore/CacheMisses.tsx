@@ -54,7 +54,7 @@ function columnsOf(by: Grouping): TableColumn<CacheGroup>[] {
   if (by.value === "cause") return ofAll;
   return [
     ...ofAll,
-    { ...amount("Judged", "judged_usd"), mid: true },
+    { ...amount("Analyzed", "judged_usd"), mid: true },
     { name: "Share", width: "3.6rem", right: true, mid: true, cell: (g) => percent(g.excess_usd, g.judged_usd) },
     { name: "Would cost", width: "minmax(13rem, 1fr)", wide: true, value: advice, cell: advice },
   ];
@@ -98,10 +98,10 @@ export function CacheMisses() {
         <section className="card cache-summary" aria-label="Summary">
           <CacheSummary of={data.total} />
           <p className="note">
-            Only coding agents’ calls are judged. The excess is what repeated input cost beyond a cache read; a night’s
-            pause cannot be avoided.
+            Only coding agents’ calls are analyzed. The excess is what repeated input cost beyond a cache read; a
+            night’s pause cannot be avoided.
             {data.groups > data.items.length && ` These are the first ${count(data.items.length, "row")}.`}
-            {data.pending_lines > 0 && ` Still to be judged: ${count(data.pending_lines, "ledger line")}.`}
+            {data.pending_lines > 0 && ` Still to be analyzed: ${count(data.pending_lines, "ledger line")}.`}
           </p>
         </section>
       )}

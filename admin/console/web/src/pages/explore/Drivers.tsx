@@ -1,5 +1,5 @@
 // Why spend changed: a bar for each driver, to the right for a rise.
-import { show } from "../../api/amount";
+import { fixed, show } from "../../api/amount";
 import { api, take } from "../../api/client";
 import { previous } from "../../api/compare";
 import { reasonOf } from "../../api/insight";
@@ -43,7 +43,7 @@ export function Drivers({ span, filter }: Props) {
             <i style={bar(Number(d.usd))} />
             <data value={String(d.usd)}>
               {d.usd > 0 && "+"}
-              {show("usd", d.usd)}
+              {fixed(d.usd, 2)}
             </data>
           </li>
         ))}

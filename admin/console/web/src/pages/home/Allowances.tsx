@@ -26,7 +26,7 @@ export function Remaining({ of }: { of: Allowance[] }) {
     <section className="tile" aria-label="Remaining">
       <h2>Remaining</h2>
       <strong className={least && Number(least.remaining) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
-      <span className="note">{least && `${least.of === "shared" ? `Shared by ${least.name}. ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`}</span>
+      <span className="note">{least && `${least.of === "shared" ? `Shared by ${least.name} · ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`}</span>
     </section>
   );
 }

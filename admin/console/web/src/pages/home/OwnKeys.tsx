@@ -1,22 +1,23 @@
 import { To } from "../../address";
+import { placesFor } from "../../api/amount";
 import type { Schemas } from "../../api/client";
 import { fromNow } from "../../api/time";
 import { count } from "../../api/words";
-import { Amount } from "../../parts/Amount";
+import { Amount, Precision } from "../../parts/Amount";
 import { Status } from "../keys/KeyPanel";
 
 export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"][] }) {
   return (
     <div className="table-scroll"><table aria-label={label}>
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
-      <tbody>{all.map(({ key: k, place, spend, children }) => (
+      <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{all.map(({ key: k, place, spend, children }) => (
         <tr key={k.id}>
           <th scope="row"><To page="keys" q={{ key: k.id }}>{k.name}</To> {k.status !== "active" && <Status of={k.status} />} <small>{place.name || place.id}{children > 0 && ` · ${count(children, "child key")}`}</small></th>
           <td className="text dim roomy">{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</td>
           <td><Amount capability="usd" value={spend.today.usd ?? 0} /></td>
           <td><Amount capability="usd" value={spend.month.usd ?? 0} /></td>
         </tr>
-      ))}</tbody>
+      ))}</Precision></tbody>
     </table></div>
   );
 }

@@ -1,9 +1,9 @@
 // The columns of the list of members.
 import { Badge } from "@mantine/core";
-import { brief } from "../../api/amount";
 import type { Schemas } from "../../api/client";
 import { nameOfRole, useRoles, type Role } from "../../api/roles";
 import { fromNow } from "../../api/time";
+import { dollarLimit } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Name } from "../../parts/Name";
 import type { Filter, TableColumn } from "../../parts/Table";
@@ -19,7 +19,6 @@ const nearly = 0.8;
 
 const none = <span className="dim">–</span>;
 const spent = (amount: number | null) => (amount === null ? none : <span className={Number(amount) === 0 ? "dim" : undefined}><Amount short capability="usd" value={amount} /></span>);
-const limitText = ({ limit, every }: Row) => (limit === null ? "No limit" : `${brief("usd", limit).replace(/\.00$/, "")} ${every === "never" ? "in all" : `/ ${every}`}`);
 
 function Limit({ of: r }: { of: Row }) {
   const keyless = useRoles().filter((role) => !role.permissions?.includes("key:own")).map((role) => role.id);
@@ -28,7 +27,7 @@ function Limit({ of: r }: { of: Row }) {
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept
   if (r.limit === null) return <span className="dim">No limit</span>;
   const share = Number(r.limit) > 0 ? Number(r.used) / Number(r.limit) : 1;
-  return <>{share >= nearly && <small className={share >= 1 ? "full" : "warm"}>{Math.floor(share * 100)}% of </small>}{limitText(r)}</>;
+  return <>{share >= nearly && <small className={share >= 1 ? "full" : "warm"}>{Math.floor(share * 100)}% of </small>}{dollarLimit(r.limit, r.every ?? "never")}</>;
 }
 
 const neverCalled = (r: Row) => !!r.member.id && r.month !== null && !r.last_used_at;
@@ -61,7 +60,7 @@ export function columnsOf(roles: Role[], spend: boolean): TableColumn<Row>[] {
     ...people,
     { name: "Today", sort: "today", value: (r) => r.today ?? undefined, capability: "usd", total: true, width: "5rem", right: true, cell: (r) => spent(r.today) },
     { name: "This month", sort: "month", value: (r) => r.month ?? undefined, capability: "usd", total: true, width: "6rem", right: true, cell: (r) => spent(r.month) },
-    { name: "Limit", sort: "limit", value: (r) => r.limit ?? undefined, capability: "usd", width: "9rem", right: true, mid: true, cell: (r) => <Limit of={r} /> },
+    { name: "Limit", sort: "limit", value: (r) => r.limit ?? undefined, capability: "usd", width: "11rem", right: true, mid: true, cell: (r) => <Limit of={r} /> },
     { name: "Limit period", width: "", exportOnly: true, value: (r) => r.every },
     { name: "Last call", sort: "last_call", value: (r) => r.last_used_at, width: "7rem", right: true, mid: true, cell: (r) => (r.last_used_at ? <time dateTime={r.last_used_at}>{fromNow(r.last_used_at)}</time> : neverCalled(r) ? <span className="dim">Never</span> : none) },
   ];

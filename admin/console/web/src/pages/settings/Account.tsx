@@ -11,6 +11,7 @@ import { quote, Same } from "../../parts/Same";
 import { AlignBudgets } from "./AlignBudgets";
 import { CloseAccount, usePurgeAt } from "./CloseAccount";
 import { DetectSubjects } from "./DetectSubjects";
+import { HelpForm } from "./HelpForm";
 import { Pseudonyms } from "./Pseudonyms";
 
 export function Account() {
@@ -32,6 +33,7 @@ export function Account() {
           <Same cli={`account rename ${quote(id)} ${quote(text || "NAME")}`} call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { name: text } }} />
         </Stack>
       </form>
+      {me.can("account:read") && <HelpForm />}
       {me.can("account:read") && <AlignBudgets />}
       {me.can("account:read") && <DetectSubjects />}
       {me.can("account:read") && <Pseudonyms />}

@@ -32,7 +32,7 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
   const body = { capabilities: [{ ...c, from_cost: rate ? { rate, exceptions } : {} }] };
   const form = useEdit(!!of, body);
   const save = useChange(() => form.save(["capabilities"]), () => saved(c.id));
-  const cli = `capability set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "not-derived": !rate })}`;
+  const cli = `metric set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "not-derived": !rate })}`;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(undefined); }}>
       <Stack gap="sm">

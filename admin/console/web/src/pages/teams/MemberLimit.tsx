@@ -1,7 +1,7 @@
 // The part of a team's "Change limit" that is about each of its members.
 import { Button, Stack, Text } from "@mantine/core";
-import { show } from "../../api/amount";
 import { useChange, type Kin } from "../../api/queries";
+import { dollarLimit } from "../../api/words";
 import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
 import { Failure } from "../../parts/Say";
 import { EachMember, SharedLimits } from "../../tasks/limits";
@@ -23,7 +23,7 @@ export function MemberLimit({ chain, close }: { chain: Kin[]; close: () => void 
       </Stack>
     );
   }
-  const usual = limit.usual == null ? "no limit" : `${show("usd", limit.usual)} ${limit.unit}`;
+  const usual = limit.usual == null ? "no limit" : dollarLimit(limit.usual, limit.cadence);
   return (
     <form
       onSubmit={(e) => {

@@ -2,7 +2,7 @@
 import { Button, Text } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
-import { show } from "../../api/amount";
+import { placesFor, show } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
 import { useMay, useMe } from "../../api/me";
 import { useAccount, useAsk, type Kin } from "../../api/queries";
@@ -16,9 +16,11 @@ import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
 import { ChangeLimitButton } from "../../parts/ChangeLimit";
 import { EntityMenu } from "../../parts/EntityMenu";
+import { Ranking } from "../../parts/Ranking";
 import { Failure, Waiting } from "../../parts/Say";
 import { AddMembers } from "../../tasks/AddMembers";
 import { EachMember } from "../../tasks/limits";
+import { only } from "../explore/groups";
 import { Status } from "../members/columns";
 import { MoveButton } from "../members/Move";
 import { State, useRequests } from "../Requests";
@@ -51,7 +53,7 @@ export function Team({ id }: { id: string }) {
           <Outside team={id} />
           <Tiles chain={chain.data.items} members={members.data && all.length} />
           <div className="columns">
-            {seesMembers && <div className="stack"><Members team={id} all={members.data?.items} cut={!!members.data?.next} /></div>}
+            <div className="stack"><Spenders team={id} />{seesMembers && <Members team={id} all={members.data?.items} cut={!!members.data?.next} />}</div>
             <div className="stack">
               <Card title="Budget" tools={me.sees("budgets") && <To page="budgets" q={{ entity: id }} size="sm">Details</To>}>
                 {team.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
@@ -80,7 +82,7 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
       <section className="tile" aria-label="Remaining">
         <h2>Remaining</h2>
         <strong className={least && Number(least.budget.available) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.budget.available} /> : "No limit"}</strong>
-        <span className="note">{least && `${least.holder === team ? "" : `Shared by ${least.holder.name || least.holder.id}. `}${least.budget.resets_at ? `Resets ${fromNow(least.budget.resets_at)}` : "Does not reset"}`}</span>
+        <span className="note">{least && `${least.holder === team ? "" : `Shared by ${least.holder.name || least.holder.id} · `}${least.budget.resets_at ? `Resets ${fromNow(least.budget.resets_at)}` : "Does not reset"}`}</span>
       </section>
       <section className="tile" aria-label="Spent this month">
         <h2>Spent this month</h2>
@@ -92,6 +94,15 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   );
 }
 
+/** Members and shared keys alike: often one key spends most. */
+function Spenders({ team }: { team: string }) {
+  const { zone } = useAccount();
+  const enabled = useMay("ledger:read", team);
+  const { data } = useAsk(["top", "spenders of", team], (a) => top(a, span("month", zone), { by: "spender", entity: team, limit: 5 }), { enabled, refetchInterval: 30_000 });
+  if (!data?.items.length) return null;
+  return <Card title="Top spenders" note="this month"><Ranking of={data} none="No member or key" lines={(item) => ({ entity: team, ...only("spender", item), range: "month" })} /></Card>;
+}
+
 function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: boolean }) {
   const { zone } = useAccount();
   const reads = useMay("ledger:read", team);
@@ -99,7 +110,7 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
   const spentBy = ({ email }: Schemas["Member"]) => spend?.items.find((i) => i.id === email?.toLowerCase())?.usage.usd ?? (spend && spend.groups <= allGroups ? 0 : undefined);
   const others = spend && all && less(spend.total, spend.items.filter((i) => all.some((m) => m.member.email?.toLowerCase() === i.id))).usage.usd;
   return (
-    <Card title="Members" note={reads && "with their spend in the team this month"}>
+    <Card title="Members" places={placesFor([spend?.total.usage.usd])} note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}
       {all?.length === 0 && <Text size="sm" c="dimmed">Nobody is in this team yet.</Text>}
       <ul className="team-list">

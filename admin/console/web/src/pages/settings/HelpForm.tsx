@@ -1,0 +1,58 @@
+// Where the account's people get help.
+import { Button, Group, Stack, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take } from "../../api/client";
+import { useMe } from "../../api/me";
+import { useAccount, useChange } from "../../api/queries";
+import { quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+
+export function HelpForm() {
+  const { id, help } = useAccount();
+  const writes = useMe().can("account:write");
+  const [edited, setEdited] = useState<{ help_text?: string; help_url?: string }>({}); // what is left out stays
+  const save = useChange((_: void, account) =>
+    take(api.PUT("/v1/accounts/{account}", { params: { path: { account } }, body: edited })),
+  );
+  const text = edited.help_text ?? help.text;
+  const url = edited.help_url ?? help.url;
+  return (
+    <form
+      onSubmit={(e) => {
+        e.preventDefault();
+        save.mutate();
+      }}
+    >
+      <Stack gap="sm" mt="lg">
+        <TextInput
+          label="Help text"
+          description="Home shows it, and every refusal ends with it."
+          placeholder="e.g. Questions? Ask in #ai-help."
+          readOnly={!writes}
+          value={text}
+          onChange={(e) => setEdited({ ...edited, help_text: e.currentTarget.value })}
+        />
+        <TextInput
+          label="Help link"
+          type="url"
+          placeholder="https://…"
+          readOnly={!writes}
+          value={url}
+          onChange={(e) => setEdited({ ...edited, help_url: e.currentTarget.value })}
+        />
+        <Failure error={save.error} />
+        {writes && (
+          <Group>
+            <Button type="submit" loading={save.isPending} disabled={text === help.text && url === help.url}>
+              Update help
+            </Button>
+          </Group>
+        )}
+        <Same
+          cli={`account set ${quote(id)} --help-text=${quote(text)} --help-url=${quote(url)}`}
+          call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { help_text: text, help_url: url } }}
+        />
+      </Stack>
+    </form>
+  );
+}
