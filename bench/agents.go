@@ -30,6 +30,16 @@ const (
 // Agents measures a cluster's gateways under the calls of a company's coding agents. The load has three parts: a
 // warm-up, Duration, and a time with checks beside it. The checks come last, because they would count towards the CPU
 // time and the local share.
+//
+// Members are in teams of about 25, under hard monthly budgets of their team and the company. Each is at a random point
+// of a working day, uses the team's key with Bursar-Member, and stops before a call that could exceed the daily limit.
+// Calls arrive at random times and nodes. Their shape and its sources are in company/session.go and company/workday.go.
+// A third each go to Claude Opus and Sonnet by Messages, and to GPT by Chat Completions. Each gateway first sees each
+// conversation once. The mock provider has TLS and HTTP/2; clients use HTTP/1.1 without TLS.
+//
+// CPU time is that of the nodes, less their idle use. Raft entries and the local share come from their metrics. Times
+// count from a call's scheduled start, and the report says how late the generator was. By default the warm-up takes 20
+// s, 40 s are measured, and 200 checks a second follow for 13 s. A rate of 50 can saturate two processors.
 type Agents struct {
 	Cluster     *sandbox.Cluster // new, of AgentNodes nodes with gateways
 	Provider    *AgentProvider

@@ -19,6 +19,9 @@ import (
 // run: closed loops over the same connections, callers and chains, one after the
 // other in every round, each round in the reverse order of the one before. What
 // else happens on the machine meets all of them; a ratio is taken within a round.
+//
+// Redis runs one Lua script for each call, and PostgreSQL one transaction. Reservations expire; no event settles them.
+// Bursar charges ten budgets where the others charge five. --old FILE adds another build of Bursar to the same rounds.
 type Comparison struct {
 	Load   *Load   // Bursar: endpoints, token, account and Ladder
 	Old    *Load   // a cluster of another build, likewise; may be nil

@@ -19,6 +19,10 @@ import (
 // EventCost measures the CPU time that all servers of a system spend on one acknowledged event. Unlike a rate, that
 // does not depend on how many processors a system can use. Every system records the same number of events in each
 // round, in alternating order. A cluster of Bursar is measured until it has sealed them.
+//
+// Redis runs one Lua script for each event, with AOF always. With replicas, each request ends with WAITAOF 1 1, so two
+// of three servers have synced it, as in Bursar. Bursar's nodes seal every two seconds, and their idle time counts too.
+// Not counted are the processes that Redis forks to rewrite its AOF, and forgetting IDs in either system.
 type EventCost struct {
 	Systems     []CostedSystem // the first is a cluster, and is compared with the others
 	Rounds      int

@@ -12,6 +12,10 @@ import (
 )
 
 // habit is what the callers of an everyday workload do. They take turns, so each one's calls are spread over the run.
+//
+// These workloads show which share of checks a node decides alone:
+//
+//	bursar bench load --nodes 3 --round-trip 40ms --workload developers --rate 30 --duration 20s --warm-up 0s
 type habit struct {
 	least, most int64         // that a call reserves; it is charged 65 to 100 % of that
 	calls       int           // of one caller; 0: one each pause

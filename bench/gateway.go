@@ -15,6 +15,14 @@ import (
 
 // Gateway measures what a gateway adds to AI calls: the same calls go to a company directly and through the gateway, in
 // turns, so that both meet the same machine.
+//
+// Idle streams send one event and then wait. They count as reasoning, so each grows its reservation. Their memory is
+// resident memory with garbage, so fewer streams take more each, and so do clients with TLS or without a declared
+// length. The gateway drops a prompt once its response begins; --idle-prompt 400000 measures with a long one.
+//
+// Added latency is a percentile through a standalone gateway, less the same percentile without it:
+//
+//	bursar bench gateway --shapes none --idle 0 --each 6s
 type Gateway struct {
 	Direct     string // the company's base URL
 	Through    string // the gateway's

@@ -21,6 +21,12 @@ import (
 
 // GatewayCPU measures the processor time that gateways take for a call. They take turns, and each is compared with
 // the first within a round, so that all meet the same machine.
+//
+// 32 callers use HTTP/1.1 without TLS. Bursar runs one node with a hard budget in dollars. The paced shape is nearest
+// to a real provider, whose stream costs every proxy a read and a write for each event. To measure another gateway,
+// which gets all other shapes, have it forward gpt-4o-mini to http://127.0.0.1:9900/v1, and add these flags:
+//
+//	--mock-addr 127.0.0.1:9900 --other http://127.0.0.1:4000 --other-key "$KEY" --other-pid "$PID"
 type GatewayCPU struct {
 	Targets []GatewayTarget // the first that takes a shape is its floor; all forward to ShapeProvider
 	Shapes  []string        // small, stream, agent, paced

@@ -18,6 +18,10 @@ import (
 )
 
 // Growth fills one account's ledger, and measures at several lengths what must not depend on the length.
+//
+// It runs three nodes with an archive in a directory. Each event is priced, and charges two budgets for each level.
+// With --keep DIR, DuckDB or ClickHouse can compute the same totals from the archive, by the views of `bursar ledger
+// sql`.
 type Growth struct {
 	Lines   []int // ascending
 	Ladder  Ladder

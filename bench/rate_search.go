@@ -11,6 +11,10 @@ import (
 )
 
 // RateSearch is a search for the highest rate that meets an objective.
+//
+// It doubles or halves the rate, though not to under 100, until one trial meets the objective and one misses it. Then
+// it narrows the gap to a tenth. Beyond the highest rate calls queue for a processor. A closed loop (--rate 0) always
+// runs there, so its latency says how many callers wait, not how long a decision takes.
 type RateSearch struct {
 	SLO     string  `json:"slo"`
 	Highest int     `json:"highest"` // calls a second; 0: no rate met the objective

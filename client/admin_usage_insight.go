@@ -12,7 +12,7 @@ type CacheUsage struct {
 	Items        []CacheGroup `json:"items" nullable:"false" doc:"the highest excess first"`
 	Groups       int          `json:"groups" doc:"how many there are, listed or not"`
 	Calls        []CacheMiss  `json:"calls,omitempty" doc:"the latest misses, if they are asked for"`
-	PendingLines uint64       `json:"pending_lines" doc:"ledger lines of the account that this node has yet to judge"`
+	PendingLines uint64       `json:"pending_lines" doc:"ledger lines of the account that this node has yet to analyze"`
 }
 
 // CacheGroup is one group of a CacheUsage.
@@ -20,7 +20,7 @@ type CacheGroup struct {
 	ID           *string `json:"id" doc:"null: the total, or calls that are in no group"`
 	Name         string  `json:"name,omitempty" doc:"of a member or a key"`
 	USD          int64   `json:"usd" doc:"all its spend; where a cause, a subject or a provider selects it, that of its calls with a thread"`
-	JudgedUSD    int64   `json:"judged_usd" doc:"spend of the calls that could be judged"`
+	JudgedUSD    int64   `json:"judged_usd" doc:"spend of the calls that could be analyzed"`
 	Misses       int64   `json:"misses"`
 	MissedTokens int64   `json:"missed_tokens"`
 	ExcessUSD    int64   `json:"excess_usd" doc:"what those tokens cost beyond cache reads; not all of it can be avoided"`

@@ -54,6 +54,8 @@ func TestALateEventInheritsTheNameBehindAPseudonym(t *testing.T) {
 
 // BenchmarkPseudonyms reports the processor time of an event, from its JSON to its line, in an account with pseudonyms
 // against one without. Each event has one of 1,000 members and one of 10,000 end users. The accounts take turns.
+//
+//	go test ./enforcer -run '^$' -bench Pseudonyms -benchtime 60x -count 3
 func BenchmarkPseudonyms(b *testing.B) {
 	const batch, batches = 500, 8
 	n := newSoloNode(b)

@@ -126,6 +126,9 @@ func agentRequest(api API, size int) string {
 	return c.body(true)
 }
 
+// BenchmarkRequest shows that a translation's time and memory grow no faster than its request.
+//
+//	go test ./client/internal/translate -run '^$' -bench Request
 func BenchmarkRequest(b *testing.B) {
 	for _, pair := range [][2]API{{Chat, Messages}, {Messages, Responses}, {Responses, Gemini}} {
 		for _, size := range []int{400 << 10, 4 << 20} {

@@ -82,7 +82,7 @@ func cacheColumns(by string) []column[client.CacheGroup] {
 		return append(columns, column[group]{title: "MEANING", cell: func(g group) string { return causeWords[text(g.ID)] }})
 	}
 	return append(columns,
-		column[group]{title: "JUDGED", number: true, cell: func(g group) string { return inCents(g.JudgedUSD) }},
+		column[group]{title: "ANALYZED", number: true, cell: func(g group) string { return inCents(g.JudgedUSD) }},
 		column[group]{title: "WOULD COST", cell: lifetimeAdvice})
 }
 
@@ -102,7 +102,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if x.PendingLines > 0 {
-		fmt.Fprintf(s.warnings, "warning: %d ledger lines are still to be judged; ask again shortly\n", x.PendingLines)
+		fmt.Fprintf(s.warnings, "warning: %d ledger lines are still to be analyzed; ask again shortly\n", x.PendingLines)
 	}
 	if s.Format == OutputJSON {
 		return WriteJSON(s.Out, x)
@@ -113,10 +113,10 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		return err
 	}
 	if total.JudgedUSD == 0 {
-		_, err := fmt.Fprintf(s.Out, "None of $%s could be judged. That takes calls of coding agents, such as Claude Code and Codex.\n", inCents(total.USD))
+		_, err := fmt.Fprintf(s.Out, "None of $%s could be analyzed. That takes calls of coding agents, such as Claude Code and Codex.\n", inCents(total.USD))
 		return err
 	}
-	fmt.Fprintf(s.Out, "Cache misses cost about $%s: %s of the $%s that was judged, out of $%s spent.\n",
+	fmt.Fprintf(s.Out, "Cache misses cost about $%s: %s of the $%s that was analyzed, out of $%s spent.\n",
 		inCents(total.ExcessUSD), shareText(total.ExcessUSD, total.JudgedUSD), inCents(total.JudgedUSD), inCents(total.USD))
 	if err := writeTable(s.Out, cacheColumns(cmp.Or(strings.Join(f.GroupBy, ""), "cause")), x.Items); err != nil {
 		return err
@@ -125,7 +125,7 @@ func (c *usageCmd) printCache(ctx context.Context, s *Conn, f client.UsageFilter
 		fmt.Fprintf(s.Out, "These are the first %d of %d.\n", len(x.Items), x.Groups)
 	}
 	if advice := lifetimeAdvice(total); advice != "" {
-		fmt.Fprintf(s.Out, "The judged calls would cost %s in Claude Code.\n", advice)
+		fmt.Fprintf(s.Out, "The analyzed calls would cost %s in Claude Code.\n", advice)
 	}
 	if len(x.Calls) == 0 {
 		return nil

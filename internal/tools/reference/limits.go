@@ -139,6 +139,7 @@ var limits = []struct {
 	{"Nodes", []limit{
 		{"The round trip between nodes", "enforcer", "MaxRoundTrip", duration},
 		{"The difference between clocks", "client", "MaxClockOffset", duration},
+		{"Refusals that a node remembers of an account", "enforcer", "maxRefusalsKept", count},
 		{"Connections to a node's data plane", "enforcer/server", "maxConns", count},
 		{"Concurrent ingests at a node", "enforcer/server", "maxIngests", count},
 		{"Other concurrent requests at a node", "enforcer", "MaxInFlight", count},

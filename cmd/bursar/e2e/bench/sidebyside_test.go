@@ -26,7 +26,15 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
-// The load that Bursar and Redis get side by side, and what happens to them. bench/README.md explains.
+// The load that Bursar and Redis get side by side, and what happens to them.
+//
+// Halfway to the limit, the primary or leader fails. Callers continue until nothing is admitted for 5 s. After a pause,
+// half of them and the old primary learn of the new one a second late.
+//
+// Redis is a primary and two replicas with AOF everysec. One Lua script compares, increments and logs the call; it has
+// no tree, reservations or corrections. The test promotes the replica with the larger offset after one second, where
+// Sentinel's default is 30. "With WAIT" adds min-replicas-to-write 1, min-replicas-max-lag 10 and WAIT 1. Bursar is
+// three nodes, and gets a reservation of 3 s and then its event, each retried on the next node.
 const (
 	sideLimit   = 1_000                  // calls, the hard limit
 	sideWorkers = 16                     // callers

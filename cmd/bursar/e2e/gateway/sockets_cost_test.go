@@ -23,6 +23,8 @@ import (
 var costRounds = flag.Int("rounds", 0, "compare the CPU time of turns on sockets and of calls by HTTP, in this many rounds")
 
 // TestCostOfSockets measures, and judges only that every call passes. The node runs the gateway, so its time is all that a call costs.
+//
+//	go test ./cmd/bursar/e2e/gateway -run TestCostOfSockets -rounds 5 -v
 func TestCostOfSockets(t *testing.T) {
 	if *costRounds == 0 {
 		t.Skip("a measurement, on Linux: give -rounds")

@@ -22,6 +22,10 @@ var cpuRounds = flag.Int("rounds", 0, "compare the CPU time of calls with a toke
 
 // TestCPUOfATokenAgainstAKey measures, and judges only that every call passes. The node runs the gateway, so
 // its time is all that a call costs.
+//
+// A node verifies a token's signature once a minute, and otherwise recognizes it by its digest.
+//
+//	go test ./cmd/bursar/e2e/guarantees -v -run TestCPUOfATokenAgainstAKey -rounds 7
 func TestCPUOfATokenAgainstAKey(t *testing.T) {
 	if *cpuRounds == 0 {
 		t.Skip("a measurement, on Linux: give -rounds")

@@ -55,7 +55,7 @@ func newSite(t *testing.T) *site {
 		l.Close()
 	}
 	s := &site{t: t, dir: e2e.DataDir(t), ports: map[string]int{}, hosts: map[string]string{}}
-	for _, port := range []string{"7000", "7060", "7061", "7070", "7080", "7090", "7091"} {
+	for _, port := range []string{"7000", "7060", "7061", "7062", "7070", "7080", "7090", "7091"} {
 		s.ports[port] = e2e.FreePorts(t, 1)
 	}
 	template := &x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0), IsCA: true, BasicConstraintsValid: true}

@@ -37,7 +37,7 @@ var typed = strings.NewReplacer("services/…", "services/T0/B0/secret", "bursar
 
 // secretFiles are the credentials that the pages assume.
 var secretFiles = map[string]string{
-	"openai.key": "k", "spare.key": "k", "anthropic.key": "k", "azure.key": "k", "gemini.key": "k", "exa.key": "k", "cohere.key": "k", "aws.json": "k", "service-account.json": "k",
+	"openai.key": "k", "failover.key": "k", "anthropic.key": "k", "azure.key": "k", "gemini.key": "k", "exa.key": "k", "cohere.key": "k", "aws.json": "k", "service-account.json": "k",
 }
 
 // A reader tries the feature pages after the guides, on the same account. No command may fail, or warn of anything
