@@ -107,9 +107,6 @@ func (c *Company) day(day time.Time) []call {
 			}
 		}
 	}
-	for i := range c.People {
-		add(c.People[i].day(day))
-	}
 	for i, t := range c.Teams {
 		job := t.job
 		if i == 0 && day.Equal(c.Since.AddDate(0, 0, -SpikeDay)) {
@@ -120,6 +117,9 @@ func (c *Company) day(day time.Time) []call {
 			calls[j].team = t.ID
 		}
 		add(calls)
+	}
+	for i := range c.People { // after the jobs, so that long sessions make up for their first calls
+		add(c.People[i].day(day))
 	}
 	for _, application := range c.Applications {
 		all = append(all, application.day(day)...)
