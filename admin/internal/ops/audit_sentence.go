@@ -193,13 +193,17 @@ func (s *auditSubject) namedTarget(v *fsm.View, noun string) string {
 	if e := v.Entity(s.account, s.entry.Target); noun == "entity" && name != "" && e != nil {
 		noun = change.Noun(e.Type)
 	}
-	switch {
-	case name != "":
-		return "the " + noun + " " + name
-	case strings.ContainsAny(noun[:1], "aeioM"): // M as in MCP
-		return "an " + noun
+	article := "a "
+	if strings.ContainsAny(noun[:1], "aeioM") { // M as in MCP
+		article = "an "
 	}
-	return "a " + noun
+	switch {
+	case name == "":
+		return article + noun
+	case s.isRefused() && name == s.entry.Target: // the id may be that of another account, which the caller has aimed at
+		return article + noun + " (" + name + ")"
+	}
+	return "the " + noun + " " + name
 }
 
 func (s *auditSubject) member(v *fsm.View) string {

@@ -117,6 +117,8 @@ func TestAnAuditEntrySaysWhoDidWhatToWhom(t *testing.T) {
 	says("tried to change an entity, and was refused.")
 	p.Must("PUT", "/v1/accounts/other", `{"name":"Secret Ltd"}`)
 	p.Call(auditor, "PUT", "/v1/accounts/other/policies/p", `{}`)
+	says("tried to change a policy (other), and was refused.")
+	p.Call(p.Token(fsm.RoleAdmin, "acme"), "PUT", "/v1/accounts/other/policies/p", `{}`)
 	says("tried to change a policy outside this account, and was refused.")
 	p.Must("DELETE", member, "")
 	says("removed Ada from the account.")
