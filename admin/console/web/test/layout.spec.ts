@@ -74,6 +74,7 @@ const screens = [
 
 for (const role of ["owner", "team_lead", "member"]) {
   test(`${role}: on every page, text fits, things have names, and axe finds nothing serious`, async ({ page }) => {
+    test.skip(role !== "member" && !process.env.BURSAR_FULL, "takes a minute: set BURSAR_FULL=1");
     test.setTimeout(400_000); // up to forty views on two screens, on a busy machine
     const faults = await watch(page);
     const settled = settling(page);

@@ -32,7 +32,7 @@ test("somebody is invited with a role at a place, and it is explained what he ma
 test("the audit trail names people, is filtered by actor and exported, and its chain is verified", async ({ open }) => {
   const page = await open("/acme/audit?action=invitation.");
   const invited = (await ask("/v1/accounts/acme/members")).items.find((m: { email: string }) => m.email === "auditor@acme.test");
-  const sentences = page.getByRole("grid", { name: "Changes" }).locator(".wraps");
+  const sentences = page.getByRole("grid", { name: "Changes" }).locator(".rows .wraps");
   await page.getByRole("combobox", { name: "Actor" }).fill(invited.name);
   await page.getByRole("option", { name: `${invited.name} (sign-ins)`, exact: true }).click();
   await expect(sentences).toHaveText([`${invited.name} accepted an invitation as Auditor of Acme.`]);

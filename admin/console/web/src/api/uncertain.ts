@@ -16,7 +16,7 @@ const reasons: [RegExp, string][] = [
   [/^price\.image_size$/, "The image size has no price"],
   [/^price\.(.*(?:cost|pricing|multiplier).*)/, "The price “$1” applies, but Bursar cannot charge it yet"],
   [/^price\.(.+)/, "There is no price for “$1”"],
-  [/^usage\.missing$/, "The provider reported no usage, so the cost is an estimate"],
+  [/^usage\.(?:missing|estimated)$/, "The provider reported no usage, so the cost is an estimate"],
   [/^usage\.total_tokens$/, "The provider’s token counts do not add up to its total"],
   [/^usage\.cached_tokens$/, "The provider’s count of cached tokens does not fit its input tokens"],
   [/^usage\.cost$/, "The provider stated a cost that could not be read as dollars"],

@@ -28,6 +28,15 @@ function numberOf(model: string): number {
   return met.includes(hash) ? met.indexOf(hash) : Number(hash);
 }
 
+export function forgetColours() {
+  met = [];
+  try {
+    localStorage.removeItem(storageKey);
+  } catch {
+    // Without storage, nothing else has them.
+  }
+}
+
 export function colourOfModel(model: string): string {
   const n = numberOf(model);
   return palette[n] ?? `hsl(${Math.round(n * goldenAngle) % 360}, 50%, ${n % 2 ? 42 : 66}%)`;

@@ -48,7 +48,7 @@ export function Cluster() {
             <History of={data.segments} />
           </div>
           <section className="card" aria-label="Nodes">
-            <div className="table-scroll">
+            <div className="table-scroll" tabIndex={0}>
               <table>
                 <thead><tr><th scope="col">Node</th><th scope="col" className="text">Status</th><th scope="col" className="text">Address</th><th scope="col">Supports version</th><th scope="col">Applied</th><th scope="col">Last heard</th><th scope="col">In doubt</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
                 <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} led={!!data.leader} />)}</tbody>
@@ -90,7 +90,7 @@ function Leases({ nodes }: { nodes: string[] }) {
       <Failure error={error} />
       {rows?.length === 0 && <Text size="sm" c="dimmed">None. A node takes a lease when it checks a call.</Text>}
       {!!rows?.length && (
-        <div className="table-scroll"><table>
+        <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
           <tbody>{rows.map((b) => (
             <tr key={b.assignment}>

@@ -162,7 +162,7 @@ function EffectiveFor({ id }: { id: string }) {
       <Failure error={error} />
       {data && !rows.length && <Text size="sm">No policy applies. Only budgets limit its calls.</Text>}
       {rows.length > 0 && (
-        <div className="table-scroll"><table>
+        <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Rule</th><th scope="col" className="text">Policy</th><th scope="col" className="text">Bound to</th></tr></thead>
           <tbody>{rows.map((c, i) => (
             <tr key={i} className={c.decides ? "" : "dim"}>

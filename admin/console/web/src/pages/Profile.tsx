@@ -124,7 +124,7 @@ function Sessions() {
   return (
     <Card title="Where you are signed in" tools={<Button variant="light" color="red" size="compact-xs" onClick={() => setAll(true)}>Sign out everywhere</Button>}>
       <Failure error={error ?? end.error} />
-      <div className="table-scroll"><table aria-label="Sessions">
+      <div className="table-scroll" tabIndex={0}><table aria-label="Sessions">
         <thead><tr><th scope="col">Browser</th><th scope="col" className="text">Address</th><th scope="col" className="text">With</th><th scope="col" className="text">Since</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
         <tbody>{data?.items.map((s) => (
           <tr key={s.id}><th scope="row" title={s.agent}>{browserOf(s)} {s.current && <Badge size="xs" color="teal" variant="light">here</Badge>}</th><td className="text">{s.ip}</td><td className="text">{s.factors.join(", ")}</td><td className="text">{moment(s.created_at, zone)}</td>

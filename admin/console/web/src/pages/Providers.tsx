@@ -54,7 +54,7 @@ export function Providers() {
             </Text>
           ))}
           {rows > 0 && (
-            <div className="table-scroll"><table aria-label="Providers">
+            <div className="table-scroll" tabIndex={0}><table aria-label="Providers">
               <thead><tr><th scope="col">Name</th>{healthHeads}<th scope="col" className="text">Models</th><th scope="col">Priority</th><th scope="col">Weight</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
               <tbody>
                 {items?.map((p) => (

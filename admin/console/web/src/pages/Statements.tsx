@@ -108,7 +108,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
         <strong><Billed of={s.invoice} /></strong>
       </header>
       <Subtotals of={s} />
-      <div className="table-scroll">
+      <div className="table-scroll" tabIndex={0}>
         <table>
           <thead><tr><th scope="col">Who</th><th scope="col" className="text">Model</th><th scope="col" className="roomy">Calls</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
           <tbody>

@@ -37,7 +37,7 @@ export function RecentCalls({ of: { calls, member } }: { of: Activity }) {
   if (!calls.length) return null;
   return (
     <Card title="Recent calls" places={finePlaces} tools={<To page="ledger" q={{ member: member.email }} size="sm">All calls</To>}>
-      <div className="table-scroll"><table aria-label="Recent calls">
+      <div className="table-scroll" tabIndex={0}><table aria-label="Recent calls">
         <thead><tr><th scope="col">Model</th><th scope="col" className="text">When</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
         <tbody>{calls.map((c) => (
           <tr key={c.event_id}>

@@ -7,6 +7,7 @@ import { health, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { live } from "../api/queries";
 import { count } from "../api/words";
+import { forgetColours } from "../charts/colours";
 
 type Health = Schemas["Health"];
 
@@ -39,6 +40,8 @@ export function Banner() {
     if (before.current && before.current !== state) void queries.invalidateQueries({ predicate: (q) => q.queryKey[0] !== "health" });
     before.current = state;
   }, [state, queries]);
+  // The first colours are for the main models of the loaded demo, not for those whose calls came first.
+  useEffect(() => (data?.notice ? forgetColours : undefined), [data?.notice]);
   const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait for this one."] : data && trouble(data);
   if (!said) return data?.notice && <div className="banner notice" role="status" aria-label="Notice"><IconInfoCircle size={17} aria-hidden />{data.notice}</div>;
   return (

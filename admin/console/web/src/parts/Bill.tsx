@@ -103,7 +103,7 @@ function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
         {r.items.length < r.beyond_tolerance && ` The first ${r.items.length} are listed.`}{r.left_out > 0 && ` Rows of the bill that were left out: ${r.left_out}.`}
       </Alert>
       {r.notes?.map((note) => <Text key={note} size="xs" c="dimmed" mt={4}>{note}</Text>)}
-      <div className="table-scroll">
+      <div className="table-scroll" tabIndex={0}>
         <table aria-label="Differences">
           <thead><tr><th scope="col">Day</th><th scope="col" className="text">Model</th><th scope="col">Ledger</th><th scope="col">Bill</th><th scope="col">Ledger − bill</th></tr></thead>
           <tbody>

@@ -29,7 +29,7 @@ export function CostReports() {
       {!items && !error && <Waiting rows={2} />}
       {items?.length === 0 && <Text size="sm" c="dimmed">None. With an OpenAI or Anthropic admin key, Bursar compares the provider’s cost report with the ledger every day, and alerts you to spend that bypassed it.</Text>}
       {!!items?.length && (
-        <div className="table-scroll"><table aria-label="Cost reports">
+        <div className="table-scroll" tabIndex={0}><table aria-label="Cost reports">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Bills</th><th scope="col" className="text">Status</th><th scope="col" className="text">Last run</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{items.map((r) => (
             <tr key={`${r.own} ${r.id}`}>

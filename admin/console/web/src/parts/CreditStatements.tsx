@@ -19,7 +19,7 @@ export function CreditStatements({ month }: { month: string }) {
   if (!data?.items.length && !data?.next) return <Failure error={error} />;
   return (
     <Card title="Prepaid credits" note="By when usage was settled. A negative balance is an overdraft." wide>
-      <div className="table-scroll">
+      <div className="table-scroll" tabIndex={0}>
         <table>
           <thead><tr><th>Customer</th>{figures.map((f) => <th key={f}>{columns[f]}</th>)}</tr></thead>
           <tbody>

@@ -26,7 +26,7 @@ export function Deletions() {
         </Text>
       )}
       {all.length > 0 && (
-        <div className="table-scroll"><table>
+        <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Account</th><th scope="col" className="text">Status</th><th scope="col">Deleted</th><th scope="col">Purge</th><th scope="col" className="text">Waiting for</th></tr></thead>
           <tbody>{all.slice(0, shown).map((d) => (
             <tr key={d.account}>

@@ -39,9 +39,10 @@ export function InheritedCell({ chain, capability }: { chain: Kin[]; capability?
   const defaults = useDefaultsOf(chain).filter((l) => counts(l.budget)).map((l) => l.text);
   const stop = useStop(chain);
   const shared = chain.slice(0, -1).findLast((k) => k.budgets.some((b) => counts(b) && b.limit != null));
-  const says = [...defaults, ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
+  const says = [...defaults, ...(shared ? ["Shares a budget above it"] : [])];
+  const details = [...defaults, ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
   if (stop) return <span role="gridcell" className="inherited full" title={`Its calls are refused: ${stop}`}><b>Stopped</b>: nothing is left for it</span>;
-  return <span role="gridcell" className="inherited dim" title={says.join("\n")}>{says[0] ?? "No budget"}<span className="mid-only">{says.slice(1).map((text) => ` · ${text}`)}</span></span>;
+  return <span role="gridcell" className="inherited dim" title={details.join("\n")}>{says[0] ?? "No budget"}<span className="mid-only">{says.slice(1).map((text) => ` · ${text}`)}</span></span>;
 }
 
 /** The same in an entity's panel. */

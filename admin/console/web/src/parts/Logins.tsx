@@ -16,7 +16,7 @@ export function Logins() {
       <Failure error={error ?? end.error} />
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None. Run <Code>bursar login {me.gateway || node}</Code> to use the CLI and coding agents without a key.</Text>}
       {!!data?.items.length && (
-        <div className="table-scroll"><table aria-label="Logins">
+        <div className="table-scroll" tabIndex={0}><table aria-label="Logins">
           <thead><tr><th scope="col">Program</th><th scope="col" className="text">Address</th><th scope="col" className="text">Access</th><th scope="col" className="text">Refreshed</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((l) => (
             <tr key={l.id}>

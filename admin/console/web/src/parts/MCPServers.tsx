@@ -48,7 +48,7 @@ export function MCPServers() {
       {!items && !error && <Waiting rows={2} />}
       {items?.length === 0 && <Text size="sm" c="dimmed">None{me.operator ? "" : " of this account’s own"}. Agents call a server’s tools through the gateway with a Bursar key, under the same budgets as their model calls.</Text>}
       {!!items?.length && (
-        <div className="table-scroll"><table aria-label="MCP servers">
+        <div className="table-scroll" tabIndex={0}><table aria-label="MCP servers">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Status</th><th scope="col" className="text">Price per call</th><th scope="col" className="text">URL for agents</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{items.map((s) => (
             <tr key={`${s.own} ${s.id}`}>

@@ -23,7 +23,7 @@ export function Roles() {
   return (
     <section className="card" aria-label="Roles">
       <header><Text size="sm" c="dimmed">A role is granted at one place, such as a team, and applies there and below.</Text>{writes && <div className="card-tools"><Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New role</Button></div>}</header>
-      <div className="table-scroll"><table aria-label="Roles">
+      <div className="table-scroll" tabIndex={0}><table aria-label="Roles">
         <thead><tr><th scope="col">Role</th><th scope="col" className="text">Held at</th><th scope="col" className="text">Permissions</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
         <tbody>{roles.map((r) => (
           <tr key={r.id}>

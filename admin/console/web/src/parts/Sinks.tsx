@@ -27,7 +27,7 @@ export function Sinks() {
       {!data && !error && <Waiting rows={2} />}
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Text>}
       {!!data?.items.length && (
-        <div className="table-scroll"><table aria-label="Log exports">
+        <div className="table-scroll" tabIndex={0}><table aria-label="Log exports">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL</th><th scope="col" className="text">Requests</th><th scope="col" className="text">Content</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((s) => (
             <tr key={s.id}>

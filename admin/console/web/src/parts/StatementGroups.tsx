@@ -40,7 +40,7 @@ export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
   };
   const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{billed(value)}</tr>;
   return (
-    <div className="table-scroll subtotals">
+    <div className="table-scroll subtotals" tabIndex={0}>
       <table aria-label="Subtotals">
         <thead><tr><th scope="col">By {groupName(s.layout.group_by) || "name"}</th><th scope="col">Cost</th><th scope="col">Markup</th><th scope="col">{currency}</th></tr></thead>
         <tbody>

@@ -8,7 +8,7 @@ import { Status } from "../keys/KeyPanel";
 
 export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"][] }) {
   return (
-    <div className="table-scroll"><table aria-label={label}>
+    <div className="table-scroll" tabIndex={0}><table aria-label={label}>
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
       <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{all.map(({ key: k, place, spend, children }) => (
         <tr key={k.id}>

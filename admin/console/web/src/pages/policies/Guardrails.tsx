@@ -42,7 +42,7 @@ export function Guardrails() {
         </Empty>
       )}
       {!!data?.items.length && (
-        <div className="table-scroll"><table aria-label="Guardrails">
+        <div className="table-scroll" tabIndex={0}><table aria-label="Guardrails">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Status</th><th scope="col" className="text">Service</th><th scope="col" className="text">Scans</th><th scope="col" className="text">On a finding</th><th scope="col" className="text">If it fails</th><th scope="col" className="text">Policies</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((g) => (
             <tr key={g.id}>

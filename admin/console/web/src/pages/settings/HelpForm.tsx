@@ -26,7 +26,7 @@ export function HelpForm() {
       <Stack gap="sm" mt="lg">
         <TextInput
           label="Help text"
-          description="Home shows it, and every refusal ends with it."
+          description="Home shows it, and refusals end with it."
           placeholder="e.g. Questions? Ask in #ai-help."
           readOnly={!writes}
           value={text}

@@ -17,7 +17,7 @@ export function Rejected() {
       {!data && !error && <Waiting rows={4} />}
       {data?.items.length === 0 && <Text size="sm">None since the nodes started.</Text>}
       {!!data?.items.length && (
-        <div className="table-scroll"><table>
+        <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Time</th><th scope="col" className="text">Event</th><th scope="col" className="text">Why</th></tr></thead>
           <tbody>{data.items.map((e, i) => <tr key={i}><th scope="row" title={fromNow(e.at)}>{moment(e.at, zone)}</th><td className="text">{e.event_id}</td><td className="text">{e.detail}</td></tr>)}</tbody>
         </table></div>

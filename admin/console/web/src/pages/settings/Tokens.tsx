@@ -27,7 +27,7 @@ export function Tokens() {
       <Failure error={error} />
       {!rows && !error && <Waiting rows={4} />}
       {rows && (
-        <div className="table-scroll"><table>
+        <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Role</th><th scope="col" className="text">Covers</th><th scope="col" className="text">Expires</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{rows.map((t) => (
             <tr key={t.id}>

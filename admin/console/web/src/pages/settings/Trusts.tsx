@@ -32,7 +32,7 @@ export function Trusts() {
       {!data && !error && <Waiting rows={2} />}
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None. With a trust, a CI job, a pod or your own app calls the gateway with the JWT that it already has, so there is no key to store.</Text>}
       {!!data?.items.length && (
-        <div className="table-scroll"><table aria-label="Trusts">
+        <div className="table-scroll" tabIndex={0}><table aria-label="Trusts">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Issuer</th><th scope="col" className="text">Tokens</th><th scope="col" className="text">Act as</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((t) => (
             <tr key={t.id}>
