@@ -17,6 +17,8 @@ export type Account = {
   "embed_origins"?: Array<string>;
   "end_user_header"?: string;
   "frozen"?: boolean;
+  "help_text"?: string;
+  "help_url"?: string;
   "id"?: string;
   "member_header"?: string;
   "name"?: string;
@@ -165,6 +167,7 @@ export type AuditEntry = {
   "names"?: Record<string, string>;
   "outcome": "ok" | "refused";
   "reason": string;
+  "sentence"?: string;
   "seq": Integer;
   "target": string;
   "title"?: string;
@@ -395,6 +398,7 @@ export type CheckResponse = {
   "foreign"?: boolean;
   "guardrails"?: Array<string> | null;
   "headroom"?: Integer;
+  "help"?: string;
   "holds"?: string;
   "index"?: Integer;
   "key"?: string;
@@ -835,6 +839,7 @@ export type Health = {
   "leader": boolean;
   "live": Integer;
   "nodes": Integer;
+  "notice"?: string;
   "ready": boolean;
   "status": "ok" | "degraded" | "unavailable";
 };
