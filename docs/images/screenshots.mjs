@@ -51,6 +51,7 @@ for (const [name, { place, row, expand = 0 }] of Object.entries(pictures)) {
   }
   if (row) {
     await page.locator("#main").getByRole("row").nth(row).click();
+    await page.mouse.move(0, 0); // or an amount shows its tooltip
     await loaded();
   }
   await page.screenshot({ path: fileURLToPath(new URL(`${name}.png`, import.meta.url)), animations: "disabled" });
