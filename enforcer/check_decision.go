@@ -111,7 +111,10 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	row := t.row(e)
 	row.Limit, row.Used, row.Remaining, row.Allowed = p.limit, p.used, p.room, false
 	row.Reserved = max(0, saturate.Sub(saturate.Sub(p.limit, p.used), p.room))
-	if row.Credits = CreditBalanceOf(fsm.Budget{Used: p.used, Credits: p.credits}, e.m.ZoneRules(), now); row.Credits != nil && row.Credits.Renewing > 0 {
+	if p.credits != nil {
+		row.Credits = CreditBalanceOf(fsm.Budget{Used: p.used, Credits: p.credits}, e.m.ZoneRules(), now)
+	}
+	if row.Credits != nil && row.Credits.Renewing > 0 {
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
 	}
 	d.Denied, d.Requested = row, t.amount

@@ -27,7 +27,7 @@ func backupKey(t *testing.T) string {
 }
 
 // diagnose runs the doctor. Its error is nil if the warnings and failures are exactly those in want, each
-// as "fail quorum", and the exit code agrees. The test machine's own disk space does not count.
+// as "fail quorum", and the exit code agrees. The test machine's own disk space and date do not count.
 func diagnose(t *testing.T, env, args []string, want ...string) error {
 	t.Helper()
 	p := launch(t, env, append([]string{"doctor", "-o", "json"}, args...)...)
@@ -38,7 +38,8 @@ func diagnose(t *testing.T, env, args []string, want ...string) error {
 	}
 	var got []string
 	for _, f := range report.Findings {
-		if f.Status == doctor.Fail || f.Status == doctor.Warn && f.Check != "disk" {
+		ofTheMachine := f.Check == "disk" || strings.HasSuffix(f.Message, " days old")
+		if f.Status == doctor.Fail || f.Status == doctor.Warn && !ofTheMachine {
 			got = append(got, string(f.Status)+" "+f.Check)
 			if f.Fix == "" {
 				t.Errorf("no fix: %+v", f)

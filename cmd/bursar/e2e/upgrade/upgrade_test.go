@@ -135,10 +135,7 @@ func replaceNode(c *e2e.Cluster, i int) {
 	c.WaitReady(i)
 }
 
-const (
-	rollingTeam = "team"
-	changedZone = "America/Vancouver" // its rules change with cluster version 9
-)
+const rollingTeam = "team"
 
 func rootBalances(c *e2e.Cluster) []client.Balance {
 	var balances client.List[client.Balance]
@@ -157,10 +154,10 @@ func underLoad(t *testing.T, program string, roll func(c *e2e.Cluster, progress 
 		n.Program = program
 		n.ExtraArgs = []string{"--stop-delay", "1s"} // for load balancers to look away
 	})
-	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme", Timezone: changedZone})
+	c.Put(0, "/v1/accounts/"+e2e.Account, client.Account{Name: "Acme", Timezone: changedZone()})
 	c.MakeTeam(rollingTeam, 10_000_000)
 	for _, every := range []string{"day", "month", "year"} {
-		budget := client.Assignment{Entity: e2e.Account, Capability: "requests", Limit: new(int64(1e7)), Cadence: client.Cadence{Every: every, Timezone: changedZone}}
+		budget := client.Assignment{Entity: e2e.Account, Capability: "requests", Limit: new(int64(1e7)), Cadence: client.Cadence{Every: every, Timezone: changedZone()}}
 		c.Put(0, "/v1/accounts/"+e2e.Account+"/assignments", client.Assignments{Assignments: []client.Assignment{budget}})
 	}
 	before := rootBalances(c)

@@ -12,11 +12,22 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Next winter's dates begin an hour earlier after the upgrade.
+// changedZone returns a zone whose rules change with cluster version 9. In and around a leap year, the releases
+// themselves would loop in Vancouver.
+func changedZone() string {
+	for _, days := range []int{-40, 40} {
+		if time.Now().AddDate(0, 0, days).Year()%4 == 0 {
+			return "Africa/Casablanca"
+		}
+	}
+	return "America/Vancouver"
+}
+
+// Next winter's dates begin at another hour after the upgrade.
 func TestCommandsWithDatesCanBeRepeatedAfterTheirZoneHasChanged(t *testing.T) {
 	t.Parallel()
-	winter := fmt.Sprint(time.Now().AddDate(0, 1, 0).Year()+1, "-01-01")
-	anchored := " --timezone " + changedZone + " --anchor " + winter
+	winter := fmt.Sprint(time.Now().AddDate(0, 1, 0).Year()+1, "-02-01")
+	anchored := " --timezone " + changedZone() + " --anchor " + winter
 	commands := []string{
 		"budget set west west tokens 100 --every month" + anchored,
 		"default set west users --subject end_user --budget requests=5/month" + anchored,
@@ -29,7 +40,7 @@ func TestCommandsWithDatesCanBeRepeatedAfterTheirZoneHasChanged(t *testing.T) {
 		if clusterVersion(c) < fsm.Version8 {
 			return // its commands have other arguments
 		}
-		c.Put(0, "/v1/accounts/west", client.Account{Name: "West", Timezone: changedZone})
+		c.Put(0, "/v1/accounts/west", client.Account{Name: "West", Timezone: changedZone()})
 		for _, line := range commands {
 			cmd := exec.Command(released, strings.Fields(line)...)
 			cmd.Env = []string{"HOME=" + c.Dir, "BURSAR_ADMIN=http://" + c.Nodes[0].Admin, "BURSAR_TOKEN=" + c.Token}
