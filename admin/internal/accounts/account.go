@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -135,7 +136,7 @@ func (h *Handlers) putGatewaySettings(ctx context.Context, account string, x *cl
 		s.NoDetection = !*x.DetectSubjects
 	}
 	s.EndUserHeader, s.MemberHeader = *cmp.Or(x.EndUserHeader, &s.EndUserHeader), *cmp.Or(x.MemberHeader, &s.MemberHeader)
-	s.HelpText, s.HelpURL = *cmp.Or(x.HelpText, &s.HelpText), *cmp.Or(x.HelpURL, &s.HelpURL)
+	s.HelpText, s.HelpURL = strings.TrimSpace(*cmp.Or(x.HelpText, &s.HelpText)), *cmp.Or(x.HelpURL, &s.HelpURL)
 	return h.Propose(ctx, gateway.Body(gateway.Command{PutSettings: &s}))
 }
 

@@ -35,6 +35,22 @@ test("an earlier query's figures are dimmed, and a failed refresh says so", asyn
   await expect(failed).toBeHidden();
 });
 
+test("an earlier query's figures do not return while a failed one is asked again", async ({ open }) => {
+  const page = await open(`/${await accountWithCalls()}/explore?range=week`);
+  const total = page.getByRole("row", { name: /^Total/ });
+  await expect(total).toContainText("$3.00");
+  await page.route("**/usage/top?*", (route) =>
+    route.fulfill({ status: 429, json: { status: 429, code: "overloaded" } }),
+  );
+  await page.getByRole("button", { name: /^Time:/ }).click();
+  await page.getByRole("menuitem", { name: "Last 90 days" }).click();
+  const failed = page.getByRole("status", { name: "Not up to date" });
+  await expect(failed).toBeVisible();
+  await new Promise((asked) => void page.route("**/usage/top?*", asked)); // and never answered
+  await expect(failed).toBeVisible();
+  await expect(total).toBeHidden();
+});
+
 test("a model keeps its colour, whatever its rank", async ({ open }) => {
   const account = await accountWithCalls();
   const page = await open(`/${account}/overview?range=week`);

@@ -30,8 +30,10 @@ export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, 
   }
   const every = options.refetchInterval ?? live;
   const refetchInterval = typeof every === "number" ? () => Math.max(every, Math.min(rest.most, rest.times * Math.min(...(durations.get(id) ?? [0])))) : every;
-  // It does not stay if no next one will come, or under another account's name.
-  const earlier = (data: T, of?: { queryKey: unknown[] }) => (options.enabled !== false && of?.queryKey[0] === account ? data : undefined);
+  // It does not stay if no next one will come, or under another account's name, and it does not return after an error.
+  const queries = useQueryClient();
+  const isAwaited = () => options.enabled !== false && !queries.getQueryState(queryKey)?.errorUpdateCount;
+  const earlier = (data: T, of?: { queryKey: unknown[] }) => (isAwaited() && of?.queryKey[0] === account ? data : undefined);
   return useQuery<T, Problem>({ queryKey, queryFn, enabled: account !== "", placeholderData: earlier as never, ...options, refetchInterval });
 }
 

@@ -10,6 +10,7 @@ const goldenAngle = 137.5;
 
 /** Hashes, so that no account's model names stay in the browser. */
 let met: string[] = [];
+let isProvisional = false;
 
 const hashOf = (text: string) => [...text].reduce((hash, c) => (Math.imul(hash, 31) + c.codePointAt(0)!) >>> 0, 0);
 
@@ -21,14 +22,16 @@ function numberOf(model: string): number {
   try {
     met = localStorage.getItem(storageKey)?.split(",") ?? met; // another tab may have met more
     meet();
-    localStorage.setItem(storageKey, met.join());
+    if (!isProvisional) localStorage.setItem(storageKey, met.join());
   } catch {
     meet(); // without storage, the colours last until a reload
   }
   return met.includes(hash) ? met.indexOf(hash) : Number(hash);
 }
 
-export function forgetColours() {
+/** Forgets all colours. Provisional ones are not stored, because the page may be closed before they are forgotten. */
+export function resetColours(provisional: boolean) {
+  isProvisional = provisional;
   met = [];
   try {
     localStorage.removeItem(storageKey);

@@ -7,7 +7,7 @@ import { placeOfSpike, says, spikeOf } from "../api/alerts";
 import { dollars, placesFor, show } from "../api/amount";
 import { api, take } from "../api/client";
 import { changeText, previous } from "../api/compare";
-import { defaultText, each, useDefaults } from "../api/defaults";
+import { defaultText, each, useInheritedDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { useHealth as useProviderHealth } from "../api/providers";
@@ -139,14 +139,15 @@ function RunsOut() {
   const me = useMe();
   const { data, error } = useAsk(["fullest", subtree], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { subtree, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: 30 } } })));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodParts(periodOf(r.cadence)).every)).slice(0, 7);
-  const defaults = useDefaults(rows?.length === 0).data?.items; // nobody has used one yet
+  const defaults = useInheritedDefaults(rows?.length === 0).data?.items; // nobody has used one yet, or they are set from above
+  const isPartial = !me.holds("assignment:read");
   return (
     <Card title="Runs out first" wide places={placesFor(rows?.map((r) => (r.capability === "usd" ? r.limit : 0)) ?? [])} tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={6} />}
       {rows?.length === 0 && !!defaults?.length && (
         <Empty title="Default budgets apply">
-          {defaults.slice(0, 5).map((d) => <To key={d.id} page="budgets" q={{ view: "defaults", default: d.id }} size="sm">Each {each(d)}: {defaultText(d)}</To>)}
+          {defaults.slice(0, 5).map((d) => <To key={d.id} page="budgets" q={isPartial ? { entity: subtree } : { view: "defaults", default: d.id }} size="sm">Each {each(d)}: {defaultText(d)}</To>)}
         </Empty>
       )}
       {rows?.length === 0 && defaults?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}

@@ -7,7 +7,7 @@ import { health, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { live } from "../api/queries";
 import { count } from "../api/words";
-import { forgetColours } from "../charts/colours";
+import { resetColours } from "../charts/colours";
 
 type Health = Schemas["Health"];
 
@@ -41,7 +41,11 @@ export function Banner() {
     before.current = state;
   }, [state, queries]);
   // The first colours are for the main models of the loaded demo, not for those whose calls came first.
-  useEffect(() => (data?.notice ? forgetColours : undefined), [data?.notice]);
+  useEffect(() => {
+    if (!data?.notice) return;
+    resetColours(true);
+    return () => resetColours(false);
+  }, [data?.notice]);
   const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait for this one."] : data && trouble(data);
   if (!said) return data?.notice && <div className="banner notice" role="status" aria-label="Notice"><IconInfoCircle size={17} aria-hidden />{data.notice}</div>;
   return (

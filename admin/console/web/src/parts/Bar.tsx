@@ -23,7 +23,7 @@ export function Bar({ budget: b, big }: { budget: Budget; big?: boolean }) {
   const percent = Math.min(100, Math.round(fullness(b) * 100));
   const words = [`${show(b.capability, b.used)} used`, Number(b.reserved) ? `${show(b.capability, b.reserved)} reserved` : "", Number(b.in_doubt) ? `${show(b.capability, b.in_doubt)} in doubt` : "", `${show(b.capability, b.available ?? 0)} remaining`];
   return (
-    <div className={big ? "bar big" : "bar"} role="meter" aria-label={`${nameOf(b.capability)} of ${b.entity}`} aria-valuemin={0} aria-valuemax={100} aria-valuenow={percent}
+    <div className={big ? "bar big" : "bar"} role="meter" aria-label={`${nameOf(b.capability)} used`} aria-valuemin={0} aria-valuemax={100} aria-valuenow={percent}
       aria-valuetext={words.filter(Boolean).join(", ")}>
       <i className={`used ${tone(fullness(b))}`} style={{ width: `${used}%` }} />
       <i className="held" style={{ width: `${Math.min(100 - used, part(b.reserved))}%` }} />

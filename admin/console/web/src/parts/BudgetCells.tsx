@@ -1,4 +1,5 @@
 import type { Query } from "../address";
+import { nameOf } from "../api/amount";
 import { hasCredits } from "../api/credits";
 import type { Balance } from "../api/queries";
 import { budgetName } from "../api/words";
@@ -13,7 +14,11 @@ export const FromDefault = ({ of: b }: { of: { default?: string } }) => (b.defau
 export function BudgetCells({ budget: b, others = 0 }: { budget: Balance; others?: number }) {
   return (
     <>
-      <span role="gridcell" className="with-tag"><Bar budget={b} /><FromDefault of={b} /></span>
+      <span role="gridcell" className="with-tag">
+        <Bar budget={b} />
+        {b.capability !== "usd" && !hasCredits(b) && <em className="others mid-only">{nameOf(b.capability).toLowerCase()}</em>}
+        <FromDefault of={b} />
+      </span>
       <span role="gridcell" className={`right ${tone(fullness(b))}`}>{!hasCredits(b) && <Amount capability={b.capability} value={b.used} />}</span>
       <span role="gridcell" className="right dim mid-only">{hasCredits(b) ? "Prepaid" : b.limit == null ? "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
       <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <small> and {others} more</small>}</span>

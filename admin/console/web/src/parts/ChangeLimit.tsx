@@ -99,7 +99,7 @@ function Form({ own, others, place, usual, close }: Props) {
     <form onSubmit={(e) => { e.preventDefault(); if (ready) save.submit(); }}>
       <Stack gap="sm">
         <Text size="sm">
-          {main ? <>Now <b>{dollarLimit(main.total, cadence)}</b>, {main.default ? `like everybody in ${name(main.team ?? main.entity)}` : "a limit of their own"}. {show("usd", main.used)} is used.</> : `There is no limit of their own yet.${fresh.backfill ? "" : " A first one counts calls from now on."}`}
+          {main ? <>Now <b>{dollarLimit(main.total, cadence)}</b>, {main.default ? `like everybody in ${name(main.team ?? main.entity)}` : "a limit of their own"}. {show("usd", main.used)} is used.</> : `There is no dollar limit of their own yet.${fresh.backfill ? "" : " A first one counts calls from now on."}`}
         </Text>
         <SimpleGrid cols={periodChoices.length > 1 ? 2 : 1}>
           {dollars.field("New limit", perPeriod(cadence))}

@@ -9,11 +9,18 @@ import "./freshness.css";
 /** It is being asked, and the answer to an earlier question stands in. */
 const showsEarlier = (query: Query) => query.observers.some((o) => o.getCurrentResult().isPlaceholderData);
 
+/** A query without data forgets its error while it is asked again. */
+const failedLast = new WeakMap<Query, boolean>();
+
 /** A refusal of a first request is an answer, which its page words. Any other error leaves figures old or missing. */
-function hasFailed({ state }: Query) {
+function hasFailed(query: Query) {
+  const { state } = query;
+  if (state.status === "pending") return failedLast.get(query) ?? false;
   const status = (state.error as Problem | null)?.status ?? 0;
   const isRefusal = status >= 400 && status < 500 && status !== 429;
-  return state.status === "error" && (state.data !== undefined || !isRefusal);
+  const failed = state.status === "error" && (state.data !== undefined || !isRefusal);
+  failedLast.set(query, failed);
+  return failed;
 }
 
 function useAnyQuery(test: (query: Query) => boolean) {
