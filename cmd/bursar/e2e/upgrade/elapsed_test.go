@@ -34,6 +34,9 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 			list["items"], changed = items, true
 		}
 	case auditPath, accountAuditPath:
+		for _, entry := range items {
+			delete(entry.(map[string]any), "sentence") // it is not stored, and is worded from what exists when it is read
+		}
 		for _, key := range r.endedChildKeys(t, now) {
 			for _, entry := range items {
 				changed = showKeyByID(entry.(map[string]any), key) || changed
