@@ -67,7 +67,12 @@ export function says(a: Alert, zone: string): string {
 
 export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount }) : undefined);
 
-export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" || a.event.startsWith("reconciliation.") ? "full" : /^(budget|cache|certificate|credit|spend|token)\./.test(a.event) ? "warm" : "");
+const failures = ["budget.exhausted", "provider.failing", "backup.failed"];
+
+export function toneOf({ event }: Alert) {
+  if (failures.includes(event) || event.startsWith("reconciliation.")) return "full";
+  return /^(budget|cache|certificate|credit|spend|token)\./.test(event) ? "warm" : "";
+}
 
 /** Where the calls behind a spike are. */
 export const placeOfSpike = (a: Alert): { page: string; q: Query } =>

@@ -10,7 +10,16 @@ export const useDefaults = (enabled = true) => useAsk(["defaults"], (account) =>
 
 /** Also those that are set above the caller's part of the account. */
 export const useInheritedDefaults = (enabled: boolean) =>
-  useAsk(["defaults", "inherited"], (account) => take(api.GET("/v1/accounts/{account}/defaults", { params: { path: { account }, query: { limit: 1000, inherited: true } } })), { enabled });
+  useAsk(
+    ["defaults", "inherited"],
+    (account) =>
+      take(
+        api.GET("/v1/accounts/{account}/defaults", {
+          params: { path: { account }, query: { limit: 1000, inherited: true } },
+        }),
+      ),
+    { enabled },
+  );
 
 /** "end_user" as "End user". */
 export const subjectName = (subject: string) => subject.charAt(0).toUpperCase() + subject.slice(1).replaceAll("_", " ");
@@ -24,14 +33,22 @@ export function limitOfTeam(d: Default, budget: Schemas["Budget"], path: string[
   return path.flatMap((id) => limits.filter((l) => l.entity === id)).at(-1);
 }
 
-/** What defaults give at the end of a path from the account, and which entity has set it. They all apply, so of like budgets the lowest counts. */
+/**
+ * What defaults give at the end of a path from the account, and which entity has set it.
+ * They all apply, so of like budgets the lowest counts.
+ */
 export function limitsAt(defaults: Default[], path: string[]) {
   const all = defaults.flatMap((of) => of.budgets.map((usual) => {
     const team = limitOfTeam(of, usual, path);
     return { of, budget: { ...usual, limit: (team ?? usual).limit }, setAt: team?.entity ?? of.under };
   }));
-  const lowestFirst = all.toSorted((a, b) => Number(a.budget.limit ?? Number.MAX_VALUE) - Number(b.budget.limit ?? Number.MAX_VALUE));
-  return all.filter((a) => a === lowestFirst.find((b) => each(a.of) === each(b.of) && a.budget.enforcement === b.budget.enforcement && sameMeasure(a.budget, b.budget)));
+  const lowestFirst = all.toSorted(
+    (a, b) => Number(a.budget.limit ?? Number.MAX_VALUE) - Number(b.budget.limit ?? Number.MAX_VALUE),
+  );
+  type Given = (typeof all)[number];
+  const areAlike = (a: Given, b: Given) =>
+    each(a.of) === each(b.of) && a.budget.enforcement === b.budget.enforcement && sameMeasure(a.budget, b.budget);
+  return all.filter((a) => a === lowestFirst.find((b) => areAlike(a, b)));
 }
 
 /** A default's budgets where no one team is meant: "$20.00/day, except in 2 teams". */

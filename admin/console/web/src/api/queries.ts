@@ -18,7 +18,10 @@ const rest = { times: 20, most: 30_000 };
 /** How long the last two answers to each question took. One slow answer may be a hiccup. */
 const durations = new Map<string, number[]>();
 
-/** Asks for something of the account in the address. The answer before stays on the screen until the next is there, and parts/Freshness.tsx marks it. */
+/**
+ * Asks for something of the account in the address.
+ * The answer before stays on the screen until the next is there, and parts/Freshness.tsx marks it.
+ */
 export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, options: Partial<UseQueryOptions<T, Problem>> = {}) {
   const { account } = useAddress();
   const queryKey = [account, ...key], id = hashKey(queryKey);
@@ -34,7 +37,14 @@ export function useAsk<T>(key: unknown[], ask: (account: string) => Promise<T>, 
   const queries = useQueryClient();
   const isAwaited = () => options.enabled !== false && !queries.getQueryState(queryKey)?.errorUpdateCount;
   const earlier = (data: T, of?: { queryKey: unknown[] }) => (isAwaited() && of?.queryKey[0] === account ? data : undefined);
-  return useQuery<T, Problem>({ queryKey, queryFn, enabled: account !== "", placeholderData: earlier as never, ...options, refetchInterval });
+  return useQuery<T, Problem>({
+    queryKey,
+    queryFn,
+    enabled: account !== "",
+    placeholderData: earlier as never,
+    ...options,
+    refetchInterval,
+  });
 }
 
 /** Changes something, and has whatever is on the screen asked for again. */
@@ -66,8 +76,18 @@ export function useAccount() {
   const further = !listed && !!all.data?.next && account !== "" && account !== noAccount; // it may come after the first ones
   const one = useQuery<Schemas["Account"], Problem>({ queryKey: ["accounts", "one", account], queryFn: () => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), enabled: further, ...slow });
   const found = listed ?? one.data;
-  const missing = further ? one.error?.status === 404 || one.error?.status === 403 : all.isSuccess && account !== "" && !listed;
-  return { id: account, name: found?.name ?? account, zone: found?.timezone ?? "UTC", frozen: found?.frozen ?? false, help: { text: found?.help_text ?? "", url: found?.help_url ?? "" }, missing, pending: all.isPending || (further && one.isPending) };
+  const isRefused = one.error?.status === 404 || one.error?.status === 403;
+  const isUnlisted = all.isSuccess && account !== "" && !listed;
+  const isLookingFurther = further && one.isPending;
+  return {
+    id: account,
+    name: found?.name ?? account,
+    zone: found?.timezone ?? "UTC",
+    frozen: found?.frozen ?? false,
+    help: { text: found?.help_text ?? "", url: found?.help_url ?? "" },
+    missing: further ? isRefused : isUnlisted,
+    pending: all.isPending || isLookingFurther,
+  };
 }
 
 const usual = ["usd", "tokens", "requests", "input_tokens", "output_tokens"]; // these come first in every list

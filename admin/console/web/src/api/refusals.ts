@@ -41,7 +41,10 @@ export const codes: Record<string, string> = {
 const holderOf = (d: Refusal["denied_by"]) => d?.subject?.replace(/^member:/, "") ?? d?.entity;
 
 /** The ids whose names `reason` needs. */
-export const namedIn = (r: Refusal) => [r.denied_by?.subject?.startsWith("member:") ? holderOf(r.denied_by) : r.denied_by?.entity, r.bound_to];
+export const namedIn = (r: Refusal) => [
+  r.denied_by?.subject?.startsWith("member:") ? holderOf(r.denied_by) : r.denied_by?.entity,
+  r.bound_to,
+];
 
 /** Why, in half a sentence. */
 export function reason(r: Refusal, name: (id: string) => string): string {

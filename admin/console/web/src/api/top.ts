@@ -56,7 +56,11 @@ export function toChart(t: Top, span: Span, zone: string, capability: string, { 
   const at = new Map(t.series.map((s) => [new Date(s.bucket).getTime(), s]));
   const units = (a: Amount | undefined) => toUnits(capability, a ?? 0);
   const charted = t.items.slice(0, t.series[0]?.amounts.length ?? 0);
-  const series = charted.map((item, i) => ({ name: nameOfItem(item, none), colour: colour(item, i), values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])) }));
+  const series = charted.map((item, i) => ({
+    name: nameOfItem(item, none),
+    colour: colour(item, i),
+    values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])),
+  }));
   const outsideGroups = (s?: Top["series"][number]) => (s?.overall ? units(s.overall) - units(s.total) : 0);
   const rest = buckets.map((b) => units(at.get(b.getTime())?.rest) + outsideGroups(at.get(b.getTime())));
   const others = t.groups - charted.length;

@@ -59,9 +59,16 @@ export function Audit() {
       )}
       <div className={open ? "split open" : "split"}>
         <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
-          selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="No entries match" phone={{ second: (e) => moment(e.at, zone), height: 88 }} />
+          selected={(e) => e === open}
+          onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })}
+          empty="No entries match"
+          phone={{ second: (e) => moment(e.at, zone), height: 88 }} />
         {open && (
-          <Beside title={open.sentence ?? open.action} sub={<>{moment(open.at, zone)} · <code>{open.action}</code></>} close={() => set({ entry: undefined })}>
+          <Beside
+            title={open.sentence ?? open.action}
+            sub={<>{moment(open.at, zone)} · <code>{open.action}</code></>}
+            close={() => set({ entry: undefined })}
+          >
             <dl className="parts">
               {open.reason && <div><dt>Refused</dt><dd>{open.reason}</dd></div>}
               <div><dt>Actor ID</dt><dd><code>{open.actor.id}</code></dd></div>
@@ -81,7 +88,16 @@ export function Audit() {
 
 const columnsOf = (zone: string): Column<Entry>[] => [
   { name: "Time", width: "10.6rem", mid: true, cell: (e) => <time dateTime={e.at} className="dim">{moment(e.at, zone)}</time> },
-  { name: "What happened", width: "minmax(0, 1fr)", wraps: true, cell: (e) => <span title={e.sentence} className={e.outcome === "refused" ? "warm" : undefined}>{e.sentence}</span> },
+  {
+    name: "What happened",
+    width: "minmax(0, 1fr)",
+    wraps: true,
+    cell: (e) => (
+      <span title={e.sentence} className={e.outcome === "refused" ? "warm" : undefined}>
+        {e.sentence}
+      </span>
+    ),
+  },
 ];
 
 const actorName = ({ actor }: Entry) => (["BURSAR_ROOT_TOKEN", "first start"].includes(actor.name) ? "Root token" : actor.name);

@@ -63,13 +63,26 @@ export function Overview() {
       <div className="tiles five">
         <Tile name="Spend" span={span} note={<Change span={span} now={total?.usage.usd} />}><Amount short capability="usd" value={total && (total.usage.usd ?? 0)} /></Tile>
         <Tile name="Calls" span={span} note={perCall}><Amount short capability="requests" value={total?.events} /></Tile>
-        <Tile name="Tokens" span={span} note={<Cached usage={total?.usage} />}><Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} /></Tile>
+        <Tile name="Tokens" span={span} note={<Cached usage={total?.usage} />}>
+          <Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} />
+        </Tile>
         <Boundary name="Cache misses" box="tile"><CacheTile span={span} /></Boundary>
         <ForecastTile entity={entity} />
       </div>
       <div className="overview">
         <Card title="Spend by model" wide>
-          {chart ? <Chart label={`Spend by model, ${span.label}`} height={296} times={chart.times} series={chart.series} format={dollars} onPick={pick} /> : !models.error && <Waiting rows={9} />}
+          {chart ? (
+            <Chart
+              label={`Spend by model, ${span.label}`}
+              height={296}
+              times={chart.times}
+              series={chart.series}
+              format={dollars}
+              onPick={pick}
+            />
+          ) : (
+            !models.error && <Waiting rows={9} />
+          )}
           {chart && <ul className="legend">{chart.series.map((s) => <li key={s.name}><i style={{ background: s.colour }} />{s.name}</li>)}</ul>}
         </Card>
         <Boundary name="Top spenders" box="card"><Spenders span={span} /></Boundary>
@@ -81,7 +94,14 @@ export function Overview() {
 }
 
 const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
-  <div className="page"><Head title="Overview"><PlacePicker permission="ledger:read" />{range && <RangePicker standard={range} />}</Head><Tasks />{children}</div>
+  <div className="page">
+    <Head title="Overview">
+      <PlacePicker permission="ledger:read" />
+      {range && <RangePicker standard={range} />}
+    </Head>
+    <Tasks />
+    {children}
+  </div>
 );
 
 function Tile({ name, span, note, children }: { name: string; span: Span; note?: ReactNode; children: ReactNode }) {
@@ -142,12 +162,26 @@ function RunsOut() {
   const defaults = useInheritedDefaults(rows?.length === 0).data?.items; // nobody has used one yet, or they are set from above
   const isPartial = !me.holds("assignment:read");
   return (
-    <Card title="Runs out first" wide places={placesFor(rows?.map((r) => (r.capability === "usd" ? r.limit : 0)) ?? [])} tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
+    <Card
+      title="Runs out first"
+      wide
+      places={placesFor(rows?.map((r) => (r.capability === "usd" ? r.limit : 0)) ?? [])}
+      tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}
+    >
       <Failure error={error} />
       {!rows && !error && <Waiting rows={6} />}
       {rows?.length === 0 && !!defaults?.length && (
         <Empty title="Default budgets apply">
-          {defaults.slice(0, 5).map((d) => <To key={d.id} page="budgets" q={isPartial ? { entity: subtree } : { view: "defaults", default: d.id }} size="sm">Each {each(d)}: {defaultText(d)}</To>)}
+          {defaults.slice(0, 5).map((d) => (
+            <To
+              key={d.id}
+              page="budgets"
+              q={isPartial ? { entity: subtree } : { view: "defaults", default: d.id }}
+              size="sm"
+            >
+              Each {each(d)}: {defaultText(d)}
+            </To>
+          ))}
         </Empty>
       )}
       {rows?.length === 0 && defaults?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
@@ -215,7 +249,17 @@ function Decisions({ span }: { span: Span }) {
     const where = me.holds("ledger:read") && models.some(Boolean) ? { page: "prices", q: {} } : { page: "ledger", q: { flag: "unpriced", range: since } };
     all.push({ n: String(models.length), what: `${models.length === 1 ? "model" : "models"} without a price`, why: `${names}: ${me.operates ? "set a price, then reprice the calls" : "a cluster admin can set prices"}`, ...where });
   }
-  if (Number(strange.data?.events)) all.push({ n: String(strange.data!.events), what: `unattributed ${Number(strange.data!.events) === 1 ? "call" : "calls"}`, why: `${strange.data!.items.slice(0, 2).map((i) => i.entity ?? "unnamed").join(", ")}: create the entities, or fix the client`, page: "ledger", q: { flag: "unattributed", range: span.name } });
+  if (Number(strange.data?.events))
+    all.push({
+      n: String(strange.data!.events),
+      what: `unattributed ${Number(strange.data!.events) === 1 ? "call" : "calls"}`,
+      why: `${strange
+        .data!.items.slice(0, 2)
+        .map((i) => i.entity ?? "unnamed")
+        .join(", ")}: create the entities, or fix the client`,
+      page: "ledger",
+      q: { flag: "unattributed", range: span.name },
+    });
   if (lost) all.push({ n: String(lost), what: "events rejected", why: rejected.data!.items[0]?.detail ?? "", page: "settings", q: { show: "rejected" } });
   const waiting = strange.isLoading || uncertain.isLoading || rejected.isLoading;
   return (

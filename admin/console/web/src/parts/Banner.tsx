@@ -11,7 +11,13 @@ import { resetColours } from "../charts/colours";
 
 type Health = Schemas["Health"];
 
-export const useHealth = () => useQuery<Health, Problem>({ queryKey: ["health"], queryFn: health, refetchInterval: (q) => (q.state.data?.notice ? 1_000 : live), retry: 1 });
+export const useHealth = () =>
+  useQuery<Health, Problem>({
+    queryKey: ["health"],
+    queryFn: health,
+    refetchInterval: (q) => (q.state.data?.notice ? 1_000 : live),
+    retry: 1,
+  });
 
 /** How many more nodes may fail. */
 export function redundancy(h: Health): string {
@@ -47,7 +53,15 @@ export function Banner() {
     return () => resetColours(false);
   }, [data?.notice]);
   const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait for this one."] : data && trouble(data);
-  if (!said) return data?.notice && <div className="banner notice" role="status" aria-label="Notice"><IconInfoCircle size={17} aria-hidden />{data.notice}</div>;
+  if (!said)
+    return (
+      data?.notice && (
+        <div className="banner notice" role="status" aria-label="Notice">
+          <IconInfoCircle size={17} aria-hidden />
+          {data.notice}
+        </div>
+      )
+    );
   return (
     <div className={status === "degraded" ? "banner" : "banner down"} role="status" aria-label="Cluster status">
       <IconAlertTriangle size={17} aria-hidden />

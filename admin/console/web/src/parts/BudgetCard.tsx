@@ -78,7 +78,17 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
       {prepaid && <CreditHistory budget={b} may={may} />}
       {!prepaid && <dl className="parts">
-        <div><dt><i className={`used ${tone(fullness(b))}`} />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, ...(b.subject?.startsWith("member:") ? { member: b.subject.slice("member:".length) } : { subject: b.subject }), range: between(new Date(Math.max(0, Date.parse(b.period_start) || 0))) }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
+        <div>
+          <dt>
+            <i className={`used ${tone(fullness(b))}`} />
+            Used
+          </dt>
+          <dd>
+            <To plain page="ledger" q={callsOf(b)}>
+              <Amount capability={b.capability} value={b.used} />
+            </To>
+          </dd>
+        </div>
         {Number(b.reserved) > 0 && <div><dt><i className="held" />Reserved</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
         <div><dt><i className="free" />Remaining</dt><dd>{b.available == null ? "Unlimited" : <Amount capability={b.capability} value={b.available} />}</dd></div>
@@ -152,4 +162,11 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
       <SameBudget id={b.assignment} change={{ limit: (limit ?? now) as unknown as number }} />
     </form>
   );
+}
+
+/** The ledger's filter for the calls of a budget's present period. */
+function callsOf({ entity, subject, period_start }: Balance) {
+  const whose = subject?.startsWith("member:") ? { member: subject.slice("member:".length) } : { subject };
+  const start = new Date(Math.max(0, Date.parse(period_start) || 0));
+  return { entity, ...whose, range: between(start) };
 }

@@ -8,8 +8,17 @@ export function Head({ title, note, children }: { title: string; note?: ReactNod
   return <header className="head"><Title order={1} size="h3">{title}</Title>{note && <span className="head-note">{note}</span>}<div className="head-tools">{children}</div></header>;
 }
 
-/** places: its dollars stand in columns, with so many decimals. */
-export function Card({ title, note, tools, wide, places, children }: { title: string; places?: number; note?: ReactNode; tools?: ReactNode; wide?: boolean; children: ReactNode }) {
+type CardProps = {
+  title: string;
+  /** Its dollars stand in columns, with so many decimals. */
+  places?: number;
+  note?: ReactNode;
+  tools?: ReactNode;
+  wide?: boolean;
+  children: ReactNode;
+};
+
+export function Card({ title, note, tools, wide, places, children }: CardProps) {
   return (
     <section className={wide ? "card wide" : "card"} aria-label={title}>
       <header><h2>{title}</h2>{note && <span className="note">{note}</span>}{tools && <div className="card-tools">{tools}</div>}</header>

@@ -133,7 +133,8 @@ function Outcome({ limits, amount, duration, cadence, rest, changes, write }: Ou
       )}
       {tighter && (
         <Text size="sm" className="warm" mt={4}>
-          Only <b>{show("usd", tighter.remaining)}</b> can be spent, because the limit of {tighter.name} also applies{tighter.limit !== undefined && tighter.every ? `: ${dollarLimit(tighter.limit, tighter.every)}` : ""}.
+          Only <b>{show("usd", tighter.remaining)}</b> can be spent, because the limit of {tighter.name} also applies
+          {tighter.limit !== undefined && tighter.every ? `: ${dollarLimit(tighter.limit, tighter.every)}` : ""}.
         </Text>
       )}
       <Box mt="xs"><WritePreview write={write} without={["frees_callers", ...(main ? ["stops_callers"] : []), ...(tighter ? ["other_limit_applies"] : [])]} /></Box>

@@ -18,7 +18,8 @@ function hasFailed(query: Query) {
   if (state.status === "pending") return failedLast.get(query) ?? false;
   const status = (state.error as Problem | null)?.status ?? 0;
   const isRefusal = status >= 400 && status < 500 && status !== 429;
-  const failed = state.status === "error" && (state.data !== undefined || !isRefusal);
+  const isAnswer = isRefusal && state.data === undefined;
+  const failed = state.status === "error" && !isAnswer;
   failedLast.set(query, failed);
   return failed;
 }

@@ -120,16 +120,36 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
               <div key={id(row)} role="row" className={stacked ? "row placed stacked" : "row placed"} data-index={index} data-id={id(row)} style={{ transform: `translateY(${start}px)`, height }}
                 tabIndex={index === Math.min(current, rows.length - 1) ? 0 : -1} aria-selected={selected?.(row) ?? false} aria-rowindex={index + 2}
                 onFocus={() => setCurrent(index)} onClick={() => onSelect?.(row)} onKeyDown={(e) => keys(e, index)}>
-                {columns.map((c) => (c.cells ? <Cells key={c.name} of={c}>{c.cells(row)}</Cells> : c.cell ? <span key={c.name} role="gridcell" className={look(c)}><Cells of={c}>{c.cell(row)}</Cells></span> : null))}
+                {columns.map((c) =>
+                  c.cells ? (
+                    <Cells key={c.name} of={c}>
+                      {c.cells(row)}
+                    </Cells>
+                  ) : c.cell ? (
+                    <span key={c.name} role="gridcell" className={look(c)}>
+                      <Cells of={c}>{c.cell(row)}</Cells>
+                    </span>
+                  ) : null,
+                )}
                 {stacked && <span role="gridcell" className={stacked.height && !columns.some((c) => c.wraps) ? "second-line wraps" : "second-line"}>{stacked.second(row)}</span>}
               </div>
             );
           })}
         </div>
       </div>
-      {footer && <div role="row" className="row foot-row" aria-rowindex={rows.length + 2}>{columns.map((c, i) => <span key={c.name} role="gridcell" className={look(c)}><Cells of={c}>{footer[i]}</Cells></span>)}</div>}
+      {footer && (
+        <div role="row" className="row foot-row" aria-rowindex={rows.length + 2}>
+          {columns.map((c, i) => (
+            <span key={c.name} role="gridcell" className={look(c)}>
+              <Cells of={c}>{footer[i]}</Cells>
+            </span>
+          ))}
+        </div>
+      )}
     </div>
   );
 }
 
-const Cells = ({ of, children }: { of: { places?: number }; children: ReactNode }) => <Precision value={of.places ?? 2}>{children}</Precision>;
+const Cells = ({ of, children }: { of: { places?: number }; children: ReactNode }) => (
+  <Precision value={of.places ?? 2}>{children}</Precision>
+);

@@ -17,7 +17,9 @@ function useDefaultsOf(chain: Kin[]) {
   // One for a type is named only where it is set: the entities that get it show it themselves. A key may be no member's.
   const applies = (d: Default, k: Kin) => (d.subject ? self?.type !== "key" : k === self);
   const membersFirst = all.toSorted((a, b) => Number(b.subject === "member") - Number(a.subject === "member"));
-  const defaults = chain.toReversed().flatMap((k) => membersFirst.filter((d) => (d.under ?? chain[0]!.id) === k.id && applies(d, k)));
+  const defaults = chain
+    .toReversed()
+    .flatMap((k) => membersFirst.filter((d) => (d.under ?? chain[0]!.id) === k.id && applies(d, k)));
   return limitsAt(defaults, chain.map((k) => k.id)).map((l) => ({ ...l, text: `Each ${each(l.of)}: ${limitText(l.budget)}` }));
 }
 
@@ -42,7 +44,12 @@ export function InheritedCell({ chain, capability }: { chain: Kin[]; capability?
   const says = [...defaults, ...(shared ? ["Shares a budget above it"] : [])];
   const details = [...defaults, ...(shared ? [`Shares the budget of ${shared.name || shared.id}`] : [])];
   if (stop) return <span role="gridcell" className="inherited full" title={`Its calls are refused: ${stop}`}><b>Stopped</b>: nothing is left for it</span>;
-  return <span role="gridcell" className="inherited dim" title={details.join("\n")}>{says[0] ?? "No budget"}<span className="mid-only">{says.slice(1).map((text) => ` · ${text}`)}</span></span>;
+  return (
+    <span role="gridcell" className="inherited dim" title={details.join("\n")}>
+      {says[0] ?? "No budget"}
+      <span className="mid-only">{says.slice(1).map((text) => ` · ${text}`)}</span>
+    </span>
+  );
 }
 
 /** The same in an entity's panel. */

@@ -1,7 +1,7 @@
 // Employees sign in with SSO, a password or a passkey. Access tokens are for operators, and behind a link.
 import { Anchor, Button, Code, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { IconFingerprint } from "@tabler/icons-react";
-import { useEffect, useState } from "react";
+import { useEffect, useState, type ReactNode } from "react";
 import { session, type Problem } from "../api/client";
 import { ForgotPassword } from "./ForgotPassword";
 import { Mark } from "./Mark";
@@ -115,6 +115,19 @@ const Link = (props: { onClick: () => void; children: string }) => (
   <Anchor component="button" type="button" size="xs" ta="left" {...props} />
 );
 
+const Form = ({ submit, children }: { submit: () => void; children: ReactNode }) => (
+  <Stack
+    gap="sm"
+    component="form"
+    onSubmit={(e) => {
+      e.preventDefault();
+      submit();
+    }}
+  >
+    {children}
+  </Stack>
+);
+
 type PasswordProps = {
   attempt: Attempt;
   email: string;
@@ -128,13 +141,10 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
   const [code, setCode] = useState("");
   const asksCode = attempt.problem?.code === "second_factor_required" || code !== "";
   return (
-    <Stack
-      gap="sm"
-      component="form"
-      onSubmit={(e) => {
-        e.preventDefault();
-        attempt.make(session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }));
-      }}
+    <Form
+      submit={() =>
+        attempt.make(session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }))
+      }
     >
       <TextInput
         type="email"
@@ -169,21 +179,14 @@ function PasswordForm({ attempt, email, setEmail, isFirst, forgot }: PasswordPro
       <Button type="submit" size="sm" variant={isFirst ? "filled" : "default"} loading={attempt.busy}>
         Sign in
       </Button>
-    </Stack>
+    </Form>
   );
 }
 
 function TokenForm({ attempt, back }: { attempt: Attempt; back: () => void }) {
   const [token, setToken] = useState("");
   return (
-    <Stack
-      gap="sm"
-      component="form"
-      onSubmit={(e) => {
-        e.preventDefault();
-        attempt.make(session.withToken(token.trim()));
-      }}
-    >
+    <Form submit={() => attempt.make(session.withToken(token.trim()))}>
       <TextInput
         type="password"
         label="Token"
@@ -201,6 +204,6 @@ function TokenForm({ attempt, back }: { attempt: Attempt; back: () => void }) {
         <Code>root-token</Code> in its data directory.
       </Text>
       <Link onClick={back}>Back</Link>
-    </Stack>
+    </Form>
   );
 }

@@ -26,7 +26,11 @@ export function SingleSignOn({ back }: { back: () => void }) {
           {find.data?.length === 0 && <Text size="sm" role="alert">No account with this ID has SSO. Ask your admin for the ID.</Text>}
           <TextInput label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(e) => { setAccount(e.currentTarget.value); find.reset(); }} />
           {find.data && find.data.length > 1
-            ? find.data.map((provider) => <Button key={provider} component="a" size="sm" variant="default" href={ssoLink(find.variables, provider)}>Continue with {provider}</Button>)
+            ? find.data.map((provider) => (
+              <Button key={provider} component="a" size="sm" variant="default" href={ssoLink(find.variables, provider)}>
+                Continue with {provider}
+              </Button>
+            ))
             : <Button type="submit" size="sm" loading={find.isPending} disabled={!account.trim()}>Continue</Button>}
           <Anchor component="button" type="button" size="xs" ta="left" onClick={back}>Sign in another way</Anchor>
         </Stack>

@@ -11,7 +11,8 @@ import { useMemberDefaults } from "./fields";
 export function EachMember({ chain }: { chain: Kin[] }) {
   const path = chain.map((k) => k.id);
   const defaults = useMemberDefaults().along(path).map(({ of }) => of);
-  return limitsAt(defaults, path).filter(({ budget }) => budget.limit != null && budget.enforcement !== "soft").map(({ budget, setAt }, i) => {
+  const hard = limitsAt(defaults, path).filter(({ budget }) => budget.limit != null && budget.enforcement !== "soft");
+  return hard.map(({ budget, setAt }, i) => {
     const holder = chain.find((k) => k.id === setAt) ?? chain[0]!;
     const isOwn = holder === chain.at(-1) && holder.type === "team";
     return <Text key={i} size="sm" mt={6}>Each member gets <b>{limitText(budget)}</b>{isOwn ? " in this team" : `, like everybody in ${holder.name || holder.id}`}.</Text>;
@@ -21,6 +22,8 @@ export function EachMember({ chain }: { chain: Kin[] }) {
 /** The dollar limits that all calls below a chain share. */
 export function SharedLimits({ chain }: { chain: Kin[] }) {
   return chain.toReversed().flatMap((k) => k.budgets.filter((b) => b.capability === "usd" && limitsAll(b)).map((b) => (
-    <Text key={b.assignment} size="sm" mt={6}>The limit of {k.name || k.id} applies: <b>{limitText(b)}</b>, with {show("usd", b.available!)} remaining.</Text>
+    <Text key={b.assignment} size="sm" mt={6}>
+      The limit of {k.name || k.id} applies: <b>{limitText(b)}</b>, with {show("usd", b.available!)} remaining.
+    </Text>
   )));
 }

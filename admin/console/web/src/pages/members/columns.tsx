@@ -27,7 +27,12 @@ function Limit({ of: r }: { of: Row }) {
   if (r.limit === null && r.member.status === "invited") return none; // a lead is not told until they accept
   if (r.limit === null) return <span className="dim">No limit</span>;
   const share = Number(r.limit) > 0 ? Number(r.used) / Number(r.limit) : 1;
-  return <>{share >= nearly && <small className={share >= 1 ? "full" : "warm"}>{Math.floor(share * 100)}% of </small>}{dollarLimit(r.limit, r.every ?? "never")}</>;
+  return (
+    <>
+      {share >= nearly && <small className={share >= 1 ? "full" : "warm"}>{Math.floor(share * 100)}% of </small>}
+      {dollarLimit(r.limit, r.every ?? "never")}
+    </>
+  );
 }
 
 const neverCalled = (r: Row) => !!r.member.id && r.month !== null && !r.last_used_at;
@@ -60,7 +65,16 @@ export function columnsOf(roles: Role[], spend: boolean): TableColumn<Row>[] {
     ...people,
     { name: "Today", sort: "today", value: (r) => r.today ?? undefined, capability: "usd", total: true, width: "5rem", right: true, cell: (r) => spent(r.today) },
     { name: "This month", sort: "month", value: (r) => r.month ?? undefined, capability: "usd", total: true, width: "6rem", right: true, cell: (r) => spent(r.month) },
-    { name: "Limit", sort: "limit", value: (r) => r.limit ?? undefined, capability: "usd", width: "11rem", right: true, mid: true, cell: (r) => <Limit of={r} /> },
+    {
+      name: "Limit",
+      sort: "limit",
+      value: (r) => r.limit ?? undefined,
+      capability: "usd",
+      width: "11rem",
+      right: true,
+      mid: true,
+      cell: (r) => <Limit of={r} />,
+    },
     { name: "Limit period", width: "", exportOnly: true, value: (r) => r.every },
     { name: "Last call", sort: "last_call", value: (r) => r.last_used_at, width: "7rem", right: true, mid: true, cell: (r) => (r.last_used_at ? <time dateTime={r.last_used_at}>{fromNow(r.last_used_at)}</time> : neverCalled(r) ? <span className="dim">Never</span> : none) },
   ];

@@ -53,7 +53,10 @@ export function Team({ id }: { id: string }) {
           <Outside team={id} />
           <Tiles chain={chain.data.items} members={members.data && all.length} />
           <div className="columns">
-            <div className="stack"><Spenders team={id} />{seesMembers && <Members team={id} all={members.data?.items} cut={!!members.data?.next} />}</div>
+            <div className="stack">
+              <Spenders team={id} />
+              {seesMembers && <Members team={id} all={members.data?.items} cut={!!members.data?.next} />}
+            </div>
             <div className="stack">
               <Card title="Budget" tools={me.sees("budgets") && <To page="budgets" q={{ entity: id }} size="sm">Details</To>}>
                 {team.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
@@ -73,6 +76,12 @@ export function Team({ id }: { id: string }) {
 
 const isLead = (m: TeamMember, team: string) => !!m.member.roles?.some((r) => r.role === "team_lead" && r.entity === team);
 
+/** Whose budget it is, unless it is the team's own, and when it resets. */
+function noteOn(budget: Schemas["Balance"], holder: Kin, team: Kin) {
+  const reset = budget.resets_at ? `Resets ${fromNow(budget.resets_at)}` : "Does not reset";
+  return holder === team ? reset : `Shared by ${holder.name || holder.id} · ${reset}`;
+}
+
 function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
   const team = chain.at(-1)!;
   const [least] = chain.flatMap((holder) => holder.budgets.filter((b) => b.capability === "usd" && limitsAll(b)).map((budget) => ({ holder, budget })))
@@ -82,7 +91,7 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
       <section className="tile" aria-label="Remaining">
         <h2>Remaining</h2>
         <strong className={least && Number(least.budget.available) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.budget.available} /> : "No limit"}</strong>
-        <span className="note">{least && `${least.holder === team ? "" : `Shared by ${least.holder.name || least.holder.id} · `}${least.budget.resets_at ? `Resets ${fromNow(least.budget.resets_at)}` : "Does not reset"}`}</span>
+        <span className="note">{least && noteOn(least.budget, least.holder, team)}</span>
       </section>
       <section className="tile" aria-label="Spent this month">
         <h2>Spent this month</h2>
@@ -98,9 +107,21 @@ function Tiles({ chain, members }: { chain: Kin[]; members?: number }) {
 function Spenders({ team }: { team: string }) {
   const { zone } = useAccount();
   const enabled = useMay("ledger:read", team);
-  const { data } = useAsk(["top", "spenders of", team], (a) => top(a, span("month", zone), { by: "spender", entity: team, limit: 5 }), { enabled, refetchInterval: 30_000 });
+  const { data } = useAsk(
+    ["top", "spenders of", team],
+    (a) => top(a, span("month", zone), { by: "spender", entity: team, limit: 5 }),
+    { enabled, refetchInterval: 30_000 },
+  );
   if (!data?.items.length) return null;
-  return <Card title="Top spenders" note="this month"><Ranking of={data} none="No member or key" lines={(item) => ({ entity: team, ...only("spender", item), range: "month" })} /></Card>;
+  return (
+    <Card title="Top spenders" note="this month">
+      <Ranking
+        of={data}
+        none="No member or key"
+        lines={(item) => ({ entity: team, ...only("spender", item), range: "month" })}
+      />
+    </Card>
+  );
 }
 
 function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: boolean }) {
