@@ -21,8 +21,14 @@ export function parseDecimal(text: string): string | undefined {
   return digits && shift(digits, 0);
 }
 
-/** Every digit, and at least the cents: "$2.50", "$0.075". */
-export function money(decimal: string): string {
+/** The decimals of a column of exact dollars: those of its longest amount. One beyond `most` lengthens no other. */
+export function exactPlacesFor(column: (string | undefined)[], most = Infinity): number {
+  const lengths = column.map((decimal) => decimal?.split(".")[1]?.length ?? 0);
+  return Math.max(2, ...lengths.filter((length) => length <= most));
+}
+
+/** Every digit, and at least so many decimals: "$2.50", "$0.075". */
+export function money(decimal: string, places = 2): string {
   const [whole = "", fraction = ""] = decimal.replace("-", "").split(".");
-  return `${decimal.startsWith("-") ? "−" : ""}$${BigInt(whole).toLocaleString("en")}.${fraction.padEnd(2, "0")}`;
+  return `${decimal.startsWith("-") ? "−" : ""}$${BigInt(whole).toLocaleString("en")}.${fraction.padEnd(places, "0")}`;
 }

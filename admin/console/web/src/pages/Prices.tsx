@@ -5,7 +5,7 @@ import { IconPlus, IconSearch, IconUpload } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take } from "../api/client";
-import { money } from "../api/decimal";
+import { exactPlacesFor, money } from "../api/decimal";
 import { useMe } from "../api/me";
 import { numbersOf, perMillion, sources, tokenPrices, useModelPrices, type ModelPrice, type Source } from "../api/prices";
 import { useAccount, useAsk } from "../api/queries";
@@ -46,7 +46,8 @@ export function Prices() {
           data={Object.entries(sources).map(([value, label]) => ({ value, label }))} />
       </div>
       <div className={query.model ? "split open" : "split"}>
-        <Grid key={`${search} ${source}`} label="Prices" rows={rows} error={error} columns={columns} id={(m) => m.model} more={more} empty={empty}
+        <Grid key={`${search} ${source}`} label="Prices" rows={rows} error={error} columns={columnsOf(rows)}
+          id={(m) => m.model} more={more} empty={empty}
           selected={(m) => m.model === query.model} onSelect={(m) => set({ model: m?.model }, { replace: !!query.model })} />
         {query.model && <PricePanel key={query.model} model={query.model} close={() => set({ model: undefined })} />}
       </div>
@@ -62,17 +63,23 @@ function remark({ prices, inUse }: ModelPrice): string {
   return numbersOf(prices).length ? "not priced by the token" : prices.alias_of ? `same as ${prices.alias_of}` : "no price";
 }
 
-const columns: Column<ModelPrice>[] = [
+/** The decimals that a column has room for. No price is rounded, so a longer one stands out. */
+const mostPlaces = 6;
+
+function priceCell(rows: ModelPrice[], key: string) {
+  const places = exactPlacesFor(rows.map((m) => perMillion(m.prices, key)), mostPlaces);
+  return (m: ModelPrice) => {
+    const price = perMillion(m.prices, key);
+    if (!price) return <span className="dim">–</span>;
+    return <span className="price" title={money(price)}>{money(price, places)}</span>;
+  };
+}
+
+const columnsOf = (rows: ModelPrice[] = []): Column<ModelPrice>[] => [
   { name: "Model", width: "minmax(6rem, 1fr)", cell: (m) => <><b className="who" title={m.model}>{m.model}</b> <small>{remark(m)}</small></> },
   { name: "Provider", width: "9rem", wide: true, cell: (m) => <span className="dim">{m.prices.litellm_provider}</span> },
   { name: "Source", width: "5rem", mid: true, cell: (m) => <SourceBadge source={m.source} /> },
-  ...tokenPrices.map(({ key, name }, i): Column<ModelPrice> => ({
-    name, width: "5.5rem", right: true, wide: i > 1,
-    cell: (m) => {
-      const price = perMillion(m.prices, key);
-      return price ? <span className="price" title={money(price)}>{money(price)}</span> : <span className="dim">–</span>;
-    },
-  })),
+  ...tokenPrices.map(({ key, name }, i) => ({ name, width: "5.5rem", right: true, wide: i > 1, cell: priceCell(rows, key) })),
 ];
 
 /** The three layers, in the order in which they win. */

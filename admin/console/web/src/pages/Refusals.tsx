@@ -3,7 +3,7 @@ import { Alert, Badge, Button, SegmentedControl, Select, Text, TextInput } from 
 import { IconCheck, IconShieldCheck } from "@tabler/icons-react";
 import { useMemo, useState, type ReactNode } from "react";
 import { To, useAddress } from "../address";
-import { show, typed } from "../api/amount";
+import { placesFor, show, typed } from "../api/amount";
 import { hasCredits } from "../api/credits";
 import { api, take } from "../api/client";
 import { useMay, useMe } from "../api/me";
@@ -12,7 +12,7 @@ import { useAccount, useAsk } from "../api/queries";
 import { codes, namedIn, reason, useRefusals, whoWas, type Refused } from "../api/refusals";
 import { fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
-import { Amount } from "../parts/Amount";
+import { Amount, Precision } from "../parts/Amount";
 import { Bar } from "../parts/Bar";
 import { Beside } from "../parts/Beside";
 import { LimitForm } from "../parts/BudgetCard";
@@ -110,21 +110,31 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
       </Text>
       <Help />
       {d && hasCredits(d) && <CreditBalance of={d} />}
-      {d && !hasCredits(d) && (
-        <table className="sum" aria-label="Proof">
-          <tbody>
-            <tr><th scope="row">Used</th><td>{show(d.capability, d.used)}</td></tr>
-            {Number(d.reserved) > 0 && <tr><th scope="row">Reserved or in doubt</th><td>+ {show(d.capability, d.reserved)}</td></tr>}
-            <tr><th scope="row">This call</th><td>+ {show(d.capability, d.requested)}</td></tr>
-            <tr className="over"><th scope="row">Total</th><td>{show(d.capability, BigInt(d.used) + BigInt(d.reserved) + BigInt(d.requested))}</td></tr>
-            <tr><th scope="row">Limit</th><td>{show(d.capability, d.limit)}</td></tr>
-          </tbody>
-        </table>
-      )}
+      {d && !hasCredits(d) && <Proof of={d} />}
       {checks && !unrepeatable.includes(r.code) ? <Now refusal={r}>{remedy}</Now> : remedy}
       <Failure error={balances.error} />
       <details className="proof"><summary>When</summary>{r.times.slice(0, 50).map((t) => <div key={t} className="note">{moment(t, zone)}</div>)}</details>
     </Beside>
+  );
+}
+
+/** The sum that passed the limit, with enough decimals to show both the call and the excess. */
+function Proof({ of: d }: { of: NonNullable<Refused["denied_by"]> }) {
+  const total = BigInt(d.used) + BigInt(d.reserved) + BigInt(d.requested);
+  const places = Math.max(placesFor([d.requested]), placesFor([total - BigInt(d.limit)]));
+  const amount = (value: number | bigint) => <Amount capability={d.capability} value={value} />;
+  return (
+    <Precision value={places}>
+      <table className="sum" aria-label="Proof">
+        <tbody>
+          <tr><th scope="row">Used</th><td>{amount(d.used)}</td></tr>
+          {Number(d.reserved) > 0 && <tr><th scope="row">Reserved or in doubt</th><td>+ {amount(d.reserved)}</td></tr>}
+          <tr><th scope="row">This call</th><td>+ {amount(d.requested)}</td></tr>
+          <tr className="over"><th scope="row">Total</th><td>{amount(total)}</td></tr>
+          <tr><th scope="row">Limit</th><td>{amount(d.limit)}</td></tr>
+        </tbody>
+      </table>
+    </Precision>
   );
 }
 

@@ -6,6 +6,7 @@ import { useState } from "react";
 import { To } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { base64 } from "../api/csv";
+import { exactPlacesFor } from "../api/decimal";
 import { useAccount, useAsk } from "../api/queries";
 import { between } from "../api/time";
 import { noun } from "../api/words";
@@ -95,7 +96,12 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   );
 }
 
+type Side = "ours" | "theirs" | "difference";
+
 function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
+  const inDollars = [...r.items.map((d) => d.amounts), ...r.totals].filter((a) => a.capability === "usd");
+  const places = exactPlacesFor(inDollars.flatMap((a) => [a.ours, a.theirs, a.difference]));
+  const decimal = (a: Schemas["BillAmounts"], side: Side) => everyDigit(a, side, places);
   return (
     <>
       <Alert role="status" p="xs" variant="light" color={r.beyond_tolerance ? "orange" : "teal"}>
@@ -124,8 +130,8 @@ function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
 }
 
 /** Shows every digit of an amount that the node sends as text. */
-function decimal(a: Schemas["BillAmounts"], side: "ours" | "theirs" | "difference") {
+function everyDigit(a: Schemas["BillAmounts"], side: Side, places: number) {
   const [whole = "0", digits = ""] = a[side].replace("-", "").split(".");
-  const money = a.capability === "usd", fraction = money ? digits.padEnd(2, "0") : digits;
+  const money = a.capability === "usd", fraction = money ? digits.padEnd(places, "0") : digits;
   return <data value={a[side]}>{a[side].startsWith("-") && "−"}{money && "$"}{BigInt(whole).toLocaleString("en")}{fraction && `.${fraction}`}</data>;
 }

@@ -3,7 +3,7 @@ import { ActionIcon, Button, Group, Menu, Text, TextInput } from "@mantine/core"
 import { IconArrowUp, IconBell, IconCoins, IconDots, IconPencil, IconTrash } from "@tabler/icons-react";
 import { useState, type FormEvent } from "react";
 import { To } from "../address";
-import { decimalsOf, parseAmount, roundUp, show, typed } from "../api/amount";
+import { decimalsOf, parseAmount, placesFor, roundUp, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { editBudget } from "../api/edit";
 import { credited, hasCredits } from "../api/credits";
@@ -13,7 +13,7 @@ import { useAccount, useChange, type Balance } from "../api/queries";
 import { between, fromNow, moment, periodOf } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { place } from "../place";
-import { Amount } from "./Amount";
+import { Amount, Precision } from "./Amount";
 import { Bar, fullness, tone } from "./Bar";
 import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
@@ -77,7 +77,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
       {prepaid && <CreditHistory budget={b} may={may} />}
-      {!prepaid && <dl className="parts">
+      {!prepaid && <Precision value={placesFor([b.limit, b.used])}><dl className="parts">
         <div>
           <dt>
             <i className={`used ${tone(fullness(b))}`} />
@@ -98,7 +98,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
           {asks && !raising && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setRaising(true)}>Request more</Button>}
           {may && !editing && !b.policy && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setEditing(true)} aria-label={`Change ${name}`}>Change</Button>}
         </dd></div>
-      </dl>}
+      </dl></Precision>}
       <LessAbove budget={b} />
       {b.entity !== place.root && <Guarantee pool={b} />}
       <Overspend budget={b} />

@@ -3,7 +3,7 @@ import { Alert, Table, Text } from "@mantine/core";
 import { To } from "../address";
 import { exact } from "../api/amount";
 import type { Schemas } from "../api/client";
-import { money, shift, times } from "../api/decimal";
+import { exactPlacesFor, money, shift, times } from "../api/decimal";
 import { useMe } from "../api/me";
 import type { Line } from "../api/queries";
 import { explain } from "../api/uncertain";
@@ -30,11 +30,19 @@ export function LineCost({ line }: { line: Line }) {
   );
 }
 
-const dollars = (nano: number) => money(shift(String(nano), -9));
-const unitPrice = (t: Schemas["PriceTerm"]) => (/(tokens|characters|pixels)$/.test(t.usage) ? `${money(shift(t.price, 6))} / 1M` : `${money(t.price)} each`);
+const inDollars = (nano: number) => shift(String(nano), -9);
+const dollars = (nano: number, places?: number) => money(inDollars(nano), places);
+
+type Term = Schemas["PriceTerm"];
+const isByMillion = (t: Term) => /(tokens|characters|pixels)$/.test(t.usage);
+const priceOf = (t: Term) => (isByMillion(t) ? shift(t.price, 6) : t.price);
+const costOf = (t: Term) => times(t.price, BigInt(t.quantity), t.decimals);
 
 function PartCost({ part, total }: { part: Part; total: string }) {
   const terms = part.price_terms;
+  const pricePlaces = exactPlacesFor(terms.map(priceOf));
+  const costPlaces = exactPlacesFor([...terms.map(costOf), inDollars(part.usage.usd ?? 0)]);
+  const unitPrice = (t: Term) => `${money(priceOf(t), pricePlaces)} ${isByMillion(t) ? "/ 1M" : "each"}`;
   // Beside price terms, sums and counts that cost nothing would be noise, unless a price is missing.
   const rest = Object.entries(part.usage).filter(([c]) => c !== "usd" && (!terms.length || (part.unpriced && c !== "tokens" && c !== "requests" && !terms.some((t) => t.usage === c))));
   return (
@@ -42,10 +50,25 @@ function PartCost({ part, total }: { part: Part; total: string }) {
       <Table className="terms" verticalSpacing={5} horizontalSpacing={0}>
         <Table.Thead><Table.Tr><Table.Th>Usage</Table.Th><Table.Th ta="right">Quantity</Table.Th><Table.Th ta="right">Price</Table.Th><Table.Th ta="right">Cost</Table.Th></Table.Tr></Table.Thead>
         <Table.Tbody>
-          {terms.map((t) => <Row key={t.usage + t.field} usage={t.usage} quantity={t.quantity} price={unitPrice(t)} cost={money(times(t.price, BigInt(t.quantity), t.decimals))} />)}
+          {terms.map((t) => (
+            <Row
+              key={t.usage + t.field}
+              usage={t.usage}
+              quantity={t.quantity}
+              price={unitPrice(t)}
+              cost={money(costOf(t), costPlaces)}
+            />
+          ))}
           {rest.map(([usage, quantity]) => <Row key={usage} usage={usage} quantity={quantity} />)}
         </Table.Tbody>
-        {part.usage.usd !== undefined && <Table.Tfoot><Table.Tr><Table.Th colSpan={3}>{total}</Table.Th><Table.Th ta="right">{dollars(part.usage.usd)}</Table.Th></Table.Tr></Table.Tfoot>}
+        {part.usage.usd !== undefined && (
+          <Table.Tfoot>
+            <Table.Tr>
+              <Table.Th colSpan={3}>{total}</Table.Th>
+              <Table.Th ta="right">{dollars(part.usage.usd, costPlaces)}</Table.Th>
+            </Table.Tr>
+          </Table.Tfoot>
+        )}
       </Table>
       <Pricing part={part} />
     </>

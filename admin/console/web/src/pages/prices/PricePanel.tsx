@@ -3,7 +3,7 @@ import { Badge, Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take } from "../../api/client";
-import { money } from "../../api/decimal";
+import { exactPlacesFor, money } from "../../api/decimal";
 import { useMe } from "../../api/me";
 import { otherNumbers, overridePath, perMillion, priceText, sources, tokenPrices, usePrice, type Entry, type ModelPrice } from "../../api/prices";
 import { useChange } from "../../api/queries";
@@ -44,12 +44,13 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
 }
 
 function AllPrices({ entry }: { entry: Entry }) {
+  const places = exactPlacesFor(tokenPrices.map(({ key }) => perMillion(entry, key)));
   return (
     <>
       <dl className="parts">
         {tokenPrices.map(({ key, name }) => {
           const price = perMillion(entry, key);
-          return price && <div key={key}><dt>{name}</dt><dd>{money(price)} / 1M</dd></div>;
+          return price && <div key={key}><dt>{name}</dt><dd>{money(price, places)} / 1M</dd></div>;
         })}
       </dl>
       {otherNumbers(entry).length > 0 && <><div className="section"><h3>Other prices</h3></div><OtherPrices entry={entry} /></>}

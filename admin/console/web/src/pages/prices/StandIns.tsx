@@ -1,10 +1,11 @@
 // The models that are charged as a relative until their own price arrives.
 import { Button, Stack } from "@mantine/core";
 import { To, useAddress } from "../../address";
-import { show } from "../../api/amount";
+import { placesFor } from "../../api/amount";
 import { useMe } from "../../api/me";
 import { between } from "../../api/time";
 import { count } from "../../api/words";
+import { Amount } from "../../parts/Amount";
 import { Card } from "../../parts/Card";
 import { RefreshPrices } from "../../parts/RefreshPrices";
 import { useMissingPrices } from "./Unpriced";
@@ -17,7 +18,11 @@ export function StandIns() {
   if (!summary || !rows?.length) return null;
   const range = between(summary.from);
   return (
-    <Card title="Charged as a relative" note="these calls are corrected when their model’s price arrives">
+    <Card
+      places={placesFor(rows.map((r) => r.usd))}
+      title="Charged as a relative"
+      note="these calls are corrected when their model’s price arrives"
+    >
       <Stack gap="xs">
         <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models with a stand-in price">
           <table>
@@ -31,7 +36,9 @@ export function StandIns() {
                       {summary.truncated && " or more"}
                     </To>
                   </td>
-                  <td>{show("usd", r.usd)}</td>
+                  <td>
+                    <Amount capability="usd" value={r.usd} />
+                  </td>
                   <td>
                     {me.operates && (
                       <Button
