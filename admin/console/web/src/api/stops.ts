@@ -1,6 +1,7 @@
 // Whom a change would stop. Each function is a check for useCheckedSave, and says nothing if the caller may not look.
 import { show } from "./amount";
 import { api, take, type Schemas } from "./client";
+import { readPages } from "./lists";
 import { ownedName } from "./names";
 import type { Balance } from "./queries";
 import { fromNow, periodOf } from "./time";
@@ -76,20 +77,21 @@ export async function stoppedByPolicy(account: string, id: string, to: Proposal,
   };
 }
 
-/** The budgets that are allocated from a pool itself, and not from one of its allocations. */
+/** The budgets that are allocated from a pool itself, and not from one of its allocations. Undefined: too many to read. */
 async function allocationsOf(account: string, pool: Balance) {
-  const rows: Schemas["TreeRow"][] = [], allocated = new Set<string | undefined>();
-  for (let after: string | undefined = ""; after !== undefined;) {
-    const page: Schemas["ListAssignment"] = await take(api.GET("/v1/accounts/{account}/assignments", { params: { path: { account }, query: { capability: pool.capability, limit: 1000, after: after || undefined } } }));
-    for (const a of page.items) if (a.mode === "allocated") allocated.add(a.id);
-    after = page.next ?? undefined;
-  }
-  for (let after: string | undefined = ""; after !== undefined;) {
-    const query = { subtree: pool.entity, capabilities: [pool.capability], limit: 1000 };
-    const page: Schemas["ListTreeRow"] = await take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { ...query, after: after || undefined } } }));
-    rows.push(...page.items.filter((row) => row.entity !== pool.entity && allocated.has(row.assignment) && sameMeasure(row, pool)));
-    after = page.next ?? undefined;
-  }
+  const budgets = await readPages((after) =>
+    take(
+      api.GET("/v1/accounts/{account}/assignments", {
+        params: { path: { account }, query: { capability: pool.capability, limit: 1000, after } },
+      }),
+    ),
+  );
+  if (budgets.next) return undefined;
+  const query = { subtree: pool.entity, capabilities: [pool.capability], limit: 1000 };
+  const below = await readPages((after) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { ...query, after } } })));
+  if (below.next) return undefined;
+  const allocated = new Set(budgets.items.filter((a) => a.mode === "allocated").map((a) => a.id));
+  const rows = below.items.filter((row) => row.entity !== pool.entity && allocated.has(row.assignment) && sameMeasure(row, pool));
   const top = Math.min(...rows.map((row) => row.depth));
   const isDirect = async (row: Schemas["TreeRow"]) => {
     if (row.depth === top) return true;
@@ -103,6 +105,12 @@ async function allocationsOf(account: string, pool: Balance) {
 /** Under a guarantee, calls without an allocation get what the pool has left, less what the allocations have left. */
 export async function stoppedByGuarantee(account: string, pool: Balance): Promise<Objection | undefined> {
   const allocations = await allocationsOf(account, pool);
+  if (!allocations) {
+    return {
+      title: "This may stop calls without an allocation",
+      says: "The account has too many budgets to check here. Those calls are refused once they have used the unallocated amount.",
+    };
+  }
   const [left, promised] = [BigInt(pool.available ?? 0), allocations.reduce((sum, a) => sum + BigInt(a.available ?? 0), 0n)];
   if (left > promised || left === 0n) return undefined;
   const below = await take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: pool.entity }, query: { limit: 250 } } }));

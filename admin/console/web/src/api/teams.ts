@@ -1,5 +1,6 @@
 // Teams, who is in them, and moves between them.
 import { api, take, type Schemas } from "./client";
+import { readPages } from "./lists";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
 
@@ -11,18 +12,18 @@ export const maxTeamMembers = 1_000;
 export const useTeamMembers = (id: string) => useAsk(["team members", id],
   (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/members", { params: { path: { account, id }, query: { limit: maxTeamMembers } } })), { enabled: useMe().can("member:read"), placeholderData: undefined, refetchInterval: 15_000 });
 
-/** The teams or projects that the caller may read, by name, however many keys the account has besides. */
+/** The first teams or projects that the caller may read, by name, however many keys the account has besides. */
 export function usePlacesOfType(type: "team" | "project" | "org") {
   const reads = useMe().can("entity:read");
   return useAsk(["places", type], async (account) => {
-    const all: Schemas["Entity"][] = [];
-    let after: string | undefined;
-    do {
-      const page = await take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query: { type, limit: 1000, after } } }));
-      all.push(...page.items.filter((e) => !e.archived));
-      after = page.next ?? undefined;
-    } while (after);
-    return all.sort((a, b) => (a.name || a.id).localeCompare(b.name || b.id));
+    const { items } = await readPages((after) =>
+      take(
+        api.GET("/v1/accounts/{account}/entities", {
+          params: { path: { account }, query: { type, limit: 1000, after } },
+        }),
+      ),
+    );
+    return items.filter((e) => !e.archived).sort((a, b) => (a.name || a.id).localeCompare(b.name || b.id));
   }, { enabled: reads, refetchInterval: false });
 }
 

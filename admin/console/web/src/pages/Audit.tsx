@@ -15,6 +15,7 @@ import { Grid, type Column } from "../parts/Grid";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { Copyable } from "../parts/Same";
+import { usePaged } from "../parts/usePaged";
 
 type Entry = Schemas["AuditEntry"];
 
@@ -76,7 +77,7 @@ export function Audit() {
               {open.ip && <div><dt>IP address</dt><dd>{open.ip}</dd></div>}
             </dl>
             <Button variant="default" flex="none" onClick={() => set({ actor: open.actor.id })}>Filter by this actor</Button>
-            <Difference all={open.changes ?? []} />
+            <Difference key={open.seq} all={open.changes ?? []} />
             <Text size="xs" c="dimmed">Entry {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
             <Copyable text={open.hash} />
           </Beside>
@@ -119,11 +120,23 @@ function ActorFilter({ seen }: { seen: Entry[] }) {
 }
 
 function Difference({ all }: { all: Schemas["ChangeWords"][] }) {
+  const { rows, pager } = usePaged("changes", all);
   if (!all.length) return null;
   return (
-    <table className="difference">
-      <thead><tr><th scope="col">Setting</th><th scope="col">Before</th><th scope="col">After</th></tr></thead>
-      <tbody>{all.map((c, i) => <tr key={i}><th scope="row">{c.setting}</th><td className="was">{c.from || "–"}</td><td className="is">{c.to || "–"}</td></tr>)}</tbody>
-    </table>
+    <>
+      {pager}
+      <table className="difference">
+        <thead><tr><th scope="col">Setting</th><th scope="col">Before</th><th scope="col">After</th></tr></thead>
+        <tbody>
+          {rows.map((c, i) => (
+            <tr key={i}>
+              <th scope="row">{c.setting}</th>
+              <td className="was">{c.from || "–"}</td>
+              <td className="is">{c.to || "–"}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </>
   );
 }

@@ -3,6 +3,7 @@ import { Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
+import { mostRead, readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
 import { Head } from "../parts/Card";
@@ -10,33 +11,34 @@ import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
 import { Table } from "../parts/Table";
 import { columnsOf, filtersOf, latestFirst, useSpend } from "./keys/columns";
-import { KeyPanel, type Key } from "./keys/KeyPanel";
+import { KeyPanel } from "./keys/KeyPanel";
 import { NewKey } from "./keys/NewKey";
-
-/** How many keys the page loads, in pages of 1,000. */
-const maxKeys = 20_000;
 
 export function Keys() {
   const { query, set } = useAddress();
   const me = useMe();
   const { zone } = useAccount();
-  const keys = useAsk(["keys", query.entity], async (account) => {
-    const items: Key[] = [];
-    for (let after: string | undefined; ; ) {
-      const page = await take(api.GET("/v1/accounts/{account}/keys", { params: { path: { account }, query: { entity: query.entity, limit: 1000, after } } }));
-      items.push(...page.items);
-      if (!page.next || items.length >= maxKeys) return { items, more: !!page.next };
-      after = page.next;
-    }
-  });
+  const keys = useAsk(["keys", query.entity], (account) =>
+    readPages((after) =>
+      take(
+        api.GET("/v1/accounts/{account}/keys", {
+          params: { path: { account }, query: { entity: query.entity, limit: 1000, after } },
+        }),
+      ),
+    ),
+  );
   const { rows, remainders } = useSpend(keys.data?.items.toSorted(latestFirst));
   const listed = keys.data?.items.find((k) => k.id === query.key);
-  const far = useAsk(["key", query.key], (account) => take(api.GET("/v1/accounts/{account}/keys/{id}", { params: { path: { account, id: query.key! } } })), { enabled: !!query.key && !listed && !!keys.data?.more, placeholderData: undefined });
+  const far = useAsk(
+    ["key", query.key],
+    (account) => take(api.GET("/v1/accounts/{account}/keys/{id}", { params: { path: { account, id: query.key! } } })),
+    { enabled: !!query.key && !listed && !!keys.data?.next, placeholderData: undefined },
+  );
   const open = listed ?? far.data;
   const makes = me.can("key:write") || me.sees("home");
   return (
     <div className="page fill">
-      <Head title="Keys" note={keys.data?.more && `The first ${maxKeys.toLocaleString("en")}. Choose an entity to see others.`}>
+      <Head title="Keys" note={keys.data?.next && `The first ${mostRead.toLocaleString("en")}. Choose an entity to see others.`}>
         <EntityFilter />
         {makes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>}
       </Head>

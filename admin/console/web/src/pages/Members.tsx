@@ -3,6 +3,7 @@ import { Button, SegmentedControl } from "@mantine/core";
 import { IconUserPlus } from "@tabler/icons-react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
+import { readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { useRoles } from "../api/roles";
@@ -21,15 +22,16 @@ import { Person } from "./members/Person";
 const maxMembers = 50_000;
 
 function useMembers(enabled: boolean) {
-  return useAsk(["members", "all"], async (account) => {
-    const items: Row[] = [];
-    for (let after: string | undefined; ; ) {
-      const page = await take(api.GET("/v1/accounts/{account}/member-spend", { params: { path: { account }, query: { sort_by: "name", limit: 5000, after } } }));
-      items.push(...page.items);
-      if (!page.next || items.length >= maxMembers) return { ...page, items };
-      after = page.next;
-    }
-  }, { enabled, refetchInterval: 15_000 });
+  const read = (account: string, after?: string) =>
+    take(
+      api.GET("/v1/accounts/{account}/member-spend", {
+        params: { path: { account }, query: { sort_by: "name", limit: 5000, after } },
+      }),
+    );
+  return useAsk(["members", "all"], (account) => readPages((after) => read(account, after), maxMembers), {
+    enabled,
+    refetchInterval: 15_000,
+  });
 }
 
 export function Members() {

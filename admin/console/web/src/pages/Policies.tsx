@@ -23,6 +23,7 @@ import { objectionTo } from "../parts/Preview";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
+import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
 import { NamesWarning } from "./policies/NamesWarning";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
@@ -76,6 +77,9 @@ const columns: Column<Policy>[] = [
   { name: "Rules", width: "minmax(8rem, 3fr)", cell: (p) => <span className="dim">{rules(p).join(" · ") || "No rules"}</span> },
 ];
 
+const noBindings = { keys: [], entities: [] };
+const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
+
 function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const me = useMe();
   const { id: account } = useAccount();
@@ -83,8 +87,10 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const params = { path: { account, id: p.id! } };
   const bound = useAsk(["policy", p.id, "bindings"], () => take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params })));
   const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
+  // Only the binding that changes is sent: a plan has one for each customer.
   const rebind = (from: Schemas["Bindings"], to: Schemas["Bindings"]) => edit(["accounts", account, "policies", p.id!, "bindings"], from, to);
-  const bind = useChange((body: Schemas["Bindings"]) => rebind({ keys, entities }, body));
+  const unbind = useChange((id: string) => rebind(bindingOf(id), noBindings));
+  const paged = usePaged("bindings", all);
   const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/accounts/{account}/policies/{id}", { params })), close);
   const [who, setWho] = useState("");
   const more = who.startsWith("key_") ? { keys: [...keys, who], entities } : { keys, entities: [...entities, who] };
@@ -94,7 +100,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       const stopped = me.holds("ledger:read") ? await stoppedByPolicy(account, p.id!, { policy: p, bindings: more }, { policy: p, bindings: { keys, entities } }) : undefined;
       return stopped ?? objectionTo(put(["accounts", account, "policies", p.id!, "bindings"], more), "A stricter policy also applies", "no_effect");
     },
-    save: () => rebind({ keys, entities }, more),
+    save: () => rebind(noBindings, bindingOf(who)),
   });
   const edits = me.can("policy:write") && !p.read_only;
   const binds = edits || (me.can("policy:write") && !p.default && !p.allow_unpriced);
@@ -105,10 +111,18 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       {p.warnings?.map((w) => <Alert key={w} color="orange" variant="light" p="xs">{w}</Alert>)}
       <div className="section"><h3>Applies to</h3></div>
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
-      <Failure error={bound.error ?? bind.error ?? add.error} />
+      <Failure error={bound.error ?? unbind.error ?? add.error} />
       {!bound.data && !bound.error && <Waiting rows={2} />}
+      {paged.pager}
       <dl className="parts">
-        {all.map((id) => <Binding key={id} id={id} isKey={keys.includes(id)} unbind={binds && !bound.data?.locked?.includes(id) ? () => bind.mutate({ keys: keys.filter((k) => k !== id), entities: entities.filter((e) => e !== id) }) : undefined} />)}
+        {paged.rows.map((id) => (
+          <Binding
+            key={id}
+            id={id}
+            isKey={keys.includes(id)}
+            unbind={binds && !bound.data?.locked?.includes(id) ? () => unbind.mutate(id) : undefined}
+          />
+        ))}
       </dl>
       {bound.data && !all.length && !p.default && <Text size="sm" c="dimmed">{me.holds("policy:read") ? "Nothing. It has no effect until it is bound." : "Nothing that you can see."}</Text>}
       {binds && (

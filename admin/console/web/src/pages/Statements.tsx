@@ -18,6 +18,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { Failure, Waiting } from "../parts/Say";
 import { flags, quote, Same } from "../parts/Same";
 import { GroupPicker, groupName, Subtotals } from "../parts/StatementGroups";
+import { usePaged } from "../parts/usePaged";
 import { useTypes } from "../parts/useTypes";
 import { WrittenOff } from "../parts/WrittenOff";
 import { Invoice } from "./settings/Invoice";
@@ -95,6 +96,8 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
   const total = s.totals.find((t) => t.capability === money);
   const range = `${isoDay(s.from, zone)}..${isoDay(new Date(new Date(s.to).getTime() - 1), zone)}`;
   const usage = [...s.usage].sort((a, b) => (a.group ?? "").localeCompare(b.group ?? "") || Number(b.usage[money] ?? 0) - Number(a.usage[money] ?? 0));
+  const pagedUsage = usePaged("rows", usage);
+  const adjustments = usePaged("adjustments", s.adjustments);
   const within = (r: { group?: string | null }) => (s.layout.group_by ? `${r.group ?? "Unassigned"} · ` : "");
   const rate = (r: { charge?: Schemas["RowCharge"] }) => (r.charge && r.charge.percent !== "0" ? ` (${r.charge.percent.startsWith("-") ? "" : "+"}${r.charge.percent}%)` : "");
   return (
@@ -108,11 +111,12 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
         <strong><Billed of={s.invoice} /></strong>
       </header>
       <Subtotals of={s} />
+      {pagedUsage.pager}
       <div className="table-scroll" tabIndex={0}>
         <table>
           <thead><tr><th scope="col">Who</th><th scope="col" className="text">Model</th><th scope="col" className="roomy">Calls</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
           <tbody>
-            {usage.map((r, i) => (
+            {pagedUsage.rows.map((r, i) => (
               <tr key={i}>
                 <th scope="row">{within(r)}{r.name || r.entity || "Unattributed"}</th>
                 <td className="text">{r.model ?? (s.layout.merge_models ? "all" : "no model")}{rate(r)}</td>
@@ -126,7 +130,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
           {s.adjustments.length > 0 && (
             <tbody>
               <tr><th scope="rowgroup" colSpan={5} className="group">Adjustments of earlier months</th></tr>
-              {s.adjustments.map((a, i) => (
+              {adjustments.rows.map((a, i) => (
                 <tr key={i}><th scope="row">{within(a)}{a.name || a.entity || "–"}</th><td className="text">{a.kind}{a.reason ? `: ${a.reason}` : ""}{rate(a)}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
               ))}
             </tbody>
@@ -134,6 +138,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
           <tfoot><tr><th scope="row" colSpan={2}>Total cost</th><td className="roomy" colSpan={2} /><td><To plain page="ledger" q={{ range, entity: s.entity ?? undefined }}><Amount capability={money} value={total?.total ?? 0} /></To></td></tr></tfoot>
         </table>
       </div>
+      {adjustments.pager}
       <WrittenOff ranges={s.written_off} />
       <Text size="xs" c="dimmed" mt="sm">
         {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? " It never changes: late events go into the next statement as adjustments." : " It changes with every call until it is finalized."}

@@ -3,6 +3,7 @@ import { Button, Group, Modal, MultiSelect, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
 import { useEdit } from "../api/edit";
+import { longPicker } from "../api/lists";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { limitText } from "../api/words";
 import { AlreadyUsed } from "./AlreadyUsed";
@@ -23,7 +24,7 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
     <Modal opened onClose={close} title={`Policies of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); change.mutate(); }}>
         <Stack gap="sm">
-          <MultiSelect label="Policies" description="Budgets with the same metric, period and models keep their usage. Others start at zero." searchable maxValues={16} disabled={!bound.data}
+          <MultiSelect {...longPicker} label="Policies" description="Budgets with the same metric, period and models keep their usage. Others start at zero." maxValues={16} disabled={!bound.data}
             value={body.policies} onChange={setChosen} data={all.data?.items.map((p) => ({ value: p.id!, label: p.name || p.id! })) ?? []} />
           {all.data && bound.data && <Text size="sm" role="status">{budgets.length ? `They give it ${budgets.map(limitText).join(", ")}.` : "They give it no budget."}</Text>}
           {chosen && <AlreadyUsed entity={k.id} budgets={budgets} />}

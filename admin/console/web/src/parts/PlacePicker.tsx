@@ -1,5 +1,6 @@
 import { Select } from "@mantine/core";
 import { useAddress } from "../address";
+import { longPicker } from "../api/lists";
 import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
 
@@ -11,5 +12,16 @@ export function PlacePicker({ permission }: { permission: string }) {
   const places = me.holds(permission) ? [] : me.places(permission);
   const { name } = useNames(places);
   if (places.length < 2) return null;
-  return <Select size="xs" w={170} aria-label="Scope" allowDeselect={false} value={scope ?? null} onChange={(v) => set({ entity: v ?? undefined })} data={places.map((id) => ({ value: id, label: name(id) }))} />;
+  return (
+    <Select
+      {...longPicker}
+      size="xs"
+      w={170}
+      aria-label="Scope"
+      allowDeselect={false}
+      value={scope ?? null}
+      onChange={(v) => set({ entity: v ?? undefined })}
+      data={places.map((id) => ({ value: id, label: name(id) }))}
+    />
+  );
 }

@@ -4,6 +4,7 @@ import type { Amount as Value } from "../api/amount";
 import type { Schemas } from "../api/client";
 import { Amount } from "./Amount";
 import { Billed } from "./Billed";
+import { usePaged } from "./usePaged";
 
 const kinds = [{ value: "", label: "No groups" }, { value: "metadata", label: "By cost center" }, { value: "subject", label: "By tag" }];
 const usualKey: Record<string, string> = { metadata: "cost_center", subject: "end_user" };
@@ -28,6 +29,7 @@ export function GroupPicker({ value, change, readOnly }: { value?: string; chang
 
 export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
   const { payable: p, capability, total, currency, decimals } = s.invoice;
+  const paged = usePaged("subtotals", s.subtotals ?? []);
   if (!p || !s.subtotals?.length) return null;
   const cell = (value: Value) => <td><Amount capability={capability} value={value} /></td>;
   const billed = (value: Value) => <td><Billed of={s.invoice} value={value} bare /></td>;
@@ -41,10 +43,16 @@ export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
   const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{billed(value)}</tr>;
   return (
     <div className="table-scroll subtotals" tabIndex={0}>
+      {paged.pager}
       <table aria-label="Subtotals">
         <thead><tr><th scope="col">By {groupName(s.layout.group_by) || "name"}</th><th scope="col">Cost</th><th scope="col">Markup</th><th scope="col">{currency}</th></tr></thead>
         <tbody>
-          {s.subtotals.map((t) => <tr key={t.group ?? ""}><th scope="row">{t.name || t.group || "Unassigned"}</th>{split(t.cost, t.markup, t.amount)}</tr>)}
+          {paged.rows.map((t) => (
+            <tr key={t.group ?? ""}>
+              <th scope="row">{t.name || t.group || "Unassigned"}</th>
+              {split(t.cost, t.markup, t.amount)}
+            </tr>
+          ))}
           {Number(p.rounding) !== 0 && line("Rounding", p.rounding)}
         </tbody>
         <tfoot>

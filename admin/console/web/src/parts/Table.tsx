@@ -15,6 +15,7 @@ import {
 } from "@tanstack/react-table";
 import type { ComponentProps, ReactNode } from "react";
 import { useAddress } from "../address";
+import { mostDrawn } from "../api/lists";
 import { withHints } from "../api/secrets";
 import { placesFor, typed, type Amount as Value } from "../api/amount";
 import type { Problem } from "../api/client";
@@ -171,7 +172,7 @@ export function Table<T extends object>(props: Props<T>) {
               placeholder={f.all}
               clearable
               searchable={f.options.length > 10}
-              limit={100}
+              limit={mostDrawn}
               value={query[f.id] ?? null}
               onChange={(v) => set({ [f.id]: v ?? undefined })}
               data={f.options.map(({ value, label }) => ({ value, label }))}

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { show, typed } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
+import { longPicker } from "../api/lists";
 import { useChain, useMe } from "../api/me";
 import { useAccount, useAsk, type Kin } from "../api/queries";
 import { slug } from "../api/words";
@@ -88,7 +89,16 @@ export function AddTeam({ close }: { close: () => void }) {
         <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} error={taken && "Something in the tree has this name"} required data-autofocus />
         {monthly.field("Team budget", "a month")}
         {joining.lead.one("Lead")}
-        {parents.choices.length > 1 && <Select label="Part of" searchable allowDeselect={false} value={parent} onChange={setParent} data={parents.choices} />}
+        {parents.choices.length > 1 && (
+          <Select
+            {...longPicker}
+            label="Part of"
+            allowDeselect={false}
+            value={parent}
+            onChange={setParent}
+            data={parents.choices}
+          />
+        )}
       </SimpleGrid>
       {joining.field}
       <SharedLimits chain={above} />

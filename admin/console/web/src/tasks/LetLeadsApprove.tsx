@@ -3,6 +3,7 @@ import { Checkbox, Select, SimpleGrid, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { show, typed } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
+import { longPicker } from "../api/lists";
 import { useAccount, useAsk } from "../api/queries";
 import { usePlacesOfType } from "../api/teams";
 import { usePolicies } from "../pages/policies/rules";
@@ -64,7 +65,7 @@ export function LetLeadsApprove({ close }: { close: () => void }) {
         {forAll && everybody.field}
         {more.field("A lead may add up to", forAll ? everybody.unit : "a period", ofTeams.length ? "For each member, also in teams with their own limit." : "For each member who asks.")}
         {team && lead.one("New lead", "Optional. Present leads stay.")}
-        {team && <Select label="Of the team" searchable allowDeselect={false} value={team} onChange={setTeam} data={teams} />}
+        {team && <Select {...longPicker} label="Of the team" allowDeselect={false} value={team} onChange={setTeam} data={teams} />}
       </SimpleGrid>
       {!team && <Text size="sm" c="dimmed">There are no teams yet. “Add a team” names a lead for each.</Text>}
       {waiting.field}

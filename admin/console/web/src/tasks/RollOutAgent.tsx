@@ -3,6 +3,7 @@ import { PasswordInput, SegmentedControl, Select, SimpleGrid, Text } from "@mant
 import { useState } from "react";
 import { To } from "../address";
 import type { Schemas } from "../api/client";
+import { longPicker } from "../api/lists";
 import { useMe } from "../api/me";
 import { presets } from "../api/presets";
 import { takes, useProviders, useRoutes, type Answering } from "../api/providers";
@@ -73,7 +74,18 @@ export function RollOutAgent({ close }: { close: () => void }) {
       {provider.field}
       <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
         {everybody.field}
-        {places.length > 1 && <Select label="New people join" description="Their calls are charged there." inputWrapperOrder={["label", "input", "description"]} searchable allowDeselect={false} value={place} onChange={setPlace} data={places} />}
+        {places.length > 1 && (
+          <Select
+            {...longPicker}
+            label="New people join"
+            description="Their calls are charged there."
+            inputWrapperOrder={["label", "input", "description"]}
+            allowDeselect={false}
+            value={place}
+            onChange={setPlace}
+            data={places}
+          />
+        )}
       </SimpleGrid>
       {people.many("Invite", "Optional. Present members need no invitation.")}
       <Text size="xs" c="dimmed">To let a whole company in without invitations, use <To page="settings" q={{ show: "sign-in" }}>SSO or SCIM</To>.</Text>

@@ -13,6 +13,7 @@ import { DefaultReplay } from "../../parts/DefaultReplay";
 import { Grid, type Column } from "../../parts/Grid";
 import { Name } from "../../parts/Name";
 import { quote } from "../../parts/Same";
+import { usePaged } from "../../parts/usePaged";
 import { DefaultForm } from "./DefaultForm";
 import { ValuePanel, Values } from "./Values";
 
@@ -55,15 +56,27 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
   const may = d.type ? mayBelow : mayThere; // a subject's budgets are the entity's own
   const [doing, setDoing] = useState<"edit" | "delete">();
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id: d.id! } } })), close);
+  const teamLimits = usePaged("team limits", d.team_limits ?? []);
   return (
     <Beside title={`Each ${each(d)}`} sub={<code>{d.id}</code>} close={close}>
       <ul className="says">{d.budgets.map((b, i) => <li key={i}><b>{limitText(b)}</b>{b.enforcement === "soft" && ", soft limit"}</li>)}</ul>
       <dl className="parts">
         <div><dt>Under</dt><dd><To page="budgets" q={{ entity: d.under }}><Name id={d.under} /></To></dd></div>
-        {d.team_limits?.map((l, i) => <div key={i}><dt>In <To page="teams" q={{ team: l.entity }}><Name id={l.entity} /></To></dt><dd>{limitText(l)}</dd></div>)}
+        {teamLimits.rows.map((l, i) => (
+          <div key={i}>
+            <dt>
+              In{" "}
+              <To page="teams" q={{ team: l.entity }}>
+                <Name id={l.entity} />
+              </To>
+            </dt>
+            <dd>{limitText(l)}</dd>
+          </div>
+        ))}
         {d.subject && <div><dt>Count</dt><dd>{(d.values ?? 0).toLocaleString("en")} of at most {(d.max ?? 100_000).toLocaleString("en")}</dd></div>}
         {d.subject && <div><dt>Forgotten after</dt><dd>{count(d.idle_days ?? 35, "idle day")}</dd></div>}
       </dl>
+      {teamLimits.pager}
       {may && <Group gap={8}><Button variant="default" onClick={() => setDoing("edit")}>Edit</Button><Button variant="light" color="red" onClick={() => setDoing("delete")}>Delete</Button></Group>}
       <DefaultReplay of={d} />
       {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to make an exception or a raise.</Text>}

@@ -4,13 +4,15 @@ import type { Schemas } from "../../api/client";
 import { fromNow } from "../../api/time";
 import { count } from "../../api/words";
 import { Amount, Precision } from "../../parts/Amount";
+import { usePaged } from "../../parts/usePaged";
 import { Status } from "../keys/KeyPanel";
 
 export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"][] }) {
+  const { rows, pager } = usePaged("keys", all);
   return (
     <div className="table-scroll" tabIndex={0}><table aria-label={label}>
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
-      <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{all.map(({ key: k, place, spend, children }) => (
+      <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{rows.map(({ key: k, place, spend, children }) => (
         <tr key={k.id}>
           <th scope="row"><To page="keys" q={{ key: k.id }}>{k.name}</To> {k.status !== "active" && <Status of={k.status} />} <small>{place.name || place.id}{children > 0 && ` · ${count(children, "child key")}`}</small></th>
           <td className="text dim roomy">{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</td>
@@ -18,6 +20,6 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
           <td><Amount capability="usd" value={spend.month.usd ?? 0} /></td>
         </tr>
       ))}</Precision></tbody>
-    </table></div>
+    </table>{pager}</div>
   );
 }

@@ -2,6 +2,7 @@ import { Button, Checkbox, Group, Modal, MultiSelect, Select, Stack, TextInput }
 import { useState } from "react";
 import { api, take } from "../../api/client";
 import { useHome } from "../../api/home";
+import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
@@ -49,10 +50,25 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
             <Select label="Expires" value={hours} onChange={(v) => setHours(v ?? "")} allowDeselect={false} data={lives} />
           </Group>
           {own
-            ? <Select label="Charged to" description="Its calls also count toward your own budgets." value={entity || null} onChange={setPicked} allowDeselect={false} searchable={places.length > 8} data={places.map((p) => ({ value: p.id, label: p.name || p.id }))} />
+            ? <Select
+              {...longPicker}
+              label="Charged to"
+              description="Its calls also count toward your own budgets."
+              value={entity || null}
+              onChange={setPicked}
+              allowDeselect={false}
+              data={places.map((p) => ({ value: p.id, label: p.name || p.id }))}
+            />
             : <EntityField label="Charged to" description="A team, a project, a user or an agent." value={text} onChange={setText} required />}
           {chooses && me.sees("home") && <Checkbox label="This is my personal key" checked={personal} onChange={(e) => setPersonal(e.currentTarget.checked)} />}
-          {chooses && bindable.length > 0 && <MultiSelect label="Policies" placeholder={policies.length ? "" : "None"} value={policies} onChange={setPolicies} data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))} />}
+          {chooses && bindable.length > 0 && <MultiSelect
+            {...longPicker}
+            label="Policies"
+            placeholder={policies.length ? "" : "None"}
+            value={policies}
+            onChange={setPolicies}
+            data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))}
+          />}
           {list.fields}
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name || !entity || !list.valid}>Create</Button></Group>

@@ -2,6 +2,7 @@
 import { Button, Modal, Select, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
+import { longPicker } from "../../api/lists";
 import { useChain, useMe } from "../../api/me";
 import { useNames } from "../../api/names";
 import { useAccount } from "../../api/queries";
@@ -46,7 +47,16 @@ function Move({ member, homes, close }: Props & { homes: string[]; close: () => 
         <Stack gap="sm">
           <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
             <Select label="From" allowDeselect={false} readOnly={homes.length < 2} value={from} onChange={(v) => v && setFrom(v)} data={homes.map((id) => ({ value: id, label: name(id) }))} />
-            <Select label="To" placeholder="A team or a project" searchable allowDeselect={false} value={to} onChange={setTo} data={groups} nothingFoundMessage="No other team or project" />
+            <Select
+              {...longPicker}
+              label="To"
+              placeholder="A team or a project"
+              allowDeselect={false}
+              value={to}
+              onChange={setTo}
+              data={groups}
+              nothingFoundMessage="No other team or project"
+            />
           </SimpleGrid>
           <Text size="sm">Their own keys and logins go along, with the same secrets. What they have used today still counts for them. Past calls stay with {name(from)}.</Text>
           {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">A group gives them a role in {name(from)}, so they can still create keys there. Change the group, too.</Text>}

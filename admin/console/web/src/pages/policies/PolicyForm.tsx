@@ -5,6 +5,7 @@ import { To, useAddress } from "../../address";
 import { parseAmount, typed } from "../../api/amount";
 import type { Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
+import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
@@ -74,7 +75,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
                 {tags("Blocked providers", "e.g. openrouter", p.providers?.block, (block) => ({ providers: { ...p.providers, block } }))}
               </Pair>
               {teams.length > 0 && (
-                <MultiSelect label="Exempt teams" description="The lists of models do not apply to their members and shared keys." searchable
+                <MultiSelect {...longPicker} label="Exempt teams" description="The lists of models do not apply to their members and shared keys."
                   data={teams} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
               )}
             </RuleGroup>

@@ -9,6 +9,7 @@ import { Box } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { Failure, Waiting } from "../../parts/Say";
 import { Copyable, quote, Same } from "../../parts/Same";
+import { usePaged } from "../../parts/usePaged";
 
 type Token = Schemas["Token"];
 
@@ -21,15 +22,17 @@ export function Tokens() {
   const [revoking, setRevoking] = useState<Token>();
   const { data, error } = useAsk(["tokens"], () => take(api.GET("/v1/tokens", { params: { query: { account: me.everywhere ? undefined : account, limit: 1000 } } })));
   const rows = data?.items.filter((t) => !t.account || t.account === account);
+  const paged = usePaged("tokens", rows);
   return (
     <Box>
       <Group justify="space-between" mb="sm"><Text size="sm" c="dimmed">Access tokens authenticate to the API: applications use them to check and record calls, people and scripts to administer.</Text>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={4} />}
+      {paged.pager}
       {rows && (
         <div className="table-scroll" tabIndex={0}><table>
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Role</th><th scope="col" className="text">Covers</th><th scope="col" className="text">Expires</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
-          <tbody>{rows.map((t) => (
+          <tbody>{paged.rows.map((t) => (
             <tr key={t.id}>
               <th scope="row">{t.name}</th><td className="text"><Badge size="sm" variant="light" color={t.role === "root" ? "red" : "indigo"}>{t.role}</Badge></td>
               <td className="text">{t.account ?? "all accounts"}</td><td className="text">{t.expires_at ? date(t.expires_at, zone) : "never"}</td>

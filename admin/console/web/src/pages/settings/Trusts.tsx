@@ -3,6 +3,7 @@ import { Alert, Badge, Button, Group, JsonInput, Modal, SegmentedControl, Select
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
+import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { trustPresets } from "../../api/trusts";
@@ -124,7 +125,16 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
               <TextInput label="Claim with the member’s email" value={memberClaim} onChange={(e) => setMemberClaim(e.currentTarget.value)} required />
               <EntityField label="Charge to" placeholder="Each member’s own project" value={entity} onChange={setEntity} />
             </Group>
-          ) : <Select label="Key" description="Its budgets and policies apply." searchable value={key} onChange={setKey} data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices} nothingFoundMessage="Create a key first" required />}
+          ) : <Select
+            {...longPicker}
+            label="Key"
+            description="Its budgets and policies apply."
+            value={key}
+            onChange={setKey}
+            data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices}
+            nothingFoundMessage="Create a key first"
+            required
+          />}
           <TagsInput label="Subjects from claims" description="Each value can have a default budget, and callers cannot forge it." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a subject, = and a claim"} />
           <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
           <Failure error={save.error ?? keys.error} />

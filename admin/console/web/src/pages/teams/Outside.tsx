@@ -6,6 +6,7 @@ import { moveMember, nameOfMember, useTeamMembers, type TeamMember } from "../..
 import { count } from "../../api/words";
 import { Name } from "../../parts/Name";
 import { Failure } from "../../parts/Say";
+import { usePaged } from "../../parts/usePaged";
 import { useMemberDefaults } from "../../tasks/fields";
 import { usePolicies } from "../policies/rules";
 
@@ -18,10 +19,12 @@ export function Outside({ team }: { team: string }) {
     return belongsElsewhere && !m.outside.length ? { ...m, outside: [{ entity: m.member.team, keys: 0 }] } : m;
   };
   const outside = useTeamMembers(team).data?.items.map(withOtherTeam).filter((m) => m.outside.length) ?? [];
+  const paged = usePaged("members", outside);
   if (!outside.length) return null;
   return (
     <Alert role="region" color="orange" variant="light" p="sm" mb="sm" className="objection" title="Still spending outside this team">
-      {outside.flatMap((m) => m.outside.map((keys) => <Keys key={`${m.member.id} ${keys.entity}`} team={team} of={m} keys={keys} />))}
+      {paged.pager}
+      {paged.rows.flatMap((m) => m.outside.map((keys) => <Keys key={`${m.member.id} ${keys.entity}`} team={team} of={m} keys={keys} />))}
     </Alert>
   );
 }

@@ -18,6 +18,7 @@ import { ChangeLimitButton } from "../../parts/ChangeLimit";
 import { EntityMenu } from "../../parts/EntityMenu";
 import { Ranking } from "../../parts/Ranking";
 import { Failure, Waiting } from "../../parts/Say";
+import { usePaged } from "../../parts/usePaged";
 import { AddMembers } from "../../tasks/AddMembers";
 import { EachMember } from "../../tasks/limits";
 import { only } from "../explore/groups";
@@ -128,14 +129,18 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
   const { zone } = useAccount();
   const reads = useMay("ledger:read", team);
   const spend = useAsk(["top", "members of", team], (a) => top(a, span("month", zone), { by: "member", entity: team, limit: allGroups }), { enabled: reads, refetchInterval: 30_000 }).data;
+  const leadsFirst = (a: TeamMember, b: TeamMember) =>
+    Number(isLead(b, team)) - Number(isLead(a, team)) || nameOfMember(a.member).localeCompare(nameOfMember(b.member));
+  const paged = usePaged("members", all?.toSorted(leadsFirst));
   const spentBy = ({ email }: Schemas["Member"]) => spend?.items.find((i) => i.id === email?.toLowerCase())?.usage.usd ?? (spend && spend.groups <= allGroups ? 0 : undefined);
   const others = spend && all && less(spend.total, spend.items.filter((i) => all.some((m) => m.member.email?.toLowerCase() === i.id))).usage.usd;
   return (
     <Card title="Members" places={placesFor([spend?.total.usage.usd])} note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}
       {all?.length === 0 && <Text size="sm" c="dimmed">Nobody is in this team yet.</Text>}
+      {paged.pager}
       <ul className="team-list">
-        {all?.toSorted((a, b) => Number(isLead(b, team)) - Number(isLead(a, team)) || nameOfMember(a.member).localeCompare(nameOfMember(b.member))).map((m) => (
+        {paged.rows.map((m) => (
           <li key={m.member.id} aria-label={nameOfMember(m.member)}>
             <div className="cut">
               <To page="members" q={{ person: m.member.id }} size="sm" fw={600}>{nameOfMember(m.member)}</To> {m.member.status !== "active" && <Status of={m.member} />}
@@ -158,12 +163,14 @@ const latest = 5;
 function Requests({ team, members }: { team: string; members: TeamMember[] }) {
   const { data, error } = useRequests();
   const rows = data?.filter((r) => r.entity === team || members.some((m) => m.member.id === r.by?.id || nameOfMember(m.member) === r.budget_name)).filter((r, i) => i < latest || r.state === "pending");
+  const paged = usePaged("requests", rows);
   return (
     <Card title="Requests for more">
       <Failure error={error} />
       {rows?.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
+      {paged.pager}
       <ul className="team-list">
-        {rows?.map((r) => (
+        {paged.rows.map((r) => (
           <li key={r.id}>
             <div className="cut"><To page="requests" q={{ request: r.id }} size="sm">{r.by_name || r.budget_name}: {show(r.capability!, r.amount ?? 0)} more</To><small>{[fromNow(r.created_at!), r.reason].filter(Boolean).join(" · ")}</small></div>
             <State of={r} />
