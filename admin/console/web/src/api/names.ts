@@ -35,8 +35,12 @@ export function useNames(wanted: (string | null | undefined)[]) {
   const found = useQueries({ queries: ids.map((id) => ({ queryKey: [account, "name", id], queryFn: () => load(account, id), staleTime: 300_000, enabled: account !== "" })) });
   const details = (id?: string | null) => found[ids.indexOf(id ?? "")]?.data ?? undefined;
   const name = (id?: string | null) => {
+    if (!id) return "";
     const known = details(id);
-    return !id ? "" : known ? ownedName(known) : kindOf(id) && found[ids.indexOf(id)]?.isPending ? "…" : (kindOf(id) ?? id);
+    if (known) return ownedName(known);
+    const asked = found[ids.indexOf(id)];
+    const isFirstTry = asked?.isPending && asked.failureCount === 0 && asked.errorUpdateCount === 0;
+    return kindOf(id) && isFirstTry ? "…" : (kindOf(id) ?? id);
   };
   return { name, details };
 }

@@ -19,7 +19,12 @@ export function BudgetCells({ budget: b, others = 0 }: { budget: Balance; others
         {b.capability !== "usd" && !hasCredits(b) && <em className="others mid-only">{nameOf(b.capability).toLowerCase()}</em>}
         <FromDefault of={b} />
       </span>
-      <span role="gridcell" className={`right ${tone(fullness(b))}`}>{!hasCredits(b) && <Amount capability={b.capability} value={b.used} />}</span>
+      <span role="gridcell" className={`right ${tone(fullness(b))}`}>
+        {!hasCredits(b) && <Amount capability={b.capability} value={b.used} />}
+        {!hasCredits(b) && b.limit != null && (
+          <small className="limit-below">of <Amount short capability={b.capability} value={b.limit} /></small>
+        )}
+      </span>
       <span role="gridcell" className="right dim mid-only">{hasCredits(b) ? "Prepaid" : b.limit == null ? "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
       <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <small> and {others} more</small>}</span>
     </>
