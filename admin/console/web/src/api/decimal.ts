@@ -21,10 +21,10 @@ export function parseDecimal(text: string): string | undefined {
   return digits && shift(digits, 0);
 }
 
-/** The decimals of a column of exact dollars: those of its longest amount. One beyond `most` lengthens no other. */
-export function exactPlacesFor(column: (string | undefined)[], most = Infinity): number {
+/** The decimals of a column of exact dollars: those of its longest amount. */
+export function exactPlacesFor(column: (string | undefined)[]): number {
   const lengths = column.map((decimal) => decimal?.split(".")[1]?.length ?? 0);
-  return Math.max(2, ...lengths.filter((length) => length <= most));
+  return Math.max(2, ...lengths);
 }
 
 /** Every digit, and at least so many decimals: "$2.50", "$0.075". */

@@ -45,10 +45,10 @@ export function perMillion(entry: Entry | undefined, key: string): string | unde
 /** Whether price lists state a key's price for a million units. */
 export const byMillion = (key: string) => /token(?!s)|character|pixel/.test(key);
 
-/** A price as price lists state it. */
-export function priceText(key: string, decimal: string): string {
+/** A price as price lists state it. places: of a price for a million units. */
+export function priceText(key: string, decimal: string, places?: number): string {
   if (/multiplier|^provider_specific_entry/.test(key)) return `× ${decimal}`;
-  return byMillion(key) ? `${money(shift(decimal, 6))} / 1M` : money(decimal);
+  return byMillion(key) ? `${money(shift(decimal, 6), places)} / 1M` : money(decimal);
 }
 
 const parse = (text: string): unknown =>

@@ -4,8 +4,9 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { IconPlus, IconSearch, IconUpload } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
+import { finePlaces, fixed } from "../api/amount";
 import { api, take } from "../api/client";
-import { exactPlacesFor, money } from "../api/decimal";
+import { exactPlacesFor, money, shift } from "../api/decimal";
 import { useMe } from "../api/me";
 import { numbersOf, perMillion, sources, tokenPrices, useModelPrices, type ModelPrice, type Source } from "../api/prices";
 import { useAccount, useAsk } from "../api/queries";
@@ -63,15 +64,15 @@ function remark({ prices, inUse }: ModelPrice): string {
   return numbersOf(prices).length ? "not priced by the token" : prices.alias_of ? `same as ${prices.alias_of}` : "no price";
 }
 
-/** The decimals that a column has room for. No price is rounded, so a longer one stands out. */
-const mostPlaces = 6;
-
+/** A column is rounded, with every digit in its titles. A single row has nothing to line up with, and is exact. */
 function priceCell(rows: ModelPrice[], key: string) {
-  const places = exactPlacesFor(rows.map((m) => perMillion(m.prices, key)), mostPlaces);
+  const places = Math.min(finePlaces, exactPlacesFor(rows.map((m) => perMillion(m.prices, key))));
   return (m: ModelPrice) => {
     const price = perMillion(m.prices, key);
     if (!price) return <span className="dim">–</span>;
-    return <span className="price" title={money(price)}>{money(price, places)}</span>;
+    const nanodollars = BigInt(shift(price, 9).split(".")[0]!);
+    const text = rows.length > 1 ? fixed(nanodollars, places) : money(price);
+    return <span className="price" title={money(price)}>{text}</span>;
   };
 }
 

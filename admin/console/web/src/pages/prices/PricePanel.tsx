@@ -3,9 +3,20 @@ import { Badge, Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take } from "../../api/client";
-import { exactPlacesFor, money } from "../../api/decimal";
+import { exactPlacesFor, money, shift } from "../../api/decimal";
 import { useMe } from "../../api/me";
-import { otherNumbers, overridePath, perMillion, priceText, sources, tokenPrices, usePrice, type Entry, type ModelPrice } from "../../api/prices";
+import {
+  byMillion,
+  otherNumbers,
+  overridePath,
+  perMillion,
+  priceText,
+  sources,
+  tokenPrices,
+  usePrice,
+  type Entry,
+  type ModelPrice,
+} from "../../api/prices";
 import { useChange } from "../../api/queries";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
@@ -59,9 +70,15 @@ function AllPrices({ entry }: { entry: Entry }) {
   );
 }
 
-export const OtherPrices = ({ entry }: { entry: Entry }) => (
-  <dl className="parts long-names">{otherNumbers(entry).map(([key, decimal]) => <div key={key}><dt>{key}</dt><dd>{priceText(key, decimal)}</dd></div>)}</dl>
-);
+export function OtherPrices({ entry }: { entry: Entry }) {
+  const all = otherNumbers(entry);
+  const places = exactPlacesFor(all.filter(([key]) => byMillion(key)).map(([, decimal]) => shift(decimal, 6)));
+  return (
+    <dl className="parts long-names">
+      {all.map(([key, decimal]) => <div key={key}><dt>{key}</dt><dd>{priceText(key, decimal, places)}</dd></div>)}
+    </dl>
+  );
+}
 
 function Remove({ of: { model, hides }, close }: { of: ModelPrice; close: () => void }) {
   const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/prices/overrides/{model}", { params: { path: { model } } })), close);
