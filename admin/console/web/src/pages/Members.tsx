@@ -14,7 +14,7 @@ import { FirstStep } from "../parts/FirstStep";
 import { Invite } from "../parts/Invite";
 import { Roles } from "../parts/Roles";
 import { Table } from "../parts/Table";
-import { columnsOf, filtersOf, remaindersOf, SecondLine, type Row } from "./members/columns";
+import { columnsOf, filtersOf, remaindersOf, SecondLine } from "./members/columns";
 import { Import } from "./members/Import";
 import { Person } from "./members/Person";
 

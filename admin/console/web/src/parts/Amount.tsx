@@ -15,5 +15,6 @@ export function Amount({ capability, value, short }: Props) {
   const whole = `${capability === "usd" ? "$" : ""}${exact(capability, value)}`;
   const data = <data value={value.toString()}>{text}</data>;
   if (decimalsOf(capability) === 0 && !short) return data;
-  return whole === text ? data : <Tooltip label={`${whole}${capability === "usd" ? "" : ` ${nameOf(capability).toLowerCase()}`}`}>{data}</Tooltip>;
+  const isExact = text.replace(/(\.\d*?)0*$/, "$1").replace(/\.$/, "") === whole; // but for trailing zeros
+  return isExact ? data : <Tooltip label={`${whole}${capability === "usd" ? "" : ` ${nameOf(capability).toLowerCase()}`}`}>{data}</Tooltip>;
 }

@@ -52,6 +52,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
           {own
             ? <Select
               {...longPicker}
+              searchable={places.length > 8}
               label="Charged to"
               description="Its calls also count toward your own budgets."
               value={entity || null}
