@@ -73,6 +73,10 @@ type Channel struct {
 
 	ToConcerned bool   `json:"to_concerned,omitempty" label:"mail to those concerned" doc:"with type email: also write to the member whose budget an alert is about, to those who may decide a request, and to its requester when it is decided"`
 	Failing     string `json:"failing,omitempty" readOnly:"true" doc:"why an active channel cannot deliver, or why its latest attempt has failed"`
+
+	Pending   int        `json:"pending,omitempty" readOnly:"true" doc:"deliveries that wait for an attempt"`
+	Dropped   int64      `json:"dropped,omitempty" readOnly:"true" doc:"alerts that were never delivered, because the channel's backlog was full"`
+	DroppedAt *time.Time `json:"dropped_at,omitempty" readOnly:"true" doc:"when the latest of those was dropped"`
 }
 
 // Delivery is one alert on its way to one channel.

@@ -225,3 +225,24 @@ func nodePath(node string) string { return "/v1/cluster/nodes/" + url.PathEscape
 func (a *Admin) Health(ctx context.Context) (Health, error) {
 	return get[Health](ctx, a, "/v1/cluster/health")
 }
+
+// Capacity has the limits that an install is about to reach by growing.
+type Capacity struct {
+	Limits []CapacityLimit `json:"limits" nullable:"false" doc:"the fullest 1,000"`
+}
+
+// CapacityLimit is a limit that is at least 80% reached.
+type CapacityLimit struct {
+	Limit   string `json:"limit" doc:"such as default_subjects or keys"`
+	Account string `json:"account,omitempty" doc:"omitted for a limit of the cluster"`
+	ID      string `json:"id,omitempty" doc:"of the default, the channel or the statement that has the limit"`
+	Used    int    `json:"used"`
+	Max     int    `json:"max"`
+	Summary string `json:"summary"`
+	Fix     string `json:"fix"`
+}
+
+// Capacity returns the limits of the cluster and its accounts that are at least 80% reached.
+func (a *Admin) Capacity(ctx context.Context) (Capacity, error) {
+	return get[Capacity](ctx, a, "/v1/cluster/capacity")
+}

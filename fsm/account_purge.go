@@ -199,8 +199,7 @@ func (p *Purge) begin() {
 		p.deletion.Archived = s.Archive != ""
 		return false, nil
 	})
-	t.fail(t.s.rollups.write(t.tail.reader(), t.tail.batch)) // or the commit would write sums of earlier entries again
-	t.s.rollups.forget()
+	t.dropBuffers(p.Account)
 	delete(t.s.rollups.latest, p.Account)
 	p.dropRanges()
 

@@ -45,6 +45,7 @@ func coreRules() []PurgeRule {
 		DropRows(rows(tableTimes)),
 		DropRows(rows(tableEvent)),
 		DropRows(rows(tableRollup)),
+		RowsGoWithOthers(rows(tableSumBuffer)),
 		DropRows(rows(tableCorrection)),
 		DropRows(rows(tableCorrectionID)),
 		DropRows(rows(tableStandIn)),

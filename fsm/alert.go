@@ -47,6 +47,9 @@ const (
 
 	EventCertificateExpiring = "certificate.expiring" // since Version9
 	EventTokenExpiring       = "token.expiring"       // since Version9
+
+	EventCapacityLow  = "capacity.low"  // since Version9
+	EventCapacityFull = "capacity.full" // since Version9
 )
 
 // AlertEvents has every event that an alert can have.
@@ -55,7 +58,7 @@ var AlertEvents = []string{
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
-	EventCertificateExpiring, EventTokenExpiring,
+	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.
@@ -144,39 +147,4 @@ func (t *txn) alert(a *Alert) {
 func (x *Txn) Alert(a Alert, details any) {
 	a.Details = x.t.document(details)
 	x.t.alert(&a)
-}
-
-// AlertFilter narrows ListAlerts; empty fields match all.
-type AlertFilter struct {
-	Entity string // with everything below it
-	Event  string // an event, or a group as budget.*
-}
-
-// ListAlerts lists an account's alerts, newest first. It continues below the sequence number after;
-// 0 is the start. A page may be short, or empty, and still have a next.
-func (m *Machine) ListAlerts(account string, f AlertFilter, after uint64, limit int) (items []Alert, next uint64, err error) {
-	lower, upper := prefixRange(accountPrefix(tableAlert, account))
-	if after != 0 {
-		upper = alertKey(account, after)
-	}
-	within := map[string]bool{} // by entity; asks the tree once for each
-	return sequence(m, lower, upper, true, limit, func(value []byte) (a Alert, v verdict, err error) {
-		if err := decodeValue(value, &a); err != nil {
-			return a, leave, err
-		}
-		if f.Event != "" && !MatchEvent(f.Event, a.Event) {
-			return a, leave, nil
-		}
-		if f.Entity != "" {
-			in, known := within[a.Entity]
-			if !known {
-				m.View(func(v *View) { in = v.Within(account, a.Entity, f.Entity) })
-				within[a.Entity] = in
-			}
-			if !in {
-				return a, leave, nil
-			}
-		}
-		return a, keep, nil
-	})
 }

@@ -87,10 +87,17 @@ func (s *state) assignment(r *record) *Assignment {
 	if r.later != nil {
 		a.UpdatedAt, a.Raises = r.later.updated, r.later.raises
 	}
-	if a.ID = s.oddIDs[r.num]; a.ID == "" {
-		a.ID = assignmentIDPrefix + r.id.String()
-	}
+	a.ID = s.assignmentID(r)
 	return a
+}
+
+func (s *state) assignmentID(r *record) string {
+	if id := s.oddIDs[r.num]; id != "" {
+		return id
+	}
+	var id [len(assignmentIDPrefix) + ulid.EncodedSize]byte
+	_ = r.id.MarshalTextTo(id[copy(id[:], assignmentIDPrefix):]) // it has the size
+	return string(id[:])
 }
 
 // assignmentIDPrefix is the start of every assignment id that the control plane makes.

@@ -20,6 +20,29 @@ type subjectValue struct {
 	subject string  // name, colon and value
 	first   *record // its assignments, ascending by number
 	day     uint32  // of its last charge or announced call, counted from 1970
+
+	nextNamesake, previousNamesake *subjectValue // the same subject at other entities, in no order
+}
+
+func (tn *tenant) addNamesake(x *subjectValue) {
+	if x.nextNamesake = tn.values[x.subject]; x.nextNamesake != nil {
+		x.nextNamesake.previousNamesake = x
+	}
+	tn.values[x.subject] = x
+}
+
+func (tn *tenant) removeNamesake(x *subjectValue) {
+	if x.nextNamesake != nil {
+		x.nextNamesake.previousNamesake = x.previousNamesake
+	}
+	switch {
+	case x.previousNamesake != nil:
+		x.previousNamesake.nextNamesake = x.nextNamesake
+	case x.nextNamesake != nil:
+		tn.values[x.subject] = x.nextNamesake
+	default:
+		delete(tn.values, x.subject)
+	}
 }
 
 // poolKey names the values of one subject at one entity.
@@ -45,6 +68,7 @@ func (tn *tenant) hangValue(r *record, subject string) {
 			tn.poolNames[sp.Entity] = append(tn.poolNames[sp.Entity], sp.SubjectName())
 		}
 		tn.pools[sp.pool()][subject] = r.value
+		tn.addNamesake(r.value)
 	}
 	at := &r.value.first
 	for *at != nil {
@@ -62,6 +86,7 @@ func (tn *tenant) unhangValue(r *record) {
 	if *at = r.next; r.value.first != nil {
 		return
 	}
+	tn.removeNamesake(r.value)
 	k := Spender{r.of.ID, r.value.subject}.pool()
 	if delete(tn.pools[k], r.value.subject); len(tn.pools[k]) > 0 {
 		return
@@ -236,16 +261,7 @@ func (v *View) LimitsSubject(account, name string) bool {
 // HasValue reports whether a value of a subject has budgets anywhere in an account.
 func (v *View) HasValue(account, name, value string) bool {
 	tn := v.s.accounts[account]
-	if tn == nil {
-		return false
-	}
-	subject := name + ":" + value
-	for _, values := range tn.pools {
-		if values[subject] != nil {
-			return true
-		}
-	}
-	return false
+	return tn != nil && tn.values[name+":"+value] != nil
 }
 
 // Value is what the state knows of a subject's value at an entity.

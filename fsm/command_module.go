@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -214,6 +215,17 @@ func (x *Txn) View() ModuleView { return &View{s: x.t.s} }
 
 // Put writes to the module's own table.
 func (x *Txn) Put(key string, value any) { x.t.put(x.key(key), value) }
+
+// DeleteRange deletes the keys in [lower, upper) of the module's own table. It slows the store's readers, so keep it rare.
+func (x *Txn) DeleteRange(lower, upper string) {
+	x.t.delRange(slices.Clone(x.key(lower)), x.key(upper))
+}
+
+// Version returns the cluster's version.
+func (x *Txn) Version() Version { return x.t.s.version() }
+
+// Now returns the log's time, in Unix milliseconds.
+func (x *Txn) Now() int64 { return x.t.s.now }
 
 // Delete deletes a key of the module's own table.
 func (x *Txn) Delete(key string) { x.t.del(x.key(key)) }

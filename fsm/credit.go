@@ -216,17 +216,22 @@ func (b *Budget) CreditsKept() int64 { return b.Credits.added() - b.Credits.net(
 // WithCreditsAt returns the budget as an entry at a time would find it, with all usage drawn from its grants.
 func (b Budget) WithCreditsAt(zones period.Rules, at int64) Budget {
 	if b.Credits != nil {
-		x := b.Credits.change(zones, b.Used, b.Held)
-		x.catchUp(at)
-		x.draw()
-		x.closeLeftovers()
-		if b.Limit == 0 { // it does not show what debits have taken below that
-			b.Limit = min(0, b.Credits.added())
-		}
-		b.Limit = ceiling(b.Limit, x.added()-b.Credits.added(), 0)
-		b.Credits = &x.Credits
+		b.drawCredits(&creditChange{}, zones, at)
 	}
 	return b
+}
+
+// drawCredits is WithCreditsAt for a copy of a budget that has credits. Afterwards they are in the memory of x.
+func (b *Budget) drawCredits(x *creditChange, zones period.Rules, at int64) {
+	x.begin(b.Credits, zones, b.Used, b.Held)
+	x.catchUp(at)
+	x.draw()
+	x.closeLeftovers()
+	if b.Limit == 0 { // it does not show what debits have taken below that
+		b.Limit = min(0, b.Credits.added())
+	}
+	b.Limit = ceiling(b.Limit, x.added()-b.Credits.added(), 0)
+	b.Credits = &x.Credits
 }
 
 // NextExpiry returns when credits expire next, and how many do unless they are spent first. at is Forever if
@@ -291,9 +296,16 @@ type creditChange struct {
 
 // change returns a copy. A reader's copy tracks if an entry has named a payer.
 func (c *Credits) change(zones period.Rules, used, held int64) *creditChange {
-	x := &creditChange{Credits: *c, zones: zones, used: used, held: held, tracks: c.Payer != paidByOverdraft}
-	x.Grants, x.Leftovers, x.ended = slices.Clone(c.Grants), slices.Clone(c.Leftovers), slices.Clone(c.Retired)
+	x := &creditChange{}
+	x.begin(c, zones, used, held)
 	return x
+}
+
+// begin is change into memory that may have been used.
+func (x *creditChange) begin(c *Credits, zones period.Rules, used, held int64) {
+	grants := append(x.Grants[:0], c.Grants...)
+	*x = creditChange{Credits: *c, zones: zones, used: used, held: held, tracks: c.Payer != paidByOverdraft}
+	x.Grants, x.Leftovers, x.ended = grants, slices.Clone(c.Leftovers), slices.Clone(c.Retired)
 }
 
 // draw spreads the usage that no grant has paid yet over the live grants, in order. Then they pay what debits owe.

@@ -346,6 +346,7 @@ func (t *txn) closeCredits(r *record) {
 		t.delFew(prefixRange(creditPrefix(a.Account, a.ID, creditPayments)))
 	}
 	a.Num, a.Subject = 0, ""
+	t.s.noteClosedCredits(a.Account, a.Entity, a.ID)
 	t.putCredits(a, x)
 }
 

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -14,9 +13,7 @@ import (
 type Standing struct {
 	Account string
 	Entity  Entity
-	Zone    period.Zone // of the account
-	Row     *TreeRow    // its own budget that runs out first; nil: it has no limit
-	Spend   int64       // in the present month, with all below it; see Machine.AddSpend
+	Row     *TreeRow // its own budget that runs out first; nil: it has no limit
 }
 
 // Gauge returns how much of how much a budget has used. The difference is its balance. The limit and the usage of a
@@ -47,96 +44,69 @@ func (m *Machine) AccountIDs(keep func(*Account) bool) (ids []string) {
 	return ids
 }
 
-// EntityIDs returns the ids that keep selects among the next rowsPerLock entities after an id, ascending and without
-// archived ones. next is empty at the end.
-func (v *View) EntityIDs(account, after string, keep func(*Entity) bool) (ids []string, next string) {
-	tn := v.s.accounts[account]
-	if tn == nil {
-		return nil, ""
-	}
-	visits := 0
-	for m := range tn.order.from(after + "\x00") {
-		if !m.Archived && keep(&m.Entity) {
-			ids = append(ids, m.ID)
-		}
-		if visits++; visits == rowsPerLock {
-			return ids, m.ID
-		}
-	}
-	return ids, ""
-}
-
-// Standing returns an entity's standing at a time, without Spend. ok is false if the entity does not exist. A budget with
-// a scope or with models does not count, because it says nothing of the entity's other calls.
+// Standing returns an entity's standing at a time. ok is false if the entity does not exist.
 func (v *View) Standing(account, entity, capability string, now int64) (s Standing, ok bool) {
 	tn := v.s.liveAccount(account)
 	if tn == nil || tn.entities[entity] == nil {
 		return s, false
 	}
 	m := tn.entities[entity]
-	s = Standing{Account: account, Entity: m.Entity, Zone: v.Zone(account)}
-	for r := range m.records() {
-		if t := r.terms; t.Capability != capability || t.Unlimited || len(t.Scope) > 0 || len(t.Models) > 0 {
-			continue
-		}
-		row := v.row(r, 0, now)
-		if row.Budget = row.Budget.WithCreditsAt(v.ZoneRules(), now); s.Row == nil || runsOutBefore(&row, s.Row) {
-			s.Row = &row
-		}
+	s = Standing{Account: account, Entity: m.Entity}
+	if r, _, _ := new(Sketcher).firstToRunOut(v, m, capability, now); r != nil {
+		s.Row = v.Row(r.num, now)
 	}
 	return s, true
 }
 
-// runsOutBefore reports whether a stops calls before b. A soft limit stops none.
-func runsOutBefore(a, b *TreeRow) bool {
-	if a.Assignment.Enforcement != b.Assignment.Enforcement {
-		return a.Assignment.Enforcement == Hard
-	}
-	return saturate.Sub(a.Budget.Limit, a.Budget.Used) < saturate.Sub(b.Budget.Limit, b.Budget.Used)
-}
-
-// AddSpend sets the Spend of standings from the ledger's monthly sums. It is fastest if they ascend by id.
-func (m *Machine) AddSpend(standings []Standing, capability string, now int64) error {
-	return m.readRows(func(r *rowReader) error {
-		for rest := standings; len(rest) > 0; {
-			n := 1
-			for n < len(rest) && rest[n].Account == rest[0].Account && rest[n].Entity.ID > rest[n-1].Entity.ID {
-				n++
-			}
-			if err := r.addSpend(rest[:n], capability, now); err != nil {
-				return err
-			}
-			rest = rest[n:]
+// MonthlySpend returns what some entities have used in the month of a time, each with all below it. They must ascend
+// within an account.
+func (m *Machine) MonthlySpend(entities []EntityID, capability string, now int64) ([]int64, error) {
+	var accounts []string
+	for i, e := range entities {
+		if i == 0 || e.Account != entities[i-1].Account {
+			accounts = append(accounts, e.Account)
 		}
-		return nil
-	})
+	}
+	spend := make([]int64, 0, len(entities))
+	err := m.readRows(func(r *rowReader) (err error) {
+		for i := 0; i < len(accounts) && err == nil; i++ {
+			var month int64
+			m.View(func(v *View) { month, _ = BucketMonth.Period(v.Zone(accounts[i]), now) })
+			spend, err = r.appendSpend(spend, entities[len(spend):], capability, month)
+		}
+		return err
+	}, accounts...)
+	return spend, err
 }
 
-// addSpend is AddSpend for ascending entities of one account.
-func (r *rowReader) addSpend(standings []Standing, capability string, now int64) (err error) {
-	start, _ := BucketMonth.Period(standings[0].Zone, now)
-	key := func(start int64, entity string) []byte {
-		return appendRollupRow(rollupPrefix(nil, standings[0].Account, 'm', dimEntity), start, entity, "")
-	}
-	it, err := r.iterate(key(start, ""), key(start+1, ""))
+// appendSpend is MonthlySpend for those of the entities that are of the first one's account.
+func (r *rowReader) appendSpend(spend []int64, entities []EntityID, capability string, month int64) (_ []int64, err error) {
+	account := entities[0].Account
+	prefix := appendRollupStart(rollupPrefix(nil, account, 'm', dimEntity), month)
+	it, err := r.iterate(prefixRange(prefix))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { err = cmp.Or(err, it.close()) }()
-	for i := range standings {
-		var sum rollup
-		models := key(start, standings[i].Entity.ID) // the entity has one row for each model
-		for more := it.seek(models); more && bytes.HasPrefix(it.key, models); more = it.next() {
-			if err := sum.mergeStored(it.value); err != nil {
-				return err
+	models := slices.Clone(prefix) // an entity has one row for each model
+	for i := 0; i < len(entities) && entities[i].Account == account; i++ {
+		var total rollupSum
+		add := func(name []byte, s rollupSum) {
+			if string(name) == capability {
+				total.add(s.hi, s.lo)
 			}
 		}
-		at := sum.place(capability)
-		amount, fits := sum.sums[at].amount()
+		models = rollupName{value: entities[i].ID}.appendValueAndModel(models[:len(prefix)])
+		for more := it.seekNear(models); more && bytes.HasPrefix(it.key, models); more = it.next() {
+			if _, err := eachStoredSum(it.value, new(int64), add); err != nil {
+				return nil, err
+			}
+		}
+		amount, fits := total.amount()
 		if !fits {
 			amount = math.MaxInt64
 		}
-		standings[i].Spend = amount
+		spend = append(spend, amount)
 	}
-	return nil
+	return spend, nil
 }

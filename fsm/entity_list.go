@@ -25,6 +25,23 @@ type RowQuery struct {
 	Entity  func(e *Entity) bool // selects entities; nil: all. It runs with the state locked, so keep it quick
 	Text    string               // in lower case; Entity selects none without it in its id or name, so a walk may skip those
 	Whole   bool                 // the caller reads to the end
+
+	// Sketch, if not nil, gets each row in place of the walk's own function, with the state locked; see Sketcher.
+	// RowsByID ends soon after it returns false.
+	Sketch   func(v *View, r *TreeRow) bool
+	enough   bool
+	sketcher Sketcher
+}
+
+// show adds a record's row to those that the walk's function gets, or hands it to Sketch.
+func (q *RowQuery) show(shown []TreeRow, v *View, r *record, level int) []TreeRow {
+	if q.Sketch == nil {
+		return append(shown, v.row(r, level, q.Now))
+	}
+	row := q.sketcher.sketch(v, r, q.Now)
+	row.Assignment.ID = v.s.assignmentID(r)
+	q.enough = !q.Sketch(v, row)
+	return shown
 }
 
 const (
@@ -92,7 +109,9 @@ func (m *Machine) nextRows(w *rowWalk, begin func(v *View) error) (over bool, er
 	}
 	w.shown = w.shown[:0]
 	w.left, w.resume = w.visits, len(w.path)
-	return w.visit(v, 0, w.tn.entities[w.Root]), nil
+	over = w.visit(v, 0, w.tn.entities[w.Root])
+	v.CountRows(w.visits - w.left)
+	return over, nil
 }
 
 // rowWalk is a depth-first walk of a tree that can be interrupted.
@@ -166,7 +185,7 @@ func (w *rowWalk) visit(v *View, depth int, e *treeNode) bool {
 			return false
 		}
 		w.left--
-		w.shown = append(w.shown, v.row(r, w.top+depth, w.Now))
+		w.shown = w.show(w.shown, v, r, w.top+depth)
 		at.num = r.num
 	}
 	if w.top+depth == w.deepest {
@@ -252,7 +271,11 @@ func (w *idWalk) next(v *View) {
 		return
 	}
 	visits := 0
+	defer func() { v.CountRows(visits) }()
 	for m := range w.entities(tn) {
+		if w.enough {
+			return
+		}
 		if visits++; visits > rowsPerLock || len(w.shown) >= rowsPerLock {
 			w.over = false
 			return
@@ -263,7 +286,7 @@ func (w *idWalk) next(v *View) {
 			continue
 		}
 		for r := range m.records() {
-			w.shown = append(w.shown, v.row(r, level, w.Now))
+			w.shown = w.show(w.shown, v, r, level)
 		}
 	}
 }

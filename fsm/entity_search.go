@@ -62,11 +62,11 @@ func (t *tenant) forgetNames(id string) {
 	}
 }
 
-// FindEntities looks for a text in the ids and names of an account's entities, ignoring case. It
+// FindEntities looks for a text in the ids and names of the entities in a part, ignoring case. It
 // returns the limit best matches: those that equal the text, then those that begin with it, then
 // those that contain it, each by id. It leaves out archived entities. It reads rowsPerLock
 // entities under one lock, and skips the runs that can have no better match.
-func (m *Machine) FindEntities(account, text string, limit int) []Found {
+func (m *Machine) FindEntities(account string, part Subtrees, text string, limit int) []Found {
 	if limit < 1 {
 		return nil
 	}
@@ -78,34 +78,19 @@ func (m *Machine) FindEntities(account, text string, limit int) []Found {
 	better := func(rank fold.Rank) bool {
 		return rank != fold.None && (len(found) < limit || rank < found[limit-1].rank)
 	}
-	from, over := "", false
-	for !over {
-		m.View(func(v *View) {
-			over = true
-			tn := v.s.accounts[account]
-			if tn == nil {
-				return
-			}
-			visits := 0
-			for e := range tn.order.fromIn(from, func(run []*treeNode) bool {
-				filter := tn.names.of(run)
-				return filter == nil || better(filter.all.Best(text))
-			}) {
-				if visits++; visits > rowsPerLock {
-					from, over = e.ID, false
-					return
-				}
-				rank := fold.RankOf(text, e.ID, e.Name)
-				if e.Archived || !better(rank) {
-					continue
-				}
-				f := Found{Entity: e.Entity, Above: tn.above(&e.Entity), rank: rank}
-				at, _ := slices.BinarySearchFunc(found, f, order)
-				found = slices.Insert(found, at, f)
-				found = found[:min(limit, len(found))]
-			}
-		})
+	mayHaveBetter := func(tn *tenant, run []*treeNode) bool {
+		filter := tn.names.of(run)
+		return filter == nil || better(filter.all.Best(text))
 	}
+	m.EachEntity(EntityQuery{Account: account, Part: part, runs: mayHaveBetter}, func(v *View, e *Entity) bool {
+		if rank := fold.RankOf(text, e.ID, e.Name); !e.Archived && better(rank) {
+			f := Found{Entity: *e, Above: v.s.accounts[account].above(e), rank: rank}
+			at, _ := slices.BinarySearchFunc(found, f, order)
+			found = slices.Insert(found, at, f)
+			found = found[:min(limit, len(found))]
+		}
+		return true
+	})
 	return found
 }
 

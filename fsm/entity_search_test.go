@@ -73,7 +73,7 @@ func TestFindEntitiesPutsTheBestMatchFirst(t *testing.T) {
 	d.must(archive("gone-ali"))
 	found := func(text string, limit int) string {
 		var out []string
-		for _, f := range d.m.FindEntities("acme", text, limit) {
+		for _, f := range d.m.FindEntities("acme", nil, text, limit) {
 			out = append(out, strings.Join(append(f.Above, f.Entity.ID), "/"))
 		}
 		return strings.Join(out, " ")
@@ -123,7 +123,7 @@ func TestSearchesSeeEveryChangeOfALargeAccount(t *testing.T) {
 		}
 		for _, text := range []string{items[0].Name, items[0].Name[2:6], items[0].ID[1:]} {
 			var got, want []string
-			for _, f := range d.m.FindEntities("acme", text, 100) {
+			for _, f := range d.m.FindEntities("acme", nil, text, 100) {
 				got = append(got, f.Entity.ID)
 			}
 			for id, name := range names {

@@ -195,11 +195,17 @@ type Amount struct {
 // Amounts returns the totals, ascending by capability.
 func (s *Sum) Amounts() []Amount {
 	all := make([]Amount, len(s.r.sums))
-	for i, x := range s.r.sums {
-		amount, fits := x.amount()
-		all[i] = Amount{Quantity{x.capability, amount}, x.events, !fits}
+	for i := range all {
+		all[i] = s.Amount(i)
 	}
 	return all
+}
+
+// Amount returns one of Amounts.
+func (s *Sum) Amount(i int) Amount {
+	x := &s.r.sums[i]
+	amount, fits := x.amount()
+	return Amount{Quantity{x.capability, amount}, x.events, !fits}
 }
 
 // SumIterator goes forward through stored sums. Begin with Seek, and end with Close.

@@ -11,8 +11,8 @@ import (
 )
 
 // A rollup is the sum of those ledger lines of one account that share a bucket of time, one value
-// of a dimension, and a model. Rollups are written in the same Pebble batch as the lines that they
-// sum, so a sum and its lines always agree.
+// of a dimension, and a model. Usage is summed in the same Pebble batch that has its
+// lines, so a sum and its lines always agree.
 //
 // Buckets are hours, days and months in the account's time zone. Dimensions are
 //
@@ -24,10 +24,9 @@ import (
 //
 // and the breakdowns of ledger_rollup_breakdown.go.
 //
-// An event in a tree of five levels adds to about a dozen rows for each length of bucket, but each
-// row is written once for a whole batch. Rows that are being added to are kept decoded (rollups).
-// They follow from the lines, so they are not part of the running checksum. That is what allows one
-// write for many entries.
+// An event in a tree of five levels adds to about a dozen rows for each length of bucket, so usage
+// is buffered first (ledger_rollup_buffer.go). Rollups follow from the lines, so they are not part
+// of the running checksum. That is what allows one write for many entries.
 
 // Bucket is a length of time that usage is summed by.
 type Bucket string
@@ -62,6 +61,9 @@ var buckets = [...]struct {
 	every  Every
 }{{BucketHour, 'h', EveryHour}, {BucketDay, 'd', EveryDay}, {BucketMonth, 'm', EveryMonth}}
 
+// bucketStarts has the start of one of each of the buckets.
+type bucketStarts [len(buckets)]int64
+
 // codeOf returns a bucket's byte in a key.
 func codeOf(bucket Bucket) (byte, error) {
 	for _, b := range buckets {
@@ -86,7 +88,12 @@ type rollup struct {
 	events int64 // number of events in it
 	sums   []rollupSum
 	last   int64 // time of the latest event, in rows of doubts and of last calls; otherwise 0
+
+	isScratch bool // it refers to the names of what was added, in place of copying them
 }
+
+// resetAsScratch empties r for a sum that is used before what is added to it changes.
+func (r *rollup) resetAsScratch() { *r = rollup{sums: r.sums[:0], isScratch: true} }
 
 // rollupSum is the sum of one capability: hi·2⁶⁴ + lo in two's complement.
 type rollupSum struct {
@@ -107,10 +114,17 @@ func (r *rollup) add(capability string, amount, events int64) {
 
 // place returns where a capability's sum is, and begins that if there is none.
 func (r *rollup) place(capability string) int {
-	i, found := slices.BinarySearchFunc(r.sums, capability, func(s rollupSum, c string) int { return strings.Compare(s.capability, c) })
-	if !found {
-		r.sums = slices.Insert(r.sums, i, rollupSum{capability: strings.Clone(capability)})
+	i := len(r.sums)
+	for i > 0 && r.sums[i-1].capability >= capability { // a new one is usually the last
+		i--
 	}
+	if i < len(r.sums) && r.sums[i].capability == capability {
+		return i
+	}
+	if !r.isScratch {
+		capability = strings.Clone(capability)
+	}
+	r.sums = slices.Insert(r.sums, i, rollupSum{capability: capability})
 	return i
 }
 
@@ -270,8 +284,12 @@ func (n rollupName) appendKey(dst []byte, account string, bucket byte, start int
 }
 
 func (n rollupName) appendRow(dst []byte, start int64) []byte {
-	dst = appendRollupValue(appendRollupStart(dst, start), n.place, n.value)
-	return append(append(dst, 0, 1), n.model...)
+	return n.appendValueAndModel(appendRollupStart(dst, start))
+}
+
+func (n rollupName) appendValueAndModel(dst []byte) []byte {
+	dst = appendRollupValue(dst, n.place, n.value)
+	return append(append(dst, endOfValue...), n.model...)
 }
 
 func appendRollupStart(dst []byte, start int64) []byte {
@@ -284,12 +302,10 @@ func appendRollupValue(dst []byte, place, value string) []byte {
 	if place != "" {
 		dst = append(appendRollupValue(dst, "", place), 0, 0xff)
 	}
-	for i := range len(value) {
-		if dst = append(dst, value[i]); value[i] == 0 {
-			dst = append(dst, 0xff)
-		}
+	for nul := strings.IndexByte(value, 0); nul >= 0; nul = strings.IndexByte(value, 0) {
+		dst, value = append(append(dst, value[:nul+1]...), 0xff), value[nul+1:]
 	}
-	return dst
+	return append(dst, value...)
 }
 
 // splitRollupRow reverses appendRollupRow. row is the key without its prefix.
@@ -298,18 +314,11 @@ func splitRollupRow(row []byte) (start int64, value, model string, ok bool) {
 		return 0, "", "", false
 	}
 	start = int64(binary.BigEndian.Uint64(row) ^ (1 << 63))
-	row = row[8:]
-	var text []byte
-	for i := 0; i+1 < len(row); i++ {
-		if row[i] != 0 {
-			text = append(text, row[i])
-			continue
-		}
-		if row[i+1] == 1 {
-			return start, string(text), string(row[i+2:]), true
-		}
-		text = append(text, 0)
-		i++
-	}
-	return 0, "", "", false
+	value, model, ok = strings.Cut(string(row[8:]), endOfValue)
+	return start, unescapeRollupValue(value), model, ok
 }
+
+// endOfValue stands between a key's value and its model.
+const endOfValue = "\x00\x01"
+
+func unescapeRollupValue(stored string) string { return strings.ReplaceAll(stored, "\x00\xff", "\x00") }

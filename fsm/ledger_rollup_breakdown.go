@@ -3,8 +3,6 @@ package fsm
 import (
 	"slices"
 	"strings"
-
-	"github.com/bursar-dev/bursar/fsm/internal/kv"
 )
 
 // A breakdown is a rollup within one place: an entity of the event's chain that is no key. From Version8 on there are
@@ -100,47 +98,28 @@ func (t *txn) beginBreakdowns(tn *tenant, seq uint64) {
 // isBrokenDown reports whether the breakdowns have a line.
 func (k *ledgerMark) isBrokenDown(seq uint64) bool { return k.BrokenDown != 0 && seq >= k.BrokenDown }
 
-// breakDown adds a subtotal to its breakdowns, and notes its latest call.
-func (c *rollups) breakDown(r kv.Reader, latest *latestRollups, s *subtotal) (err error) {
-	s.eachBreakdown(s.tn.ID, s.chain, s.model, func(name rollupName) {
-		if err == nil {
-			err = c.addTo(r, latest, name, s)
-		}
-	})
-	if err == nil && s.tn.entities[s.childKey] != nil { // the row of a child key goes with its entity
-		err = c.noteCall(r, s, rollupName{dimension: dimEntity, value: s.childKey})
+// noteLastCalls adds the rows of a subtotal's last calls to its own group.
+func (c *rollups) noteLastCalls(s *subtotal) {
+	if s.lastCall <= 0 {
+		return
+	}
+	if s.childKey != "" && s.tn.entities[s.childKey] != nil { // its row goes with its entity, and a buffer cannot forget one name
+		c.buffers.addUnbuffered(s, c.with(nil, nameOfLastCall, rollupName{dimension: dimEntity, value: s.childKey}))
 	}
 	for _, id := range s.chain {
 		switch {
-		case err != nil:
-			return err
 		case !HasBreakdowns(id):
-			err = c.noteCall(r, s, rollupName{dimension: dimEntity, value: id})
+			c.own = c.with(c.own, nameOfLastCall, rollupName{dimension: dimEntity, value: id})
 		case s.member != "":
-			err = c.noteCall(r, s, rollupName{dimension: dimMemberIn, place: id, value: s.member})
+			c.own = c.with(c.own, nameOfLastCall, rollupName{dimension: dimMemberIn, place: id, value: s.member})
 		}
 	}
-	return err
-}
-
-// noteCall raises the time in a row of last calls.
-func (c *rollups) noteCall(r kv.Reader, s *subtotal, name rollupName) error {
-	c.key = name.appendKey(c.key[:0], s.tn.ID, bucketLastCall, 0)
-	row, err := c.row(r)
-	if err == nil && s.lastCall > row.last {
-		row.last = s.lastCall
-		c.markDirty(row)
-	}
-	return err
 }
 
 // forgetLastCall deletes the row of a child key that is removed.
 func (t *txn) forgetLastCall(tn *tenant, id string) {
-	c, key := &t.s.rollups, lastCallKey(tn.ID, id)
-	if row := c.rows[string(key)]; row != nil && row.dirty {
-		c.dirty = slices.DeleteFunc(c.dirty, func(o *rollupRow) bool { return o == row })
-	}
-	delete(c.rows, string(key))
+	key := lastCallKey(tn.ID, id)
+	delete(t.s.rollups.buffers.deltas, string(key))
 	t.fail(t.tail.batch.Delete(key, nil)) // like all rollups, it is outside the checksum
 }
 
@@ -169,7 +148,7 @@ func (l *Ledger) KnowsAllLastCalls() bool { return l.h.mark.BrokenDown == 1 }
 // LastCallOfKey returns the time of a key's latest call, its children's included, or 0.
 func (l *Ledger) LastCallOfKey(id string) (at int64, err error) {
 	key := lastCallKey(l.h.account, id)
-	err = l.h.scan(key, after(key), false, func(_, value []byte) (_ bool, err error) {
+	err = l.h.r.scanUnsealed(key, after(key), func(_, value []byte) (_ bool, err error) {
 		at, _, err = cutRollupHead(value)
 		return false, err
 	})

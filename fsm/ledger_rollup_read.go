@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
+	"sort"
 )
 
 // maxRememberedSums bounds what AddSums remembers of its caller's answers.
@@ -16,46 +16,50 @@ type SumRange struct {
 	Bucket    Bucket
 	From, To  int64 // buckets that begin in [From, To)
 	Dimension SumDimension
-	Place     string // of a breakdown
-	Value     string // empty: all
-	IsPrefix  bool   // Value is what the values begin with
-	PerBucket bool   // AddSums tells buckets apart
+	Place     string   // of a breakdown
+	Values    []string // ascending; nil: all that begin with Prefix
+	Prefix    string
+	PerBucket bool // AddSums tells buckets apart
 }
 
-// AddSums adds each sum of a range to the one that into returns for its key; nil passes it over. Without PerBucket the
-// key has no start. into is asked about once for each key, so a stored sum costs no allocation.
-func (l *Ledger) AddSums(s SumRange, into func(SumKey) (*Sum, error)) error {
+// SumTarget is what sums are added to. It must not keep the sum, or the names of its capabilities.
+type SumTarget interface{ Merge(*Sum) }
+
+// AddSums adds each sum of a range to what into returns for its key; nil passes it over. Without PerBucket the
+// key has no start. into is asked about twice for each key, however many buckets have it.
+func (l *Ledger) AddSums(s SumRange, into func(SumKey) (SumTarget, error)) error {
 	code, err := codeOf(s.Bucket)
 	if err != nil {
 		return err
 	}
-	known := map[string]*Sum{}
+	known, firstStart := map[string]SumTarget{}, Forever
+	var sum Sum
 	return l.eachStored(s, code, func(row, value []byte) error {
-		name := row
-		if !s.PerBucket {
-			name = row[8:]
-		}
-		sum, asked := known[string(name)]
+		target, asked := known[string(row[8:])]
 		if !asked {
 			k, err := sumKeyWithin(row, s.Place)
 			if err != nil {
 				return err
 			}
+			firstStart = min(firstStart, k.Start)
+			mayComeAgain := !s.PerBucket && k.Start > firstStart // one bucket is often all there is
 			if !s.PerBucket {
 				k.Start = 0
 			}
-			if sum, err = into(k); err != nil {
+			if target, err = into(k); err != nil {
 				return err
 			}
-			if len(known) == maxRememberedSums {
-				clear(known)
+			if mayComeAgain && len(known) < maxRememberedSums {
+				known[string(row[8:])] = target
 			}
-			known[string(name)] = sum
 		}
-		if sum == nil {
+		if target == nil {
 			return nil
 		}
-		return sum.r.mergeStored(value)
+		sum.r.resetAsScratch()
+		err := sum.r.mergeStored(value)
+		target.Merge(&sum)
+		return err
 	})
 }
 
@@ -66,7 +70,7 @@ func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 		return k, fmt.Errorf("row %q: %w", row, errRollup)
 	}
 	if place != "" {
-		k.Value = strings.TrimPrefix(k.Value, place+"\x00")
+		k.Value = k.Value[len(place)+1:]
 	}
 	return k, nil
 }
@@ -75,33 +79,79 @@ func sumKeyWithin(row []byte, place string) (k SumKey, err error) {
 func (l *Ledger) eachStored(s SumRange, bucket byte, visit func(row, value []byte) error) error {
 	const rowsPerCheck = 1024 // of whether the caller has left
 	prefix := rollupPrefix(nil, l.h.account, bucket, byte(s.Dimension))
-	wanted := appendRollupValue(nil, s.Place, s.Value)
-	if s.Value != "" && !s.IsPrefix {
-		wanted = append(wanted, 0, 1)
+	if s.Values != nil && len(s.Values) == 0 {
+		return nil
 	}
-	firstOf := func(start int64) []byte { return append(appendRollupStart(slices.Clone(prefix), start), wanted...) }
-	from := min(s.From, s.To)
-	it, err := (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(firstOf(from), firstOf(s.To))
+	wanted := &wantedRows{SumRange: s, prefix: prefix}
+	upper := slices.Clone(wanted.firstOf(s.To))
+	it, err := (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(slices.Clone(wanted.firstOf(min(s.From, s.To))), upper)
 	if err != nil {
 		return err
 	}
-	for more, rows := it.seek(firstOf(from)), 0; more && err == nil; rows++ {
+	for more, rows := it.seek(wanted.key), 0; more && err == nil; rows++ {
 		row := it.key[len(prefix):]
 		start, whole := rollupStart(row)
-		switch {
-		case !whole:
+		if !whole {
 			err = fmt.Errorf("key %q: %w", it.key, errRollup)
-		case bytes.HasPrefix(row[8:], wanted):
+			break
+		}
+		switch next := wanted.atOrAfter(it.key, start); {
+		case bytes.HasPrefix(it.key, next):
 			err = visit(row, it.value)
 			more = it.next()
-		case bytes.Compare(row[8:], wanted) < 0:
-			more = it.seek(firstOf(start))
+		case wanted.at > 0:
+			more = it.seekNear(next)
 		default:
-			more = it.seek(firstOf(start + 1))
+			more = it.seek(next)
 		}
 		if rows%rowsPerCheck == 0 {
 			err = cmp.Or(err, l.h.ctx.Err())
 		}
 	}
 	return cmp.Or(err, it.close())
+}
+
+// wantedRows goes forward through what the keys of a range begin with.
+type wantedRows struct {
+	SumRange
+	prefix []byte
+	start  int64 // of the present bucket
+	at     int   // in Values
+	key    []byte
+}
+
+func (w *wantedRows) firstOf(start int64) []byte {
+	w.start = start
+	return w.moveTo(0)
+}
+
+func (w *wantedRows) moveTo(at int) []byte {
+	w.at = at
+	w.key = appendRollupStart(append(w.key[:0], w.prefix...), w.start)
+	if w.Values == nil {
+		w.key = appendRollupValue(w.key, w.Place, w.Prefix)
+	} else {
+		w.key = rollupName{place: w.Place, value: w.Values[at]}.appendValueAndModel(w.key)
+	}
+	return w.key
+}
+
+// atOrAfter returns what a key of a bucket begins with if it is wanted, or else what the next wanted one does.
+func (w *wantedRows) atOrAfter(key []byte, start int64) []byte {
+	reaches := func(wanted []byte) bool { return bytes.Compare(wanted, key[:min(len(key), len(wanted))]) >= 0 }
+	if start != w.start {
+		w.firstOf(start)
+	}
+	if reaches(w.key) {
+		return w.key
+	}
+	at := w.at + 1
+	if at < len(w.Values) && reaches(w.moveTo(at)) {
+		return w.key
+	}
+	skipped := sort.Search(len(w.Values)-at, func(i int) bool { return reaches(w.moveTo(at + i)) })
+	if at+skipped < len(w.Values) {
+		return w.moveTo(at + skipped)
+	}
+	return w.firstOf(start + 1)
 }

@@ -72,7 +72,8 @@ func (t *txn) applyBreakDownLines(c BreakDownLines) *Error {
 	rollups := &t.s.rollups
 	for i := range sums {
 		sums[i].starts = rollups.startsOf(t.s.zoneRules(), tn, c.Sums[i].At)
-		t.fail(rollups.breakDown(t.tail.reader(), rollups.latestOf(tn.ID), &sums[i]))
+		sums[i].brokenDown, sums[i].onlyBreakdowns = true, true
+		rollups.expandOne(&sums[i], t.s.now)
 	}
 	for i := range doubtful {
 		t.countOpenDoubts(tn, &doubtful[i], 1)

@@ -97,10 +97,12 @@ func (t *txn) countDoubts(tn *tenant, e *Event, rows []rollupName, events int64)
 	s.events, s.last = events, e.At
 	s.count(CapUSD, events*amountOf(e.Usage, CapUSD), events)
 	eachPlace(e.Chain, func(place string) {
+		c.own = c.own[:0]
 		for _, name := range rows {
 			name.place = place
-			t.fail(c.addTo(t.tail.reader(), c.latestOf(tn.ID), name, s))
+			c.own = c.with(c.own, nameInBuckets, name)
 		}
+		c.buffers.add(s, c.own, t.s.now)
 	})
 }
 
@@ -155,7 +157,7 @@ func (d *Doubts) addSums(l *Ledger, place string, from int64) error {
 	_, midnight := BucketDay.Period(l.zone, from-1)
 	sums := map[rollupName]*Sum{}
 	for _, dimension := range []byte{dimUncertain, dimUnpriced} {
-		into := func(k SumKey) (*Sum, error) {
+		into := func(k SumKey) (SumTarget, error) {
 			name := rollupName{dimension: dimension, value: k.Value, model: k.Model}
 			sums[name] = cmp.Or(sums[name], &Sum{})
 			return sums[name], nil

@@ -179,8 +179,7 @@ func TestUsageIsTheSumOfTheLines(t *testing.T) {
 	t.Run("reopened", func(t *testing.T) { queries(t, MaxPage) })
 }
 
-// A cache that forgets rows between batches must not lose what they held.
-func TestRollupsSurviveTheirCache(t *testing.T) {
+func TestRollupsGoOnAfterARestart(t *testing.T) {
 	d, lines := usageDesk(t)
 	defer d.close()
 	q := UsageQuery{Bucket: BucketMonth, From: d.now - 100*dayMS, To: d.now + 1, GroupBy: []Dimension{ByModel}}
@@ -188,7 +187,8 @@ func TestRollupsSurviveTheirCache(t *testing.T) {
 	if err := d.m.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	d.m.s.rollups.forget()
+	d.close()
+	d.open()
 	again := slices.Clone(lines)
 	for i := range again {
 		again[i].ID += "-again"
@@ -197,7 +197,8 @@ func TestRollupsSurviveTheirCache(t *testing.T) {
 	if err := d.m.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	d.m.s.rollups.forget()
+	d.close()
+	d.open()
 	d.must(Reconcile{Parts: []Part{{Node: 1, Events: again[90:]}}})
 	after := d.everything(q)
 	for i := range before {

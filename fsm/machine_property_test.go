@@ -438,9 +438,11 @@ func TestMachineFollowsTheLeaseRules(t *testing.T) {
 func dump(t testing.TB, m *Machine) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	err := m.scan(nil, nil, false, func(k, v []byte) (bool, error) {
-		out[string(k)] = string(v)
-		return true, nil
+	err := m.readSums(nil, func(snap *sumSnapshot) error {
+		return snap.eachReplicatedRow(func(k, v []byte) error {
+			out[string(k)] = string(v)
+			return nil
+		})
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -22,8 +21,8 @@ func pageSize(limit int) int { return min(max(limit, 1), MaxPage) }
 // value is left out. At most maxScan values are read, so a page may be short, or empty, and still
 // have a next.
 func page[T any](m *Machine, prefix []byte, after string, limit int, pick func(value []byte) (T, bool, error)) (items []T, next string, err error) {
-	if after != "" && !ValidID(after) {
-		return nil, "", invalid("after", "is not a cursor of this list")
+	if err := CheckCursor(after); err != nil {
+		return nil, "", err
 	}
 	limit = pageSize(limit)
 	lower, upper := prefixRange(prefix)
@@ -49,6 +48,14 @@ func page[T any](m *Machine, prefix []byte, after string, limit int, pick func(v
 		return nil, "", err
 	}
 	return items, next, nil
+}
+
+// CheckCursor refuses what cannot be the next of a list by id.
+func CheckCursor(after string) error {
+	if after != "" && !ValidID(after) {
+		return invalid("after", "is not a cursor of this list")
+	}
+	return nil
 }
 
 // maxScan bounds how many stored values one filtered query reads.
@@ -97,82 +104,6 @@ func (m *Machine) ListCapabilities(after string, limit int) (items []Capability,
 		items = append(items, caps[id])
 	}
 	return items, "", nil
-}
-
-// ListEntities lists an account's entities by id, the root included.
-func (m *Machine) ListEntities(account, after string, limit int) (items []Entity, next string, err error) {
-	return page(m, accountPrefix(tableEntity, account), after, limit, all[Entity])
-}
-
-// ListEntitiesOfType is ListEntities for one type. Empty: all.
-func (m *Machine) ListEntitiesOfType(account, entityType, after string, limit int) (items []Entity, next string, err error) {
-	return page(m, accountPrefix(tableEntity, account), after, limit, func(value []byte) (Entity, bool, error) {
-		e, ok, err := all[Entity](value)
-		return e, ok && (entityType == "" || e.Type == entityType), err
-	})
-}
-
-// AssignmentFilter narrows ListAssignments; empty fields match all.
-type AssignmentFilter struct {
-	Entity     string
-	Capability string
-	Subject    string // a value, as in Spender
-	Configured bool   // leave out what values of subjects have from defaults
-}
-
-func (f *AssignmentFilter) match(a *Assignment) bool {
-	return (f.Capability == "" || f.Capability == a.Capability) && (f.Subject == "" || f.Subject == a.Subject) &&
-		!(f.Configured && f.Subject == "" && a.Subject != "" && a.Default != "")
-}
-
-// ListAssignments lists an account's assignments by id, which is by time of creation. With an
-// entity in the filter, it reads only that entity's assignments. Otherwise it reads at most
-// maxScan, so a page may be short, or empty, and still have a next.
-func (m *Machine) ListAssignments(account string, f AssignmentFilter, after string, limit int) (items []Assignment, next string, err error) {
-	if f.Entity != "" {
-		if after != "" && !ValidID(after) {
-			return nil, "", invalid("after", "is not a cursor of this list")
-		}
-		items, next = m.assignmentsOf(account, f, after, pageSize(limit))
-		return items, next, nil
-	}
-	prefix := accountPrefix(tableAssignmentID, account)
-	return page(m, prefix, after, limit, func(value []byte) (Assignment, bool, error) {
-		a, ok, err := m.assignmentByNum(value)
-		ok = ok && f.match(&a)
-		return a, ok, err
-	})
-}
-
-// assignmentsOf is ListAssignments for one entity.
-func (m *Machine) assignmentsOf(account string, f AssignmentFilter, after string, limit int) (items []Assignment, next string) {
-	m.View(func(v *View) {
-		tn := v.s.accounts[account]
-		if tn == nil {
-			return
-		}
-		for r := range tn.records(Spender{f.Entity, f.Subject}) {
-			if a := v.s.assignment(r); a.ID > after && f.match(a) {
-				items = append(items, *a)
-			}
-		}
-	})
-	slices.SortFunc(items, func(a, b Assignment) int { return cmp.Compare(a.ID, b.ID) })
-	if len(items) > limit {
-		items, next = items[:limit], items[limit-1].ID
-	}
-	return items, next
-}
-
-// assignmentByNum reads the assignment whose number is stored under an id. The assignment may have
-// been deleted since the number was read.
-func (m *Machine) assignmentByNum(value []byte) (a Assignment, ok bool, err error) {
-	var num uint64
-	if err := decodeValue(value, &num); err != nil {
-		return a, false, err
-	}
-	ok, err = m.get(assignmentKey(num), &a)
-	return a, ok, err
 }
 
 // Assignment returns one assignment of an account by id, or ErrNotFound.

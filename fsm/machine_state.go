@@ -89,14 +89,17 @@ type tenant struct {
 	moves     uint64             // number of moves since the state was loaded; see Machine.Rows
 	defaults  defaults
 	pools     pools
-	poolNames map[string][]string // by entity
+	poolNames map[string][]string      // by entity
+	values    map[string]*subjectValue // by Spender.Subject: the first of its namesakes
+	alerts    alertIndex
 	ledgerSeq uint64
 	alertSeq  uint64
 	mark      ledgerMark
 	chain     *ledgerChain // end of the ledger's chain; nil: read it from the store
 	index     *ledgerIndex // state of the ledger's present block; nil: read it from the store
 
-	lastPseudonym uint64 // 0: read it from the store
+	lastPseudonym uint64              // 0: read it from the store
+	closedCredits map[string][]string // by entity: the ids of its deleted assignments that have had credits
 }
 
 // newState returns the state before the first entry.
@@ -117,6 +120,7 @@ func newState() *state {
 		retained:       map[string]struct{}{},
 		trails:         map[string]trailEnd{},
 		memory:         newMemory(),
+		rollups:        rollups{latest: map[string]*[len(buckets)]stretch{}},
 	}
 	s.addBuiltins()
 	return s
@@ -134,7 +138,10 @@ func (s *state) addBuiltins() {
 
 // newTenant returns an account without entities.
 func newTenant(a Account) *tenant {
-	return &tenant{Account: a, entities: map[string]*treeNode{}, carved: carved{}, given: map[meter]*given{}, pools: pools{}, poolNames: map[string][]string{}}
+	return &tenant{
+		Account: a, entities: map[string]*treeNode{}, carved: carved{}, given: map[meter]*given{},
+		pools: pools{}, poolNames: map[string][]string{}, values: map[string]*subjectValue{}, closedCredits: map[string][]string{},
+	}
 }
 
 // roster returns membership for the lease decisions of an entry that leader proposed.

@@ -141,11 +141,15 @@ func (v *View) Tight(f func(*Budget)) {
 // Budget returns the budget of a's period that starts at start. If it is not stored, Budget returns
 // what a first touch would make, births included. Its slices are never changed in place.
 func (v *View) Budget(a *Assignment, start int64) Budget {
-	k := BudgetKey{Assignment: a.Num, Start: start}
 	r := v.s.records.get(a.Num)
 	if r == nil { // the assignment was deleted meanwhile
 		r = newRecord(a)
 	}
+	return v.budgetOf(r, start)
+}
+
+func (v *View) budgetOf(r *record, start int64) Budget {
+	k := BudgetKey{Assignment: r.num, Start: start}
 	if b, ok := v.s.peek(k); ok {
 		v.preview(r, &b)
 		return b
@@ -190,4 +194,12 @@ func (m *Machine) Event(account, id string) (hash [32]byte, seq uint64, ok bool,
 		ok, err = m.get(key, &d)
 	}
 	return d.Hash, d.Seq, ok && d.Seq != 0, err
+}
+
+// ClusterCounts says how many things of each bounded kind a cluster has.
+type ClusterCounts struct{ EntityTypes, Capabilities, PriceVersions, PriceRevisions int }
+
+// ClusterCounts returns the present counts.
+func (v *View) ClusterCounts() ClusterCounts {
+	return ClusterCounts{len(v.s.types), len(v.s.caps), len(v.s.prices), len(v.s.revisions)}
 }

@@ -26,6 +26,7 @@ import (
 const (
 	MaxStatementRows  = 10_000              // usage and adjustments together
 	MaxStatementBytes = 4 << 20             // size of the encoded rows
+	MaxExportRows     = 1_000_000           // the same, of a draft that becomes a CSV file
 	MaxReasonRows     = 1_000               // with more adjustments, their reasons are left out
 	DefaultCloseLag   = 24 * time.Hour      // see InvoiceSettings.CloseLagMS
 	MaxCloseLag       = 31 * 24 * time.Hour // see InvoiceSettings.CloseLagMS
@@ -204,7 +205,7 @@ func (s *StatementHead) total(capability string) *StatementTotal {
 func StatementTooLarge(format string, limit int) *Error {
 	return &Error{
 		Code:    CodeTooLarge,
-		Message: fmt.Sprintf(format, limit) + "; choose a coarser layout: another entity_type, a smaller depth, or merge_models",
+		Message: fmt.Sprintf(format, limit) + "; choose a coarser layout: another entity_type, a smaller depth, or merge_models; or export usage as CSV, which has no limit",
 		Numbers: map[string]int64{"limit": int64(limit)},
 	}
 }

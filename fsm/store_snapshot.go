@@ -50,9 +50,7 @@ func (m *Machine) WriteSnapshot(w io.Writer) (index uint64, err error) {
 
 // writeSnapshot shows each pair to note before it is written.
 func (m *Machine) writeSnapshot(w io.Writer, note func(key, value []byte) error) (index uint64, err error) {
-	err = m.read(func(st *store) (err error) {
-		snap := st.db.NewSnapshot()
-		defer func() { err = errors.Join(err, snap.Close()) }()
+	err = m.readSums(nil, func(snap *sumSnapshot) error {
 		at := new(state)
 		if err := at.loadAppliedMark(snap); err != nil {
 			return err
@@ -64,14 +62,15 @@ func (m *Machine) writeSnapshot(w io.Writer, note func(key, value []byte) error)
 		}
 		version := settings.ClusterVersion()
 		sw := newSnapshotWriter(w, snapshotHeader{formats[version].store, at.index, at.term, at.sum})
-		err = scan(snap, nil, nil, false, func(key, value []byte) (bool, error) {
+		err := snap.eachReplicatedRow(func(key, value []byte) error {
 			if bytes.Equal(key, keyFormat) {
 				value = formatValue(version)
 			}
 			if err := note(key, value); err != nil {
-				return false, err
+				return err
 			}
-			return sw.pair(key, value)
+			_, err := sw.pair(key, value)
+			return err
 		})
 		if err != nil {
 			return err

@@ -54,6 +54,7 @@ import (
 //	'k' account NUL correction-id   correction: its hash and ledger sequence
 //	'W' account NUL group u64, seq u64   line that waits for its model's real price: its event's id (see ledger_stand_in.go)
 //	'w' account NUL bucket u8, dimension u8, start i64, value, NUL 0x01, model   rollup (see ledger_rollup.go)
+//	'B' number u64, kind u8, position u32   usage that the rollups still lack; in no snapshot (see ledger_rollup_buffer.go)
 //	'm' account NUL from i64         head of the statement of the month that begins then
 //	'o' account NUL from i64         rows of that statement
 //	'p' account                     invoice settings
@@ -101,6 +102,7 @@ const (
 	tableHeld         = 'R'
 	tableMemory       = 'q'
 	tableRollup       = 'w'
+	tableSumBuffer    = 'B'
 	tableCorrection   = 'x'
 	tableCorrectionID = 'k'
 	tableStandIn      = 'W'

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,9 +36,10 @@ type Config struct {
 // Deliverer makes the deliveries of the cluster while its node leads.
 type Deliverer struct {
 	Config
-	calls *http.Client // over TLS
-	plain *http.Client // over plain HTTP, to networks that are allowed by name
-	ended *prometheus.CounterVec
+	calls   *http.Client // over TLS
+	plain   *http.Client // over plain HTTP, to networks that are allowed by name
+	ended   *prometheus.CounterVec
+	dropped prometheus.Counter
 }
 
 const (
@@ -61,6 +63,9 @@ func New(c Config) *Deliverer {
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "bursar_delivery_attempts_total", Help: "Alert delivery attempts that this node made as the leader, by channel type and outcome: delivered, pending (to be retried) or dead.",
 		}, []string{"type", "state"}),
+		dropped: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "bursar_deliveries_dropped_total", Help: "Pending alert deliveries that channels dropped while this node was the leader, because their backlogs were full.",
+		}),
 	}
 }
 
@@ -75,6 +80,10 @@ type run struct {
 	outcomes chan result
 	freed    chan struct{} // capacity 1: a call has ended, so there may be a place for another
 	work     sync.WaitGroup
+
+	mailSeenAt  time.Time // these three belong to Run
+	dropsSeenAt time.Time
+	dropsSeen   map[place]int64
 
 	mu      sync.Mutex
 	busy    map[place]int      // calls under way
@@ -101,6 +110,7 @@ func (d *Deliverer) Run(ctx context.Context, propose func(context.Context, fsm.B
 	defer r.work.Wait()
 	for {
 		index, _ := d.Machine.Applied()
+		r.reportDrops()
 		if r.look(); !r.dueSoon() {
 			duty.AwaitEntry(ctx, d.Machine, index)
 		}
@@ -130,6 +140,10 @@ func (r *run) look() {
 	}
 	var jobs []job
 	letters := map[string]*letter{}
+	withMail := time.Since(r.mailSeenAt) >= lookEvery/2 // all its deliveries are looked at, so not after each call of a webhook
+	if withMail {
+		r.mailSeenAt = time.Now()
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Machine.View(func(v *fsm.View) {
@@ -139,6 +153,9 @@ func (r *run) look() {
 			return !r.writing[to] && state.Mailed(to) <= now-notice.MailEvery.Milliseconds()
 		}
 		state.Due(now, func(c *notice.Channel, due []*notice.Delivery) {
+			if c.Type == notice.Email && !withMail {
+				return
+			}
 			at := place{c.Account, c.ID}
 			for _, d := range due {
 				switch {
@@ -249,17 +266,8 @@ func (r *run) commit(all []result) bool {
 			record.Mailed[x.mailed] = x.outcomes[0].Attempt.At
 		}
 	}
-	for {
-		err := r.propose(r.ctx, notice.Body(notice.Command{Record: &record}))
-		if err == nil {
-			break
-		}
-		if r.ctx.Err() == nil {
-			r.Log.Warn("delivery outcomes cannot be recorded yet", "error", err)
-		}
-		select {
-		case <-time.After(proposeRetry):
-		case <-r.ctx.Done():
+	for outcomes := range slices.Chunk(record.Outcomes, 2*maxOutcomes) { // one mail may be about any number of alerts
+		if !r.proposeUntilApplied(&notice.Record{Outcomes: outcomes, Mailed: record.Mailed}) {
 			return false
 		}
 	}
@@ -279,6 +287,23 @@ func (r *run) commit(all []result) bool {
 	return true
 }
 
+func (r *run) proposeUntilApplied(record *notice.Record) bool {
+	for {
+		err := r.propose(r.ctx, notice.Body(notice.Command{Record: record}))
+		if err == nil {
+			return true
+		}
+		if r.ctx.Err() == nil {
+			r.Log.Warn("delivery outcomes cannot be recorded yet", "error", err)
+		}
+		select {
+		case <-time.After(proposeRetry):
+		case <-r.ctx.Done():
+			return false
+		}
+	}
+}
+
 var (
 	descPending = prometheus.NewDesc("bursar_deliveries_pending", "Pending alert deliveries in the whole cluster.", nil, nil)
 	descOldest  = prometheus.NewDesc("bursar_deliveries_oldest_pending_seconds", "Age of the oldest pending alert delivery.", nil, nil)
@@ -289,6 +314,7 @@ func (d *Deliverer) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descPending
 	ch <- descOldest
 	d.ended.Describe(ch)
+	d.dropped.Describe(ch)
 }
 
 // Collect implements prometheus.Collector.
@@ -301,4 +327,5 @@ func (d *Deliverer) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(descPending, prometheus.GaugeValue, float64(pending))
 	ch <- prometheus.MustNewConstMetric(descOldest, prometheus.GaugeValue, age)
 	d.ended.Collect(ch)
+	d.dropped.Collect(ch)
 }

@@ -17,6 +17,7 @@
 //	call.go        one call of a webhook or of Slack
 //	post.go        mails, grouped by person
 //	schedule.go    when a delivery is tried again
+//	dropped.go     logging what a full backlog has lost
 //	link.go        the page of the console that an alert leads to
 //	names.go       what people call the things in an alert
 //	words.go       an alert as a person reads it

@@ -227,8 +227,8 @@ func cacheWording(a *client.Alert, n Names) wording {
 // operationsWording words the alerts about providers, prices, the books and the cluster.
 func operationsWording(a *client.Alert, n Names) wording {
 	var details struct {
-		StandIn string `json:"stand_in"`
-		Summary string
+		StandIn      string `json:"stand_in"`
+		Summary, Fix string
 		notice.Expiry
 	}
 	_ = json.Unmarshal(a.Details, &details) // the rest of each text stands without them
@@ -251,6 +251,10 @@ func operationsWording(a *client.Alert, n Names) wording {
 			mail.Time(details.ExpiresAt, n.Zone))
 	case fsm.EventTokenExpiring:
 		return say("The access token "+details.Name+" expires on "+mail.Time(details.ExpiresAt, n.Zone), ". Give the programs that use it a new one from `bursar token create`, and then revoke %s.", a.Target)
+	case fsm.EventCapacityLow:
+		return say("A limit of Bursar is nearly reached in "+n.Entity, ": %s. To make room, %s.", details.Summary, details.Fix)
+	case fsm.EventCapacityFull:
+		return say("A limit of Bursar is reached in "+n.Entity, ": %s. To make room, %s.", details.Summary, details.Fix)
 	case fsm.EventBackupFailed:
 		return say("A backup of the cluster failed", ". Calls go on. To see why, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:

@@ -2,6 +2,7 @@ package access
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
@@ -184,6 +185,26 @@ func (s *State) ConfinesEntities(account string) bool {
 		}
 	}
 	return false
+}
+
+// BindingsNear yields some of a policy's Bindings in no order: at least those in a part and above it.
+func (s *State) BindingsNear(v *fsm.View, account, policy string, part fsm.Subtrees) iter.Seq[string] {
+	all := s.bindings[fsm.EntityID{Account: account, ID: policy}]
+	const few = 16 // they cost less than the part
+	near, isSmall := []string(nil), false
+	if len(all) > few {
+		near, isSmall = v.SmallPart(account, part)
+	}
+	if !isSmall {
+		v.CountRows(len(all))
+		return maps.Keys(all)
+	}
+	for _, root := range part {
+		near = append(near, Chain(v, account, root)...)
+	}
+	near = slices.DeleteFunc(near, func(id string) bool { return !all[id] })
+	slices.Sort(near)
+	return slices.Values(slices.Compact(near))
 }
 
 // Bindings returns the entities that a policy is bound to, in ascending order.

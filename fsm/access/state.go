@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"errors"
 	"iter"
 	"slices"
@@ -188,5 +189,30 @@ func ListPolicies(m *fsm.Machine, account, after string, limit int) (policies []
 // List lists an account's keys by id. If entity is not empty, it lists only the keys of that
 // entity. It leaves out child keys that have ended by now.
 func List(m *fsm.Machine, account, entity, after string, limit int, now int64) (keys []Key, next string, err error) {
-	return fsm.ListModule(m, ID, keyRow(account, ""), after, limit, func(k *Key) bool { return (entity == "" || k.Entity == entity) && !k.Ended(now) })
+	return ListIn(m, account, nil, entity, after, limit, now)
+}
+
+// ListIn is List for a caller who sees a part of the account. With an entity, it may return keys outside that part.
+func ListIn(m *fsm.Machine, account string, part fsm.Subtrees, entity, after string, limit int, now int64) (keys []Key, next string, err error) {
+	if entity != "" {
+		part = fsm.PartAt(entity)
+	}
+	q := fsm.EntityQuery{Account: account, Part: part, Type: fsm.TypeKey, After: after}
+	return fsm.PageOfEntities(m, q, limit, func(v *fsm.View, e *fsm.Entity) *Key {
+		k := Of(v).Key(account, e.ID)
+		if k == nil || k.Ended(now) || k.Entity != cmp.Or(entity, k.Entity) {
+			return nil
+		}
+		return k
+	})
+}
+
+// OwnedIDs returns the ids of a member's own keys, revoked ones included. They are valid inside the view only.
+func (s *State) OwnedIDs(account, member string) []string {
+	return s.owned[fsm.EntityID{Account: account, ID: member}]
+}
+
+// Counts returns how many keys and policies an account has.
+func (s *State) Counts(account string) (keys, policies int) {
+	return s.count[account], s.policyCount[account]
 }

@@ -294,3 +294,16 @@ func ValidOrigin(origin string) bool {
 func notInHost(r rune) bool {
 	return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune(".-:[]", r))
 }
+
+// Count returns how many tokens an account has at a time. Far below MaxTokens, it may include expired ones.
+func (s *State) Count(account string, now int64) (live int) {
+	if s.count[account] < MaxTokens/2 {
+		return s.count[account]
+	}
+	for _, k := range s.expiry {
+		if k.Account == account && k.ExpiresAt > now {
+			live++
+		}
+	}
+	return live
+}

@@ -13,7 +13,7 @@ import (
 
 // Limits of deliveries.
 const (
-	MaxDeliveries = 10_000 // that a channel keeps
+	MaxDeliveries = 10_000 // that have ended, and that a channel keeps; see also MaxBacklog
 	maxAttempts   = 32     // that a delivery keeps; the oldest go first
 	MaxAnswer     = 1_024  // bytes of a receiver's answer that an attempt keeps
 )
@@ -79,6 +79,8 @@ func deliveryID(cluster string, c *Channel, a *fsm.Alert) (id ulid.ULID) {
 type line struct {
 	channel *Channel
 	ids     []ulid.ULID // of all deliveries, ascending
+	ended   []ulid.ULID // of those that are not pending, ascending
+	health  Health
 	open    map[ulid.ULID]*Delivery
 	due     []*Delivery // the same, by NextAt and then by id
 }
@@ -89,22 +91,31 @@ func byDue(a, b *Delivery) int { return cmp.Or(cmp.Compare(a.NextAt, b.NextAt), 
 
 // keep files a new or changed delivery.
 func (l *line) keep(d *Delivery) {
-	if at, known := slices.BinarySearchFunc(l.ids, d.ID, ulid.ULID.Compare); !known {
-		l.ids = slices.Insert(l.ids, at, d.ID)
-	}
-	l.close(d.ID)
 	if d.State == Pending {
-		at, _ := slices.BinarySearchFunc(l.due, d, byDue)
-		l.due = slices.Insert(l.due, at, d)
-		l.open[d.ID] = d
+		l.file(d.ID, d)
+	} else {
+		l.file(d.ID, nil)
 	}
+}
+
+// file is keep for a delivery that is pending, or with nil for one that has ended.
+func (l *line) file(id ulid.ULID, pending *Delivery) {
+	l.ids = withID(l.ids, id)
+	l.close(id)
+	if pending == nil {
+		l.ended = withID(l.ended, id)
+		return
+	}
+	at, _ := slices.BinarySearchFunc(l.due, pending, byDue)
+	l.due = slices.Insert(l.due, at, pending)
+	l.open[id] = pending
+	l.ended = without(l.ended, id, ulid.ULID.Compare)
 }
 
 // close takes a delivery out of those that are pending.
 func (l *line) close(id ulid.ULID) {
 	if d := l.open[id]; d != nil {
-		at, _ := slices.BinarySearchFunc(l.due, d, byDue)
-		l.due = slices.Delete(l.due, at, at+1)
+		l.due = without(l.due, d, byDue)
 		delete(l.open, id)
 	}
 }

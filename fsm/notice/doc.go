@@ -9,14 +9,14 @@
 //   - A delivery and its alert are in the log together. So no alert is forgotten, whoever leads.
 //   - A delivery keeps its id and its alert in every attempt and replay. So a receiver can tell a repeat.
 //   - An outcome counts only for a delivery that is pending, so that of a former leader ends nothing twice.
-//   - A channel keeps its latest MaxDeliveries deliveries, whatever state they are in.
+//   - A pending delivery is forgotten only beyond the bounds of backlog.go, and is then counted.
 //
 // Files:
 //
 //	channels                    channel.go, put.go
 //	whom an alert is for        concerned.go
 //	what expires soon           expiry.go
-//	deliveries                  delivery.go, outcome.go, reset_time.go
+//	deliveries                  delivery.go, outcome.go, backlog.go, reset_time.go
 //	erasing a person            erase.go
 //	the module and its rows     state.go, purge.go
 //	commands                    command.go

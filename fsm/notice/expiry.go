@@ -21,19 +21,26 @@ type Expiry struct {
 	ExpiresAt time.Time `json:"expires_at"`
 }
 
-// Announce returns the command for an alert of an expiry, or nil if none is due. An alert without an account goes to the
-// one that operates the cluster.
+// Announce is the function Announce for an expiry. It returns nil until ExpiryNotice before that.
 func (x Expiry) Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body {
-	if a.Account == "" {
-		a.Account = people.Of(v).Operators()
-	}
-	canBeTold := v.Version() >= firstVersionOf(a.Event) && v.Account(a.Account) != nil
-	isDue := x.ExpiresAt.Sub(now) <= ExpiryNotice && !Of(v).WasReported(&a, now.UnixMilli())
-	if !canBeTold || !isDue {
+	if x.ExpiresAt.Sub(now) > ExpiryNotice {
 		return nil
 	}
 	x.ExpiresAt = x.ExpiresAt.UTC()
 	a.Details, _ = json.Marshal(x) // so near a time can be written
+	return Announce(v, a, now)
+}
+
+// Announce returns the command for an alert, or nil if that would do nothing. An alert without an account goes to the one
+// that operates the cluster.
+func Announce(v fsm.ModuleView, a fsm.Alert, now time.Time) fsm.Body {
+	if a.Account == "" {
+		a.Account = people.Of(v).Operators()
+	}
+	canBeTold := v.Version() >= firstVersionOf(a.Event) && v.Account(a.Account) != nil
+	if !canBeTold || Of(v).WasReported(&a, now.UnixMilli()) {
+		return nil
+	}
 	return Body(Command{Report: &Report{Alert: a}})
 }
 

@@ -36,7 +36,7 @@ func newRig(t *testing.T) *rig {
 func (r *rig) open() {
 	r.t.Helper()
 	var err error
-	if r.m, err = fsm.Open("state", fsm.Options{FS: r.fs, Logger: slog.New(slog.DiscardHandler), Modules: map[uint8]fsm.Module{ID: New()}}); err != nil {
+	if r.m, err = fsm.Open("state", fsm.Options{FS: r.fs, Logger: slog.New(slog.DiscardHandler), Modules: map[uint8]fsm.Module{ID: New(), burstID: burst{}}}); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -176,14 +176,14 @@ func TestAChannelKeepsItsLatestDeliveries(t *testing.T) {
 	r.channel("ops", nil)
 	r.m.View(func(v *fsm.View) { // as if there were more
 		l := Of(v).line("acme", "ops")
-		for i := range MaxDeliveries - 1 {
-			l.ids = append(l.ids, ulid.ULID{14: byte(i >> 8), 15: byte(i)})
+		for i := range MaxDeliveries + 1 {
+			l.file(ulid.ULID{14: byte(i >> 8), 15: byte(i)}, nil)
 		}
 	})
 	r.alert("", "a")
 	r.alert("", "b")
 	r.m.View(func(v *fsm.View) {
-		if l := Of(v).line("acme", "ops"); len(l.ids) != MaxDeliveries || len(l.open) != 2 {
+		if l := Of(v).line("acme", "ops"); len(l.ids) != MaxDeliveries+2 || len(l.open) != 2 {
 			t.Errorf("%d deliveries, %d pending", len(l.ids), len(l.open))
 		}
 	})

@@ -49,10 +49,7 @@ func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
 func (l *line) deliver(t *fsm.Txn, id ulid.ULID, a *fsm.Alert, to []string) {
 	c := l.channel
 	l.storeDelivery(t, &Delivery{ID: id, Account: c.Account, Channel: c.ID, Alert: *a, State: Pending, Since: a.At, NextAt: a.At, Left: to})
-	for len(l.ids) > MaxDeliveries {
-		l.forget(t, l.ids[0])
-		l.ids = l.ids[1:]
-	}
+	l.trim(t)
 }
 
 func (l *line) storeDelivery(t *fsm.Txn, d *Delivery) {
@@ -60,18 +57,20 @@ func (l *line) storeDelivery(t *fsm.Txn, d *Delivery) {
 	row := deliveryRow(d.Account, d.Channel, d.ID)
 	t.Put(row, d)
 	if d.State == Pending {
-		t.Put(rowPending+row[len(rowDelivery):], true)
+		t.Put(pendingRow(row), true)
 	} else {
-		t.Delete(rowPending + row[len(rowDelivery):])
+		t.Delete(pendingRow(row))
 	}
 }
 
-// forget deletes a delivery's rows. The caller takes its id off the list.
+// forget deletes a delivery.
 func (l *line) forget(t *fsm.Txn, id ulid.ULID) {
 	l.close(id)
+	l.ids = without(l.ids, id, ulid.ULID.Compare)
+	l.ended = without(l.ended, id, ulid.ULID.Compare)
 	row := deliveryRow(l.channel.Account, l.channel.ID, id)
 	t.Delete(row)
-	t.Delete(rowPending + row[len(rowDelivery):])
+	t.Delete(pendingRow(row))
 }
 
 func (s *State) record(v fsm.ModuleView, r *Record) fsm.Plan {
@@ -94,7 +93,8 @@ func (s *State) end(t *fsm.Txn, now int64, o *Outcome) {
 	d := *l.open[o.Delivery]
 	d.Attempts = append(slices.Clone(d.Attempts[max(0, len(d.Attempts)+1-maxAttempts):]), o.Attempt)
 	d.State, d.NextAt = o.State, o.NextAt
-	if o.State != Delivered && len(o.Done) == 0 {
+	succeeded := o.State == Delivered || len(o.Done) > 0
+	if !succeeded {
 		d.Failed++
 	}
 	d.Left = slices.DeleteFunc(slices.Clone(d.Left), func(to string) bool { return slices.Contains(o.Done, to) })
@@ -105,6 +105,8 @@ func (s *State) end(t *fsm.Txn, now int64, o *Outcome) {
 		d.NextAt = 0
 	}
 	l.storeDelivery(t, &d)
+	l.noteAttempt(t, succeeded)
+	l.trim(t)
 	if o.Disable != "" && l.channel.Disabled == "" {
 		l.disable(t, now, o.Disable)
 	}
@@ -117,8 +119,9 @@ func (l *line) disable(t *fsm.Txn, now int64, why string) {
 	l.giveUp(t)
 }
 
-// giveUp ends what is pending. All of it can be replayed.
+// giveUp ends what is pending. The latest MaxDeliveries can be replayed.
 func (l *line) giveUp(t *fsm.Txn) {
+	l.trim(t)
 	for _, open := range slices.Clone(l.due) {
 		d := *open
 		d.State, d.NextAt = Dead, 0

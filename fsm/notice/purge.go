@@ -11,6 +11,7 @@ func (s *State) PurgeRules() []fsm.PurgeRule {
 		fsm.PurgeInOrder(rowChannel, s.purgeChannels),
 		fsm.RowsGoWithOthers(rowDelivery),
 		fsm.RowsGoWithOthers(rowPending),
+		fsm.RowsGoWithOthers(rowHealth),
 		fsm.PurgeRows(rowReported, func(_ *fsm.Purge, key string, _ *int64) { delete(s.reported, key) }),
 		// An address belongs to no account. It stays only if it is a person's; the owner of another may get one mail early.
 		fsm.SiftRows(rowMailed, func(p *fsm.Purge, address string, _ *int64) bool {
@@ -29,8 +30,8 @@ func (s *State) purgeChannels(p *fsm.Purge) (finished bool) {
 	for len(lines) > 0 && p.Next() {
 		if l := lines[0]; len(l.ids) > 0 {
 			l.forget(p.Txn, l.ids[0])
-			l.ids = l.ids[1:]
 		} else {
+			l.setHealth(p.Txn, Health{})
 			p.Delete(channelRow(p.Account, l.channel.ID))
 			lines = lines[1:]
 		}

@@ -103,9 +103,8 @@ func (s *State) delete(n *Name) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, err
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
-		for _, id := range l.ids {
-			l.forget(t, id)
-		}
+		l.keepLatest(t, 0)
+		l.setHealth(t, Health{})
 		at, _ := s.find(n.Account, n.ID)
 		s.accounts[n.Account] = slices.Delete(s.accounts[n.Account], at, at+1)
 		t.Delete(channelRow(n.Account, n.ID))
@@ -158,7 +157,7 @@ func firstVersionOf(pattern string) fsm.Version {
 		return fsm.Version7
 	case strings.HasPrefix(pattern, "summary."), strings.HasPrefix(pattern, "cache."):
 		return fsm.Version8
-	case strings.HasPrefix(pattern, "certificate."), strings.HasPrefix(pattern, "token."):
+	case strings.HasPrefix(pattern, "certificate."), strings.HasPrefix(pattern, "token."), strings.HasPrefix(pattern, "capacity."):
 		return fsm.Version9
 	}
 	return fsm.Version1

@@ -39,6 +39,7 @@ const (
 	rowChannel  = "c" // account NUL channel: Channel
 	rowDelivery = "d" // account NUL channel NUL id: Delivery
 	rowPending  = "p" // the same key, for each delivery that is pending: nothing
+	rowHealth   = "h" // account NUL channel: Health
 	rowMailed   = "m" // address: time
 	rowReported = "r" // account NUL event NUL target: time
 )
@@ -48,6 +49,8 @@ func channelRow(account, id string) string { return rowChannel + account + "\x00
 func deliveryRow(account, channel string, id ulid.ULID) string {
 	return rowDelivery + account + "\x00" + channel + "\x00" + id.String()
 }
+
+func pendingRow(deliveryRow string) string { return rowPending + deliveryRow[len(rowDelivery):] }
 
 // Load implements fsm.Module. It reads only pending deliveries; of the others it keeps the ids.
 func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
@@ -59,7 +62,11 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 		return nil, err // its deliveries would have no channel
 	}
 	pending := map[string]bool{}
-	return s, errors.Join(
+	err = errors.Join(
+		fsm.EachRow(r, rowHealth, func(key string, h *Health) {
+			account, id, _ := strings.Cut(key, "\x00")
+			s.line(account, id).health = *h
+		}),
 		r.Scan(rowPending, func(key string, _ []byte) error {
 			pending[key[len(rowPending):]] = true
 			return nil
@@ -71,18 +78,24 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 			if err != nil {
 				return err
 			}
+			l.ids = append(l.ids, id)
 			if !pending[key[len(rowDelivery):]] {
-				l.ids = append(l.ids, id)
+				l.ended = append(l.ended, id)
 				return nil
 			}
 			d := new(Delivery)
-			err = fsm.DecodeValue(value, d)
-			l.keep(d)
-			return err
+			l.open[id], l.due = d, append(l.due, d)
+			return fsm.DecodeValue(value, d)
 		}),
 		times(r, rowMailed, s.mailed),
 		times(r, rowReported, s.reported),
 	)
+	for _, lines := range s.accounts {
+		for _, l := range lines {
+			slices.SortFunc(l.due, byDue)
+		}
+	}
+	return s, err
 }
 
 func times(r fsm.ModuleReader, row string, into map[string]int64) error {
@@ -154,21 +167,6 @@ func Failure(m *fsm.Machine, account, channel string) (string, error) {
 
 // Mailed returns when a person got his last mail, or 0 if that is longer ago than MailEvery.
 func (s *State) Mailed(address string) int64 { return s.mailed[address] }
-
-// Backlog returns how many deliveries are pending, and since when the oldest is; 0: there is none.
-func (s *State) Backlog() (pending int, since int64) {
-	for _, lines := range s.accounts {
-		for _, l := range lines {
-			pending += len(l.open)
-			for id := range l.open {
-				if at := int64(id.Time()); since == 0 || at < since {
-					since = at
-				}
-			}
-		}
-	}
-	return pending, since
-}
 
 // Read returns one delivery, or nil.
 func Read(m *fsm.Machine, account, channel string, id ulid.ULID) (*Delivery, error) {

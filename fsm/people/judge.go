@@ -132,6 +132,17 @@ func (s *State) holdsEverywhere(r *Rights, p Permission) bool {
 	})
 }
 
+// Part returns a part of the account outside of which somebody lacks a permission to read.
+func (s *State) Part(v fsm.ModuleView, r *Rights, p Permission) fsm.Subtrees {
+	if j := s.Judge(v, r, p, r.Account); j.Allowed() {
+		return nil
+	}
+	if r.Within != "" {
+		return fsm.Subtrees{r.Within}
+	}
+	return append(fsm.Subtrees{}, s.Places(v, r, p)...)
+}
+
 // Places lists the entities at which somebody has a permission. A read covers all below them.
 func (s *State) Places(v fsm.ModuleView, r *Rights, p Permission) (entities []string) {
 	if r.Within != "" {

@@ -332,3 +332,8 @@ func (m *Member) document() any {
 	}
 	return d
 }
+
+// Counts returns how many members, custom roles and SCIM groups an account has. Removed members count.
+func (s *State) Counts(account string) (members, roles, groups int) {
+	return len(s.in(account).members), len(s.in(account).roles), len(s.listing(account).groups)
+}

@@ -16,6 +16,8 @@
 //	reader.go   which way a query takes
 //	gather.go   several queries at one moment, from stored sums and breakdowns where they can tell
 //	groups.go   all groups of a span of time, and what they leave of the total
+//	tally.go    very many groups in little memory
+//	pass.go     more groups than fit into memory
 //	plan.go     which sums answer a query, and whether it is valid
 //	page.go     from sums to a page of groups
 //	names.go    names in queries, and pseudonyms in stored sums

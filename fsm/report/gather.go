@@ -19,8 +19,8 @@ type Span struct {
 // want is a query, without its time, and where its sums go.
 type want struct {
 	q         fsm.UsageQuery
-	perBucket bool                               // otherwise a key has no start
-	into      func(fsm.SumKey) (*fsm.Sum, error) // gets names, not pseudonyms
+	perBucket bool                                    // otherwise a key has no start
+	into      func(fsm.SumKey) (fsm.SumTarget, error) // gets names, not pseudonyms; nil passes a sum over
 }
 
 // errNotStored says that only the lines can answer a query.
@@ -67,7 +67,9 @@ func (t *table) addTo(p *plan, w *want) error {
 		if err != nil {
 			return err
 		}
-		into.Merge(sum)
+		if into != nil {
+			into.Merge(sum)
+		}
 	}
 	return nil
 }
@@ -86,13 +88,14 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 		readers[i] = &storedReader{page: page{plan: p, m: r.m}, want: &wants[i], names: names}
 		needsBreakdowns = needsBreakdowns || p.place != ""
 	}
-	err := r.m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+	err := r.readLedger(ctx, account, func(l *fsm.Ledger) error {
 		if needsBreakdowns && len(spans) > 0 {
 			if has, err := l.HasBrokenDown(spans[0].From); err != nil || !has {
 				return cmp.Or(err, errNotStored)
 			}
 		}
 		for _, s := range readers {
+			s.selectEntities(r.m) // after the ledger, so that none of its entities is missing
 			for _, span := range spans {
 				if err := s.read(l, span); err != nil {
 					return err
@@ -102,6 +105,21 @@ func (r *Reader) gatherStored(ctx context.Context, account string, spans []Span,
 		return nil
 	})
 	return cmp.Or(err, names.Err())
+}
+
+func (r *Reader) readLedger(ctx context.Context, account string, f func(*fsm.Ledger) error) error {
+	if r.ledger != nil {
+		return f(r.ledger)
+	}
+	return r.m.ReadLedger(ctx, account, f)
+}
+
+// only returns the Values of a fsm.SumRange with one value, or with all for "".
+func only(value string) []string {
+	if value == "" {
+		return nil
+	}
+	return []string{value}
 }
 
 // storedPlan returns the plan by which stored sums answer a query, or nil.
@@ -163,16 +181,8 @@ func (s *storedReader) read(l *fsm.Ledger, span Span) error {
 			return s.readSessions(l, all)
 		}
 	}
-	if s.value == "" {
-		all.Value, all.IsPrefix = s.stem, true
-		return l.AddSums(all, s.named)
-	}
-	for _, all.Value = range s.forms {
-		if err := l.AddSums(all, s.named); err != nil {
-			return err
-		}
-	}
-	return nil
+	all.Values, all.Prefix = s.forms, s.stem
+	return l.AddSums(all, s.named)
 }
 
 // membersOf turns a range into that of the members of the plan's place.
@@ -184,7 +194,7 @@ func (s *storedReader) membersOf(r fsm.SumRange) fsm.SumRange {
 }
 
 // named returns where a stored sum goes, or nil if the query does not want it.
-func (s *storedReader) named(k fsm.SumKey) (*fsm.Sum, error) {
+func (s *storedReader) named(k fsm.SumKey) (fsm.SumTarget, error) {
 	if !s.wants(k) {
 		return nil, nil
 	}
@@ -203,21 +213,22 @@ func (s *storedReader) memberName(stored string) string {
 }
 
 func (s *storedReader) readSpenders(l *fsm.Ledger, all fsm.SumRange) (err error) {
-	only := s.q.Spender
-	if only.ID == "" || only.IsKey {
+	one := s.q.Spender
+	if one.ID == "" || one.IsKey {
 		keys := all
-		keys.Dimension, keys.Place, keys.Value = fsm.SumBySharedKey, s.place, only.ID
-		err = l.AddSums(keys, func(k fsm.SumKey) (*fsm.Sum, error) {
+		keys.Dimension, keys.Place, keys.Values = fsm.SumBySharedKey, s.place, only(one.ID)
+		err = l.AddSums(keys, func(k fsm.SumKey) (fsm.SumTarget, error) {
 			k.Value = keySpender + k.Value
 			return s.named(k)
 		})
 	}
-	if only.IsKey {
+	if one.IsKey {
 		return err
 	}
 	members := s.membersOf(all)
-	for _, members.Value = range s.names.Stored(fsm.SubjectMember, only.ID) {
-		err = cmp.Or(err, l.AddSums(members, func(k fsm.SumKey) (*fsm.Sum, error) {
+	for _, form := range s.names.Stored(fsm.SubjectMember, one.ID) {
+		members.Values = only(form)
+		err = cmp.Or(err, l.AddSums(members, func(k fsm.SumKey) (fsm.SumTarget, error) {
 			k.Value = memberSpender + s.memberName(k.Value)
 			return s.named(k)
 		}))
@@ -233,8 +244,8 @@ func (s *storedReader) readSessions(l *fsm.Ledger, all fsm.SumRange) (err error)
 	all.Dimension = fsm.SumBySessionOf
 	for _, all.Place = range s.names.Stored(fsm.SubjectMember, s.place) {
 		for _, session := range sessions {
-			all.Value = strings.TrimPrefix(session, sessionPrefix)
-			err = cmp.Or(err, l.AddSums(all, func(k fsm.SumKey) (*fsm.Sum, error) {
+			all.Values = only(strings.TrimPrefix(session, sessionPrefix))
+			err = cmp.Or(err, l.AddSums(all, func(k fsm.SumKey) (fsm.SumTarget, error) {
 				k.Value = sessionPrefix + k.Value
 				return s.named(k)
 			}))
@@ -246,11 +257,11 @@ func (s *storedReader) readSessions(l *fsm.Ledger, all fsm.SumRange) (err error)
 // readProviders gives the events that no gateway sent what the providers leave of the place's total.
 func (s *storedReader) readProviders(l *fsm.Ledger, all fsm.SumRange) error {
 	providers, total := all, all
-	providers.Place, providers.Value = s.place, s.value
+	providers.Place, providers.Values = s.place, only(s.value)
 	if err := l.AddSums(providers, s.named); err != nil || s.value != "" {
 		return err
 	}
-	total.Dimension, total.Value = fsm.SumByEntity, s.place
+	total.Dimension, total.Values = fsm.SumByEntity, only(s.place)
 	left, sent := sumsByKey{}, sumsByKey{}
 	if err := cmp.Or(l.AddSums(total, left.ofAllValues), l.AddSums(providers, sent.ofAllValues)); err != nil {
 		return err

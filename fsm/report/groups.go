@@ -12,7 +12,7 @@ import (
 // The groups that one query may hold in memory. Callers choose the values of a subject, so there may be millions.
 const (
 	maxGroups   = 1 << 20
-	maxSubjects = 1 << 16
+	maxSubjects = 1 << 16 // as rows
 )
 
 // ErrTooManyGroups is the error of a query with more groups than that.
@@ -21,7 +21,7 @@ var ErrTooManyGroups = conflict("there are too many groups: ask for a shorter ti
 // sumsByKey are sums that are being added up.
 type sumsByKey map[fsm.SumKey]*fsm.Sum
 
-func (s sumsByKey) of(k fsm.SumKey) (*fsm.Sum, error) {
+func (s sumsByKey) of(k fsm.SumKey) (fsm.SumTarget, error) {
 	if s[k] == nil {
 		if len(s) == maxGroups {
 			return nil, ErrTooManyGroups
@@ -32,7 +32,7 @@ func (s sumsByKey) of(k fsm.SumKey) (*fsm.Sum, error) {
 }
 
 // ofAllValues is of for one sum that stands for all values.
-func (s sumsByKey) ofAllValues(k fsm.SumKey) (*fsm.Sum, error) {
+func (s sumsByKey) ofAllValues(k fsm.SumKey) (fsm.SumTarget, error) {
 	k.Value = ""
 	return s.of(k)
 }
@@ -47,10 +47,10 @@ func (s sumsByKey) subtract(parts sumsByKey) {
 }
 
 // wantedBy returns the want of a query whose groups are to be added up here. of is one of the methods above.
-func wantedBy(q fsm.UsageQuery, perBucket bool, of func(fsm.SumKey) (*fsm.Sum, error)) want {
+func wantedBy(q fsm.UsageQuery, perBucket bool, of func(fsm.SumKey) (fsm.SumTarget, error)) want {
 	byModel := slices.Contains(q.GroupBy, fsm.ByModel)
 	byValue := slices.ContainsFunc(q.GroupBy, hasValues)
-	return want{q: q, perBucket: perBucket, into: func(k fsm.SumKey) (*fsm.Sum, error) {
+	return want{q: q, perBucket: perBucket, into: func(k fsm.SumKey) (fsm.SumTarget, error) {
 		if !byModel {
 			k.Model = ""
 		}
@@ -84,26 +84,20 @@ func (s sumsByKey) rows(account string, q fsm.UsageQuery) ([]fsm.UsageRow, error
 	return p.rows, nil
 }
 
-// Groups returns, for each of some queries with the same filters, one row for each of its groups over all spans. Those
-// are ascending, and the queries' own times do not count. Errors: as of a Source.
-func (r *Reader) Groups(ctx context.Context, account string, spans []Span, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
-	sums, wants := make([]sumsByKey, len(queries)), make([]want, len(queries))
-	for i, q := range queries {
-		sums[i] = sumsByKey{}
-		wants[i] = wantedBy(q, false, func(k fsm.SumKey) (*fsm.Sum, error) {
-			if len(sums[i]) == maxSubjects && sums[i][k] == nil && slices.ContainsFunc(q.GroupBy, isSubject) {
-				return nil, ErrTooManyGroups
-			}
-			return sums[i].of(k)
-		})
+// Groups is Pass.Tally for groups that are few enough to be rows, which ascend.
+func (r *Reader) Groups(ctx context.Context, account string, places []string, spans []Span, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
+	tallies, err := (&Pass{r: r, account: account, shares: 1}).Tally(ctx, places, spans, queries...)
+	if err != nil {
+		return nil, err
 	}
-	err := r.gather(ctx, account, spans, wants...)
-	rows := make([][]fsm.UsageRow, len(queries))
-	for i := 0; i < len(queries) && err == nil; i++ {
-		queries[i].Bucket = "span"
-		rows[i], err = sums[i].rows(account, queries[i])
+	rows := make([][]fsm.UsageRow, len(tallies))
+	for i, t := range tallies {
+		if len(t.groups) > maxSubjects && slices.ContainsFunc(queries[i].GroupBy, isSubject) {
+			return nil, ErrTooManyGroups
+		}
+		rows[i] = t.rows()
 	}
-	return rows, err
+	return rows, nil
 }
 
 // Overall returns the query of all that the groups of another are part of.

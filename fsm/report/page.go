@@ -86,18 +86,15 @@ func (p *page) read(it sums, from fsm.SumKey) (next string, err error) {
 
 // wants reports whether a sum passes the filters that its value does not decide.
 func (p *page) wants(k fsm.SumKey) (ok bool) {
-	q, kind := p.q, p.q.EntityType
-	if p.by(fsm.ByKey) {
-		kind = fsm.TypeKey
-	}
-	switch {
-	case q.Model != "" && q.Model != k.Model:
+	if p.q.Model != "" && p.q.Model != k.Model {
 		return false
-	case !p.byValue || p.dimension != fsm.SumByEntity || q.Entity == "" && kind == "":
+	}
+	root, kind, isFiltered := p.entityFilter()
+	if !isFiltered || p.selected {
 		return true
 	}
 	p.m.View(func(v *fsm.View) {
-		ok = v.Within(p.account, k.Value, q.Entity) && (kind == "" || typeOf(v, p.account, k.Value) == kind)
+		ok = v.Within(p.account, k.Value, root) && (kind == "" || typeOf(v, p.account, k.Value) == kind)
 	})
 	return ok
 }

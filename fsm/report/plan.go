@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,13 +39,54 @@ type plan struct {
 	metadata  string   // the key of cost centers
 	place     string   // whose breakdowns it reads, if any; see storedPlan
 	byValue   bool     // each value is a group of its own
+	selected  bool     // forms are the entities that pass the filters
 }
 
 func (p *plan) by(d fsm.Dimension) bool { return slices.Contains(p.q.GroupBy, d) }
 
 // reads reports whether the sums of a value belong to the plan.
 func (p *plan) reads(value string) bool {
-	return (p.value == "" || value == p.value || slices.Contains(p.forms, value)) && strings.HasPrefix(value, p.stem)
+	_, isForm := slices.BinarySearch(p.forms, value)
+	isWanted := p.value == "" || value == p.value || isForm
+	return isWanted && strings.HasPrefix(value, p.stem)
+}
+
+// entityFilter returns the entities that are a query's groups. ok is false if all are, or if it has other groups.
+func (p *plan) entityFilter() (root, kind string, ok bool) {
+	if !p.byValue || p.dimension != fsm.SumByEntity {
+		return "", "", false
+	}
+	if kind = p.q.EntityType; p.by(fsm.ByKey) {
+		kind = fsm.TypeKey
+	}
+	return p.q.Entity, kind, p.q.Entity != "" || kind != ""
+}
+
+// selectEntities makes a plan read the sums of only those entities that are its groups.
+func (p *plan) selectEntities(m *fsm.Machine) {
+	root, kind, ok := p.entityFilter()
+	if !ok {
+		return
+	}
+	m.EachEntity(fsm.EntityQuery{Account: p.account, Part: fsm.PartAt(root), Type: kind}, func(_ *fsm.View, e *fsm.Entity) bool {
+		p.forms = append(p.forms, e.ID)
+		return true
+	})
+	if p.selected = p.forms != nil; !p.selected {
+		p.forms = []string{cmp.Or(root, p.account)} // it has sums even if it was never provisioned
+	}
+	p.value = p.forms[0]
+}
+
+// selectFewEntities is selectEntities for one page, which does not repay a walk through a large tree.
+func (p *plan) selectFewEntities(m *fsm.Machine) {
+	root, _, few := p.entityFilter()
+	if few {
+		m.View(func(v *fsm.View) { _, few = v.SmallPart(p.account, fsm.PartAt(root)) })
+	}
+	if few {
+		p.selectEntities(m)
+	}
 }
 
 // newPlan fails for a query whose filters cannot be told from the sums of its groups; see withoutFilters.

@@ -22,15 +22,17 @@ const (
 type Reader struct {
 	EngineLines uint64
 	MaxLines    int
+	MaxGroups   int // that a query holds in memory
 
 	m       *fsm.Machine
 	engine  Engine
 	readers chan struct{}
+	ledger  *fsm.Ledger // whose stored sums it reads, in a Pass; nil: the present ones
 }
 
 // NewReader returns a reader of a machine's ledgers. engine may be nil.
 func NewReader(m *fsm.Machine, engine Engine) *Reader {
-	return &Reader{EngineLines: DefaultEngineLines, MaxLines: DefaultMaxLines, m: m, engine: engine, readers: make(chan struct{}, maxReaders)}
+	return &Reader{EngineLines: DefaultEngineLines, MaxLines: DefaultMaxLines, MaxGroups: maxGroups, m: m, engine: engine, readers: make(chan struct{}, maxReaders)}
 }
 
 // Source returns a page of an account's sums, sorted by bucket, group and model. next is empty at the end.
@@ -57,6 +59,7 @@ func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
 		names := m.Names(account)
 		p.translate(names)
 		err = m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+			p.selectFewEntities(m)
 			it, err := l.Sums(q.Bucket, p.dimension, from.Start, q.To)
 			if err != nil {
 				return err

@@ -88,6 +88,9 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	head.WrittenOff = d.ledger.WriteOffsOf(&head)
 	key, _ := head.Layout.GroupBy.Metadata()
 	sum := newStatementSum(head, d.under(head.Layout), presentCenters(d.m, d.account, key))
+	if q.ForExport {
+		sum.maxRows = fsm.MaxExportRows
+	}
 	sum.keepParts(billed)
 	if err := sum.read(d.ledger); err != nil {
 		return nil, err
@@ -99,6 +102,9 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	out.Centers = sum.centers.used()
 	addNames(d.m, out)
 	d.m.View(func(v *fsm.View) { out.SetStyle(v, &settings) })
+	if q.ForExport {
+		return out, nil
+	}
 	if err := out.CheckSize(); err != nil { // names included, so that no draft is proposed that could not be stored
 		return nil, err
 	}

@@ -1,10 +1,10 @@
 package request
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/topn"
 )
 
 // ID is the module's number in the log and in the store.
@@ -43,22 +43,23 @@ func (s *State) Request(account, id string) *Request {
 // row is the key of a request's row: account NUL id.
 func row(account, id string) string { return account + "\x00" + id }
 
-// List lists an account's requests, oldest first.
-func List(m *fsm.Machine, account, after string, limit int, keep func(*Request) bool) (requests []Request, next string, err error) {
-	return fsm.ListModule(m, ID, row(account, ""), after, limit, keep)
-}
-
-// ListNewest is List, newest first. keep runs while the state is locked.
-func ListNewest(m *fsm.Machine, account, after string, limit int, keep func(*Request) bool) (requests []Request, next string) {
-	var all []*Request
+// List lists an account's requests, oldest or newest first. keep runs while the state is locked.
+func List(m *fsm.Machine, account, after string, limit int, newestFirst bool, keep func(*fsm.View, *Request) bool) (requests []Request, next string) {
+	order := strings.Compare
+	if newestFirst {
+		order = func(a, b string) int { return strings.Compare(b, a) }
+	}
+	first := topn.New(limit+1, func(a, b **Request) int { return order((*a).ID, (*b).ID) })
 	m.View(func(v *fsm.View) {
+		v.CountRows(len(Of(v).accounts[account]))
 		for id, r := range Of(v).accounts[account] {
-			if (after == "" || id < after) && keep(r) {
-				all = append(all, r)
+			isLeft := after == "" || order(id, after) > 0
+			if isLeft && first.Admits(r) && keep(v, r) {
+				first.Offer(r)
 			}
 		}
 	})
-	slices.SortFunc(all, func(a, b *Request) int { return strings.Compare(b.ID, a.ID) })
+	all := first.Sorted()
 	if len(all) > limit {
 		all, next = all[:limit], all[limit-1].ID
 	}
@@ -66,6 +67,16 @@ func ListNewest(m *fsm.Machine, account, after string, limit int, keep func(*Req
 		requests = append(requests, *r)
 	}
 	return requests, next
+}
+
+// CountPending returns how many of an account's requests are pending at a time.
+func (s *State) CountPending(account string, now int64) (n int) {
+	for _, r := range s.accounts[account] {
+		if r.StatusAt(now) == Pending {
+			n++
+		}
+	}
+	return n
 }
 
 // Overtaken returns the ids of an account's requests that have expired only by StatusIn.

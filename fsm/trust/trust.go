@@ -161,3 +161,6 @@ func (x *Trust) document() any {
 	}
 	return document{x.ID, x.Issuer, x.Audience, Map(x.Claims), x.Key, x.MemberClaim, x.Entity, Map(x.Subjects), x.JWKS}
 }
+
+// Count returns how many trusts an account has.
+func (s *State) Count(account string) int { return len(s.byAccount[account]) }

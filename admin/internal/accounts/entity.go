@@ -38,9 +38,11 @@ func (h *Handlers) listEntities(ctx context.Context, in *listEntitiesInput) (*ap
 	if err != nil {
 		return nil, err
 	}
+	q := fsm.EntityQuery{Account: in.Account, Part: h.PartSeen(ctx, in.Account, "entity:read"), Type: in.Type}
 	items, next, err := api.ListPart(ctx, h.API, in.Account, "entity:read", in.After, in.Limit, func(_ *fsm.View, e *fsm.Entity, may func(string) bool) bool { return may(e.ID) },
 		func(after string, limit int) ([]fsm.Entity, string, error) {
-			return h.Machine().ListEntitiesOfType(in.Account, in.Type, after, limit)
+			q.After = after
+			return fsm.PageOfEntities(h.Machine(), q, limit, func(_ *fsm.View, e *fsm.Entity) *fsm.Entity { return e })
 		})
 	if err != nil {
 		return nil, err

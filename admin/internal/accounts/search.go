@@ -70,12 +70,11 @@ func (h *Handlers) keysByHint(ctx context.Context, account, text string, limit i
 
 // found finds the entities that the caller may read.
 func (h *Handlers) found(ctx context.Context, account, text string, limit int) []fsm.Found {
-	whole := false
-	h.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, account, "entity:read") == nil })
-	if whole {
-		return h.Machine().FindEntities(account, text, limit)
+	part := h.PartSeen(ctx, account, "entity:read")
+	if part == nil {
+		return h.Machine().FindEntities(account, nil, text, limit)
 	}
-	all := h.Machine().FindEntities(account, text, api.PageMax) // of which some may be his
+	all := h.Machine().FindEntities(account, part, text, api.PageMax) // a token's part may reach further than its member's roles
 	h.Machine().View(func(v *fsm.View) {
 		if see := api.Sees(ctx, v, account, "entity:read"); see != nil {
 			all = slices.DeleteFunc(all, func(f fsm.Found) bool { return !see(f.Entity.ID) })

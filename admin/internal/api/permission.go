@@ -91,7 +91,7 @@ func (a *API) asksForOwnCalls(who *Identity, rights *people.Rights, rt *Route, r
 	if !rt.Mine || who.Person() == nil || modelname.Fold(query.Get("member")) != modelname.Fold(who.Person().Email) {
 		return false
 	}
-	a.machine.View(func(v *fsm.View) { ok = holdsSomewhere(v, rights, rt.Own) })
+	a.machine.View(func(v *fsm.View) { ok = HoldsSomewhere(v, rights, rt.Own) })
 	r.URL.RawQuery = query.Encode()
 	return ok
 }
@@ -245,15 +245,25 @@ func Sees(ctx context.Context, v *fsm.View, account string, needs people.Permiss
 	}
 }
 
-// maxPartReads bounds the reads of the store for one page of a list of which the caller sees a part.
-const maxPartReads = 16
+// PartSeen returns the part of an account outside of which the caller may read nothing with a permission. A list starts there.
+func (a *API) PartSeen(ctx context.Context, account string, needs people.Permission) (part fsm.Subtrees) {
+	who := Caller(ctx)
+	switch {
+	case who.token != nil:
+		return nil
+	case who.In(account) == nil:
+		return fsm.Subtrees{}
+	}
+	a.machine.View(func(v *fsm.View) { part = people.Of(v).Part(v, who.In(account), needs) })
+	return part
+}
 
 // ListPart reads a page of a list and leaves out what the caller may not read. see reports whether he may read
-// an item, if may tells it for an entity. A page may be short, or empty, and have a next.
+// an item, if may tells it for an entity. It reads on until the page is full, so read should keep to PartSeen.
 func ListPart[T any](ctx context.Context, a *API, account string, needs people.Permission, after string, limit int, see func(v *fsm.View, x *T, may func(entity string) bool) bool,
 	read func(after string, limit int) ([]T, string, error)) (items []T, next string, err error) {
 	next = after
-	for range maxPartReads {
+	for {
 		var page []T
 		if page, next, err = read(next, limit-len(items)); err != nil {
 			return nil, "", err

@@ -76,8 +76,8 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 		return NoAccount(account)
 	}
 	who.actor.ID, who.actor.Basis = rights.ID, rights.Basis
-	holdsOthers := rt.orAll(func(p people.Permission) bool { return holdsSomewhere(v, rights, p) })
-	if rt.Needs != AnyMember && !holdsSomewhere(v, rights, rt.Needs) && !holdsOthers && (rt.Own == "" || !holdsSomewhere(v, rights, rt.Own)) {
+	holdsOthers := rt.orAll(func(p people.Permission) bool { return HoldsSomewhere(v, rights, p) })
+	if rt.Needs != AnyMember && !HoldsSomewhere(v, rights, rt.Needs) && !holdsOthers && (rt.Own == "" || !HoldsSomewhere(v, rights, rt.Own)) {
 		return Forbidden("this needs %s, which none of your roles gives in account %q", rt.Needs, account)
 	}
 	return nil
@@ -88,7 +88,8 @@ func (rt *Route) orAll(held func(people.Permission) bool) bool {
 	return len(rt.Or) > 0 && !slices.ContainsFunc(rt.Or, func(p people.Permission) bool { return !held(p) })
 }
 
-func holdsSomewhere(v *fsm.View, r *people.Rights, p people.Permission) bool {
+// HoldsSomewhere reports whether rights have a permission at any entity.
+func HoldsSomewhere(v *fsm.View, r *people.Rights, p people.Permission) bool {
 	return len(people.Of(v).Places(v, r, p)) > 0
 }
 

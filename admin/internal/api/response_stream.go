@@ -29,7 +29,7 @@ func (a *API) StreamPages(contentType string, index uint64, open func(w io.Write
 		w.Header().Set("Content-Type", contentType)
 		w.Header().Set(HeaderIndex, strconv.FormatUint(index, 10))
 		rc := http.NewResponseController(w)
-		body := &watchedWriter{w: w}
+		body := NewPacedWriter(w)
 		page := open(body)
 		for more := true; more; {
 			rc.SetWriteDeadline(time.Now().Add(WriteTimeout)) // only recorders in tests do not support it
@@ -47,18 +47,6 @@ func (a *API) StreamPages(contentType string, index uint64, open func(w io.Write
 			}
 		}
 	}), nil
-}
-
-// watchedWriter notes whether anything was written.
-type watchedWriter struct {
-	w     io.Writer
-	begun bool
-}
-
-// Write implements io.Writer.
-func (x *watchedWriter) Write(b []byte) (int, error) {
-	x.begun = true
-	return x.w.Write(b)
 }
 
 // StreamPage is how many lines a stream holds in memory at once.

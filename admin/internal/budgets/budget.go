@@ -51,6 +51,7 @@ func (h *Handlers) listAssignments(ctx context.Context, in *listAssignmentsInput
 
 // assignmentsSeen lists the assignments that the caller may read.
 func (h *Handlers) assignmentsSeen(ctx context.Context, account string, filter fsm.AssignmentFilter, after string, limit int) ([]fsm.Assignment, string, error) {
+	filter.Part = h.PartSeen(ctx, account, "assignment:read")
 	return api.ListPart(ctx, h.API, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
 		func(after string, limit int) ([]fsm.Assignment, string, error) {
 			return h.Machine().ListAssignments(account, filter, after, limit)

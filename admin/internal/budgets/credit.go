@@ -151,6 +151,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 		return nil, api.InvalidField("month", "is %q; name a month that has begun, such as %s", api.Shown(month), present)
 	}
 	filter := fsm.CreditFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}
+	filter.Part = h.PartSeen(ctx, in.Account, "assignment:read")
 	see := func(_ *fsm.View, s *fsm.CreditStatement, may func(string) bool) bool { return may(s.Entity) }
 	items, next, err := api.ListPart(ctx, h.API, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
 		return h.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)

@@ -49,24 +49,13 @@ func (h *Handlers) listAccountSummaries(ctx context.Context, in *accountSummarie
 		return nil, err
 	}
 	for ids := range slices.Chunk(h.AccountsSeen(ctx, in.Search), accountsPerLock) {
-		var readable []fsm.Standing
 		h.Machine().View(func(v *fsm.View) {
 			for _, id := range ids {
-				s, ok := v.Standing(id, id, in.Capability, page.now)
-				if !ok {
-					continue
-				}
-				s.Entity.Name = v.Account(id).Name
-				if api.Sees(ctx, v, id, "assignment:read") == nil {
-					readable = append(readable, s)
-				} else { // not even its place in the order may tell an amount
-					page.offer(summaryRow{Standing: fsm.Standing{Account: id, Entity: s.Entity}, hidden: true})
+				if root := v.Entity(id, id); root != nil {
+					page.offer(v, root, v.Account(id).Name, api.Sees(ctx, v, id, "assignment:read") != nil)
 				}
 			}
 		})
-		if err := h.offerStandings(ctx, page, readable); err != nil {
-			return nil, err
-		}
 	}
 	return h.answerSummaries(ctx, page)
 }
@@ -94,54 +83,34 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 		return nil, err
 	}
 	named := api.NameMatcher(in.Search)
-	for after, more := "", true; more; more = after != "" {
-		var found []fsm.Standing
-		h.Machine().View(func(v *fsm.View) {
-			var ids []string
-			ids, after = v.EntityIDs(in.Account, after, func(e *fsm.Entity) bool {
-				if in.EntityType == "" {
-					return e.Parent == root && e.Type != fsm.TypeKey && named(e.ID, e.Name)
-				}
-				return e.Type == in.EntityType && named(e.ID, e.Name) && v.Within(in.Account, e.ID, root)
-			})
-			for _, id := range ids {
-				s, _ := v.Standing(in.Account, id, in.Capability, page.now)
-				found = append(found, s)
-			}
-		})
-		if err := h.offerStandings(ctx, page, found); err != nil {
-			return nil, err
-		}
+	q := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Type: in.EntityType}
+	inOrder := page.SortBy == sortByID && !page.Descending
+	if inOrder && page.after != nil {
+		q.After = page.after.ID
 	}
+	h.Machine().EachEntity(q, func(v *fsm.View, e *fsm.Entity) bool {
+		isChild := e.Parent == root && e.Type != fsm.TypeKey
+		isSelected := in.EntityType != "" || isChild
+		if isSelected && !e.Archived && named(e.ID, e.Name) {
+			page.offer(v, e, e.Name, false)
+		}
+		return !inOrder || !page.first.Full()
+	})
 	return h.answerSummaries(ctx, page)
-}
-
-// offerStandings offers rows to a page. It reads their spend only if the order depends on that.
-func (h *Handlers) offerStandings(ctx context.Context, page *summaryPage, standings []fsm.Standing) error {
-	if page.SortBy == sortBySpend && len(standings) > 0 {
-		if err := h.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
-			return err
-		}
-	}
-	for _, s := range standings {
-		page.offer(summaryRow{Standing: s})
-	}
-	return ctx.Err()
 }
 
 // answerSummaries completes the rows of a page.
 func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api.Response[client.List[client.Summary]], error) {
-	rows, next := page.take()
-	standings := make([]fsm.Standing, len(rows))
-	var budgets []budgetRow
-	for i, r := range rows {
-		if standings[i] = r.Standing; r.Row != nil {
-			budgets = append(budgets, budgetRow{r.Row.Assignment, r.Row.Budget, r.Row.Start, r.Row.End})
-		}
+	winners, next, err := page.take(h.Machine())
+	if err != nil {
+		return nil, err
 	}
-	if page.SortBy != sortBySpend {
-		if err := h.Machine().AddSpend(standings, page.Capability, page.now); err != nil {
-			return nil, err
+	var rows []builtSummary
+	h.Machine().View(func(v *fsm.View) { rows = page.build(v, winners) })
+	var budgets []budgetRow
+	for _, r := range rows {
+		if r.Row != nil {
+			budgets = append(budgets, budgetRow{r.Row.Assignment, r.Row.Budget, r.Row.Start, r.Row.End})
 		}
 	}
 	var balances []client.Balance
@@ -162,7 +131,7 @@ func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api
 				x.Frozen = account.Frozen
 			}
 			if !r.hidden {
-				x.Spend = &standings[i].Spend
+				x.Spend = new(r.at.Spend)
 			}
 			if r.Row != nil {
 				used, limit := r.at.utilization()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/topn"
 )
 
 const sortBySpend = "spend"
@@ -75,23 +76,29 @@ func (o summaryOrder) compare(a, b *summaryPosition) int {
 }
 
 type summaryRow struct {
-	fsm.Standing
-	hidden bool // the caller may see its name only
-	at     summaryPosition
+	at      summaryPosition
+	account string
+	hidden  bool // the caller may see its name only
 }
 
-// summaryPage keeps the first rows after a cursor, of all that it is offered. It holds at most two pages of them.
+func (r *summaryRow) entity() fsm.EntityID { return fsm.EntityID{Account: r.account, ID: r.at.ID} }
+
+// summaryPage keeps the first rows after a cursor, of all that it is offered.
 type summaryPage struct {
 	summaryOrder
 	now   int64
 	index uint64
 	size  int
 	after *summaryPosition
-	rows  []summaryRow
+	first *topn.List[summaryRow] // one more than size, which tells that there is a next page
+
+	sketcher fsm.Sketcher
+	unranked []fsm.EntityID // whose spend is still to be read, outside the state's lock
 }
 
 func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*summaryPage, error) {
 	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc"}, now: api.Now(), size: in.Limit}
+	p.first = topn.New(p.size+1, func(a, b *summaryRow) int { return p.compare(&a.at, &b.at) })
 	var err error
 	if p.index, err = h.View(func(v *fsm.View) error {
 		// The screen cannot take an amount out of a cursor or an order.
@@ -113,38 +120,84 @@ func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput
 	return p, nil
 }
 
-func (p *summaryPage) offer(r summaryRow) {
-	r.at = summaryPosition{ID: r.Entity.ID, Spend: r.Spend}
-	if r.Row != nil {
-		r.at.Used, r.at.Limit = r.Row.Gauge()
-	}
-	switch p.SortBy {
-	case "name":
-		r.at.Name = strings.ToLower(cmp.Or(r.Entity.Name, r.Entity.ID))
-	case sortBySpend:
-		r.at.Last = r.hidden
-	case "balance", "utilization":
-		r.at.Last = r.Row == nil
-	}
-	if p.after != nil && p.compare(&r.at, p.after) <= 0 {
+// offer reads only what the order needs of an entity. Not even its place in the order may tell a hidden one's amounts.
+func (p *summaryPage) offer(v *fsm.View, e *fsm.Entity, name string, hidden bool) {
+	r := summaryRow{at: summaryPosition{ID: e.ID}, account: e.Account, hidden: hidden}
+	switch {
+	case p.SortBy == sortByID:
+	case p.SortBy == "name":
+		r.at.Name = strings.ToLower(cmp.Or(name, e.ID))
+	case hidden:
+		r.at.Last = true
+	case p.SortBy == sortBySpend:
+		p.unranked = append(p.unranked, r.entity())
 		return
+	default:
+		used, limit, ok := p.sketcher.Gauge(v, e, p.Capability, p.now)
+		r.at.Used, r.at.Limit, r.at.Last = used, limit, !ok
 	}
-	if p.rows = append(p.rows, r); len(p.rows) > 2*p.size {
-		p.trim()
+	p.rank(r)
+}
+
+func (p *summaryPage) rank(r summaryRow) {
+	if p.after == nil || p.compare(&r.at, p.after) > 0 {
+		p.first.Offer(r)
 	}
 }
 
-// trim keeps a page and one more row, which tells that there is a next page.
-func (p *summaryPage) trim() {
-	slices.SortFunc(p.rows, func(a, b summaryRow) int { return p.compare(&a.at, &b.at) })
-	p.rows = p.rows[:min(len(p.rows), p.size+1)]
+// take returns the page's rows with their spend, in no order, and the cursor of the next page, which is empty at the end.
+func (p *summaryPage) take(m *fsm.Machine) (rows []summaryRow, next string, err error) {
+	spend, err := m.MonthlySpend(p.unranked, p.Capability, p.now)
+	if err != nil {
+		return nil, "", err
+	}
+	for i, e := range p.unranked {
+		p.rank(summaryRow{at: summaryPosition{ID: e.ID, Spend: spend[i]}, account: e.Account})
+	}
+	if rows = p.first.Sorted(); len(rows) > p.size {
+		rows = rows[:p.size]
+		text, _ := json.Marshal(summaryCursor{p.summaryOrder, rows[p.size-1].at}) // integers and strings can always be encoded
+		next = base64.RawURLEncoding.EncodeToString(text)
+	}
+	if p.SortBy == sortBySpend {
+		return rows, next, nil
+	}
+	slices.SortFunc(rows, func(a, b summaryRow) int { return cmp.Compare(a.at.ID, b.at.ID) })
+	entities := make([]fsm.EntityID, len(rows))
+	for i := range rows {
+		entities[i] = rows[i].entity()
+	}
+	spend, err = m.MonthlySpend(entities, p.Capability, p.now)
+	for i := range spend {
+		rows[i].at.Spend = spend[i]
+	}
+	return rows, next, err
 }
 
-// take returns the page in order, and the cursor of the next one, which is empty at the end.
-func (p *summaryPage) take() (rows []summaryRow, next string) {
-	if p.trim(); len(p.rows) <= p.size {
-		return p.rows, ""
+// builtSummary is a row that has won.
+type builtSummary struct {
+	summaryRow
+	fsm.Standing
+}
+
+// build returns rows with their budgets, in order. Calls since they were ranked may have changed that.
+func (p *summaryPage) build(v *fsm.View, rows []summaryRow) (built []builtSummary) {
+	for _, r := range rows {
+		s, ok := v.Standing(r.account, r.at.ID, p.Capability, p.now)
+		if !ok {
+			continue
+		}
+		if r.hidden {
+			s.Row = nil
+		}
+		if s.Row != nil {
+			r.at.Used, r.at.Limit = s.Row.Gauge()
+		}
+		if r.at.ID == r.account {
+			s.Entity.Name = v.Account(r.account).Name
+		}
+		built = append(built, builtSummary{r, s})
 	}
-	text, _ := json.Marshal(summaryCursor{p.summaryOrder, p.rows[p.size-1].at}) // integers and strings can always be encoded
-	return p.rows[:p.size], base64.RawURLEncoding.EncodeToString(text)
+	slices.SortFunc(built, func(a, b builtSummary) int { return p.compare(&a.at, &b.at) })
+	return built
 }

@@ -1,16 +1,15 @@
 package budgets
 
 import (
-	"container/heap"
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/topn"
 )
 
 func (h *Handlers) treeRoutes() {
@@ -67,7 +66,7 @@ func (h *Handlers) getTree(ctx context.Context, in *getTreeInput) (*api.Response
 }
 
 func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*api.Response[client.List[client.TreeRow]], error) {
-	var page treePage
+	var page *treePage
 	var known api.Nodes
 	var index uint64
 	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: api.Now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
@@ -79,35 +78,41 @@ func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 			return api.NoEntity(in.Account, in.Subtree)
 		}
 		index, known = v.Index(), api.NodesOf(v)
-		page = treePage{query: q, now: rowQuery.Now, zones: h.Machine().ZoneRules(), size: in.Limit + 1} // one more row tells whether there is a next page
-		if in.LiveKeys {
-			page.leaveOut = h.ofEndedHolder
-		}
+		page = newTreePage(q, in.Limit)
+		page.now, page.zones, page.liveOnly = rowQuery.Now, v.ZoneRules(), in.LiveKeys
 		return nil
 	}
+	inOrder := q.sortBy == sortByID
+	rowQuery.Sketch = func(v *fsm.View, r *fsm.TreeRow) bool {
+		if inOrder && page.first.Full() && page.lastEntity != r.Entity.ID {
+			return false
+		}
+		page.offerSketch(v, r)
+		return true
+	}
+	var isSmall bool
+	h.Machine().View(func(v *fsm.View) { _, isSmall = v.SmallPart(in.Account, fsm.PartAt(in.Subtree)) })
 	var err error
-	if inOrder := q.sortBy == sortByID; in.Subtree == "" || q.search != "" { // the order of ids can skip names, and keys without budgets
+	if isSmall {
+		inOrder = false
+		err = h.Machine().Rows(rowQuery, begin, nil)
+	} else { // the order of ids can skip names, and keys without budgets
 		from := ""
 		rowQuery.Whole = !inOrder
 		if inOrder && q.after != nil {
 			from = q.after.Entity
 		}
-		err = h.Machine().RowsByID(rowQuery, from, inOrder && q.descending, begin, func(rows []fsm.TreeRow) bool {
-			for i := range rows {
-				page.offer(&rows[i])
-			}
-			return !inOrder || len(page.rows) < page.size
-		})
-	} else {
-		err = h.Machine().Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })
+		err = h.Machine().RowsByID(rowQuery, from, inOrder && q.descending, begin, nil)
 	}
 	if err == nil && in.Subjects {
-		err = h.offerSubjects(ctx, in, &page)
+		err = h.offerSubjects(ctx, in, page)
 	}
 	if err != nil {
 		return nil, err
 	}
-	rows, next := page.take()
+	var rows []fsm.TreeRow
+	var next string
+	h.Machine().View(func(v *fsm.View) { rows, next = page.take(v) })
 	items, err := h.treeRows(ctx, rows, known)
 	if err != nil {
 		return nil, err
@@ -141,87 +146,70 @@ func (h *Handlers) treeRows(ctx context.Context, rows []fsm.TreeRow, known api.N
 	return items, nil
 }
 
-// treePage keeps the first rows, in a query's order, of all that it is offered. It is a heap with
-// the last of them on top, so its size does not depend on the tree.
+// treePage keeps the first rows, in a query's order, of all that it is offered.
 type treePage struct {
-	query     *treeQuery
-	now       int64
-	size      int
-	rows      []fsm.TreeRow
-	zones     period.Rules
-	positions []treePosition
-	leaveOut  func(*fsm.TreeRow) bool // asked last, because it locks the state; may be nil
+	query      *treeQuery
+	limit      int
+	first      *topn.List[treeEntry]
+	now        int64
+	zones      period.Rules
+	liveOnly   bool   // see ofEndedHolder
+	lastEntity string // of the latest row that was kept
 }
 
-// offer considers a row.
-func (p *treePage) offer(r *fsm.TreeRow) {
-	if r.Budget.Credits != nil {
-		drawn := *r
-		drawn.Budget, r = r.Budget.WithCreditsAt(p.zones, p.now), &drawn
-	}
-	if !p.query.matches(r) {
+type treeEntry struct {
+	at         treePosition
+	assignment uint64
+	row        *fsm.TreeRow // nil: it is built if it wins
+}
+
+func newTreePage(q *treeQuery, limit int) *treePage {
+	order := func(a, b *treeEntry) int { return q.compare(&a.at, &b.at) }
+	return &treePage{query: q, limit: limit, first: topn.New(limit+1, order)} // one more row tells whether there is a next page
+}
+
+// offer considers a whole row, which the page may keep.
+func (p *treePage) offer(v *fsm.View, r *fsm.TreeRow) {
+	r.Budget = r.Budget.WithCreditsAt(p.zones, p.now)
+	p.consider(v, r, treeEntry{row: r})
+}
+
+// offerSketch considers a row of fsm.RowQuery.Sketch.
+func (p *treePage) offerSketch(v *fsm.View, r *fsm.TreeRow) {
+	p.consider(v, r, treeEntry{assignment: r.Assignment.Num})
+}
+
+func (p *treePage) consider(v *fsm.View, r *fsm.TreeRow, e treeEntry) {
+	e.at = p.query.positionOf(r)
+	wasListed := p.query.after != nil && p.query.compare(&e.at, p.query.after) <= 0
+	if wasListed || !p.first.Admits(e) || !p.query.matches(r) {
 		return
 	}
-	at := p.query.positionOf(r)
-	if p.query.after != nil && p.query.compare(&at, p.query.after) <= 0 {
-		return
+	if !p.liveOnly || !ofEndedHolder(v, r) {
+		p.first.Offer(e)
+		p.lastEntity = r.Entity.ID
 	}
-	full := len(p.rows) == p.size
-	if full && p.query.compare(&at, &p.positions[0]) > 0 || p.leaveOut != nil && p.leaveOut(r) {
-		return
-	}
-	if full {
-		heap.Pop(p)
-	}
-	heap.Push(p, pageEntry{*r, at})
 }
 
 // take returns the page in order, and the cursor of the next one, which is empty at the end.
-func (p *treePage) take() (rows []fsm.TreeRow, next string) {
-	rows = make([]fsm.TreeRow, 0, len(p.rows))
-	positions := make([]treePosition, 0, len(p.rows))
-	for p.Len() > 0 {
-		e := heap.Pop(p).(pageEntry)
-		rows, positions = append(rows, e.row), append(positions, e.at)
+func (p *treePage) take(v *fsm.View) (rows []fsm.TreeRow, next string) {
+	entries := p.first.Sorted()
+	if len(entries) > p.limit {
+		entries = entries[:p.limit]
+		next = p.query.cursor(entries[p.limit-1].at)
 	}
-	slices.Reverse(rows)
-	slices.Reverse(positions)
-	if len(rows) == p.size {
-		rows = rows[:p.size-1]
-		next = p.query.cursor(positions[p.size-2])
+	built := newTreePage(p.query, p.limit).first // calls since the walk may have changed the order
+	for _, e := range entries {
+		if e.row == nil {
+			e.row = v.Row(e.assignment, p.now)
+		}
+		if e.row != nil {
+			e.at = p.query.positionOf(e.row)
+			built.Offer(e)
+		}
+	}
+	for _, e := range built.Sorted() {
+		rows = append(rows, *e.row)
 	}
 	return rows, next
-}
-
-type pageEntry struct {
-	row fsm.TreeRow
-	at  treePosition
-}
-
-// Len, Less, Swap, Push and Pop implement heap.Interface.
-func (p *treePage) Len() int { return len(p.rows) }
-
-// Less puts the last row of the order on top.
-func (p *treePage) Less(i, j int) bool {
-	return p.query.compare(&p.positions[i], &p.positions[j]) > 0
-}
-
-// Swap implements heap.Interface.
-func (p *treePage) Swap(i, j int) {
-	p.rows[i], p.rows[j] = p.rows[j], p.rows[i]
-	p.positions[i], p.positions[j] = p.positions[j], p.positions[i]
-}
-
-// Push implements heap.Interface.
-func (p *treePage) Push(x any) {
-	e := x.(pageEntry)
-	p.rows, p.positions = append(p.rows, e.row), append(p.positions, e.at)
-}
-
-// Pop implements heap.Interface.
-func (p *treePage) Pop() any {
-	n := len(p.rows) - 1
-	e := pageEntry{p.rows[n], p.positions[n]}
-	p.rows, p.positions = p.rows[:n], p.positions[:n]
-	return e
 }

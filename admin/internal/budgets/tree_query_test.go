@@ -127,11 +127,11 @@ func TestTreePagesAreTheNaiveAnswerCutInPieces(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			page := treePage{query: q, size: in.Limit + 1}
+			page := newTreePage(q, in.Limit)
 			for i := range rows {
-				page.offer(&rows[i])
+				page.offer(nil, &rows[i])
 			}
-			taken, next := page.take()
+			taken, next := page.take(nil)
 			for _, r := range taken {
 				got = append(got, r.Assignment.ID)
 			}

@@ -36,20 +36,16 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 			if err != nil || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
-			var rows []fsm.TreeRow
 			h.Machine().View(func(v *fsm.View) {
 				e := v.Entity(in.Account, like.Entity)
 				for _, sp := range values {
 					for _, x := range v.BudgetsOf(in.Account, sp) {
 						if start, end := h.Machine().ZoneRules().Period(x.Cadence, at); e != nil && !e.Archived && x.ID != "" {
-							rows = append(rows, fsm.TreeRow{Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)), Start: start, End: end})
+							page.offer(v, &fsm.TreeRow{Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)), Start: start, End: end})
 						}
 					}
 				}
 			})
-			for i := range rows {
-				page.offer(&rows[i])
-			}
 			after = next
 		}
 	}
@@ -57,19 +53,17 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 }
 
 // ofEndedHolder reports whether a row is of a key that is revoked or expired, or of a member who was removed.
-func (h *Handlers) ofEndedHolder(r *fsm.TreeRow) (ended bool) {
-	if r.Entity.Type == fsm.TypeKey {
-		h.Machine().View(func(v *fsm.View) {
-			if k := access.Of(v).Key(r.Assignment.Account, r.Entity.ID); k != nil {
-				ended = k.Status(api.Now()) == access.Revoked || k.Status(api.Now()) == access.Expired || k.Stopped() && k.OwnerStatus == access.OwnerRemoved
-			}
-		})
+func ofEndedHolder(v *fsm.View, r *fsm.TreeRow) bool {
+	if k := access.Of(v).Key(r.Entity.Account, r.Entity.ID); k != nil {
+		status := k.Status(api.Now())
+		ownerHasLeft := k.Stopped() && k.OwnerStatus == access.OwnerRemoved
+		if status == access.Revoked || status == access.Expired || ownerHasLeft {
+			return true
+		}
 	}
-	if !ended && strings.HasPrefix(r.Assignment.Subject, api.MemberPrefix) {
-		h.Machine().View(func(v *fsm.View) {
-			m := request.MemberOfSubject(v, r.Assignment.Account, r.Assignment.Subject)
-			ended = m != nil && m.Removed
-		})
+	if !strings.HasPrefix(r.Assignment.Subject, api.MemberPrefix) {
+		return false
 	}
-	return ended
+	m := request.MemberOfSubject(v, r.Entity.Account, r.Assignment.Subject)
+	return m != nil && m.Removed
 }

@@ -104,9 +104,13 @@ func (h *Handlers) listKeys(ctx context.Context, in *listKeysInput) (*api.Respon
 		return nil, err
 	}
 	who := api.Caller(ctx)
+	part := h.PartSeen(ctx, in.Account, "key:read")
+	if member := who.Actor().ID; part != nil && who.Is(member) {
+		h.Machine().View(func(v *fsm.View) { part = append(part, access.Of(v).OwnedIDs(in.Account, member)...) })
+	}
 	keys, next, err := api.ListPart(ctx, h.API, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.Is(k.Member) || may(k.ID) },
 		func(after string, limit int) ([]access.Key, string, error) {
-			return access.List(h.Machine(), in.Account, in.Entity, after, limit, api.Now())
+			return access.ListIn(h.Machine(), in.Account, part, in.Entity, after, limit, api.Now())
 		})
 	if err != nil {
 		return nil, err

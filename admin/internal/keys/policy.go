@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/topn"
 )
 
 func (h *Handlers) policyRoutes() {
@@ -57,7 +59,7 @@ func (h *Handlers) listPolicies(ctx context.Context, in *listPoliciesInput) (*ap
 	}
 	page := api.ListOf(items, next, wirePolicy)
 	for i := range page.Items {
-		page.Items[i].ReadOnly = h.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
+		page.Items[i].ReadOnly = h.isReadOnly(ctx, in.Account, page.Items[i].ID)
 	}
 	h.Machine().View(func(v *fsm.View) {
 		for i, p := range page.Items {
@@ -199,25 +201,48 @@ func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 		return nil, err
 	}
 	h.showDeferred(ctx, in.Account, in.ID)
-	return h.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
+	return h.readBindings(ctx, &getBindingsInput{Account: in.Account, ID: in.ID})
 }
 
-func (h *Handlers) getBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
-	if _, err := h.getPolicy(ctx, in); err != nil {
+type getBindingsInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Limit   int    `query:"limit" minimum:"1" maximum:"1000" doc:"of keys and entities together, by id; default: all"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
+}
+
+func (h *Handlers) getBindings(ctx context.Context, in *getBindingsInput) (*api.Response[client.Bindings], error) {
+	if _, err := h.getPolicy(ctx, &policyInput{in.Account, in.ID}); err != nil {
 		return nil, err
 	}
 	return h.readBindings(ctx, in)
 }
 
 // readBindings returns those of a policy's bindings that the caller may read.
-func (h *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
+func (h *Handlers) readBindings(ctx context.Context, in *getBindingsInput) (*api.Response[client.Bindings], error) {
 	out := api.Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
+	part := h.PartSeen(ctx, in.Account, "policy:read")
 	out.Index, _ = h.View(func(v *fsm.View) error {
 		s, may := access.Of(v), api.Sees(ctx, v, in.Account, "policy:read")
-		for _, id := range s.Bindings(in.Account, in.ID) {
+		first := topn.New(cmp.Or(in.Limit, math.MaxInt), func(a, b *string) int { return strings.Compare(*a, *b) })
+		total, left := 0, 0
+		for id := range s.BindingsNear(v, in.Account, in.ID, part) {
 			if may != nil && !may(id) {
 				continue
 			}
+			if total++; id > in.After {
+				first.Offer(id)
+				left++
+			}
+		}
+		page := first.Sorted()
+		if in.Limit != 0 {
+			out.Body.Total = total
+		}
+		if left > len(page) {
+			out.Body.Next = page[len(page)-1]
+		}
+		for _, id := range page {
 			if who := api.Caller(ctx); who.Token() == nil && isLocked(v, who.In(in.Account), bindingChange{policy: in.ID, entity: id}) {
 				out.Body.Locked = append(out.Body.Locked, id)
 			}

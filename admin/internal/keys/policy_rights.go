@@ -36,8 +36,15 @@ func policyMet(v *fsm.View, rights *people.Rights, p *access.Policy) bool {
 
 func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p *access.Policy) bool {
 	meets := func(id string) bool { return people.Of(v).Meets(v, rights, needs, id) }
-	return p.Default || slices.ContainsFunc(access.Of(v).Bindings(p.Account, p.ID), meets) ||
-		access.Of(v).AtHome(p) && (len(p.Home) == 0 || slices.ContainsFunc(p.Home, meets))
+	if p.Default {
+		return true
+	}
+	for id := range access.Of(v).BindingsNear(v, p.Account, p.ID, people.Of(v).Part(v, rights, needs)) {
+		if meets(id) {
+			return true
+		}
+	}
+	return access.Of(v).AtHome(p) && (len(p.Home) == 0 || slices.ContainsFunc(p.Home, meets))
 }
 
 // mayBorrow reports whether a policy counts for a part of the account in which rights bind it.
@@ -48,6 +55,19 @@ func mayBorrow(v *fsm.View, rights *people.Rights, p *access.Policy) bool {
 // concernsAccount reports whether a policy reaches beyond the places that it is bound to. One that allows
 // unpriced calls does: they pass every dollar budget above it.
 func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.AllowUnpriced) }
+
+// isReadOnly reports whether allowPolicy would refuse the caller. An owner and a mere reader need no look at a plan's
+// many bindings.
+func (h *Handlers) isReadOnly(ctx context.Context, account, id string) bool {
+	who, writesNowhere := api.Caller(ctx), false
+	if who.Token() == nil {
+		h.Machine().View(func(v *fsm.View) { writesNowhere = !api.HoldsSomewhere(v, who.In(account), "policy:write") })
+		if !writesNowhere && h.AllowOwner(ctx, account) == nil {
+			return false
+		}
+	}
+	return writesNowhere || h.allowPolicy(ctx, account, id, false) != nil
+}
 
 // allowPolicy judges a write of a policy, which concerns its home and every place that it counts for.
 func (h *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {

@@ -296,6 +296,7 @@ func (h *Handlers) previewStatement(ctx context.Context, in *previewStatementInp
 			return nil, err
 		}
 	}
+	q.ForExport = formatOf(in.Format, in.Accept) == "csv"
 	s, err := report.DraftStatement(ctx, h.Machine(), in.Account, q)
 	if err != nil {
 		return nil, withoutPrefix(err, "layout.")

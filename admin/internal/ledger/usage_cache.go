@@ -92,7 +92,7 @@ func (h *Handlers) addOtherSpend(ctx context.Context, in *cacheUsageInput, spans
 	if _, bySubject := by.Subject(); !bySubject && by != insight.ByCause {
 		grouped.GroupBy = []fsm.Dimension{by}
 	}
-	rows, err := h.reports.Groups(ctx, in.Account, spans, grouped, whole)
+	rows, err := h.reports.Groups(ctx, in.Account, nil, spans, grouped, whole)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (h *Handlers) addOtherSpend(ctx context.Context, in *cacheUsageInput, spans
 	}
 	spent := map[string]int64{}
 	for _, row := range rows[0] {
-		spent[groupOf(&row, by).id] = row.Usage[0].Amount
+		spent[groupOf(row, by).id] = row.Usage[0].Amount
 	}
 	for i, g := range out.Items {
 		if usd, found := spent[api.OrEmpty(g.ID)]; found && g.ID != nil {

@@ -101,11 +101,11 @@ type Comparison struct {
 // Explain returns the drivers of a change in spend.
 func (s *Sums) Explain(ctx context.Context, m *fsm.Machine, c Comparison) (out client.UsageChange, err error) {
 	c.Query.GroupBy = []fsm.Dimension{fsm.ByModel}
-	base, err := s.reports.Groups(ctx, c.Account, usageSpans(c.BaseFrom, c.BaseTo, c.Zone), c.Query)
+	base, err := s.reports.Groups(ctx, c.Account, nil, usageSpans(c.BaseFrom, c.BaseTo, c.Zone), c.Query)
 	if err != nil {
 		return out, err
 	}
-	now, err := s.reports.Groups(ctx, c.Account, usageSpans(c.From, c.To, c.Zone), c.Query)
+	now, err := s.reports.Groups(ctx, c.Account, nil, usageSpans(c.From, c.To, c.Zone), c.Query)
 	if err != nil {
 		return out, err
 	}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/csv"
 	"io"
-	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -80,11 +78,12 @@ func levelOf(text, entityType string) level {
 
 func (l level) isOfTree() bool { return l.by == fsm.ByKey || l.entityType != "" }
 
-func (l level) add(groups groupSums, row *fsm.UsageRow) error {
-	if l.tools && isNoTool(*row) {
-		return nil
+// groups returns those of a tally that belong to the level.
+func (l level) groups(t *report.Tally) []*report.Group {
+	if l.tools {
+		t.Keep(isTool)
 	}
-	return groups.add(row, l.by)
+	return t.Groups()
 }
 
 // usageExport writes the CSV of usage, one period at a time.
@@ -224,63 +223,92 @@ func (x *usageExport) header() (titles []string) {
 
 func (x *usageExport) write(cells []string) { _ = x.csv.Write(cells) } // the writer keeps an error until it is flushed
 
+// writePeriod writes the largest groups first. Beyond a million of them, it does so within each pass.
 func (x *usageExport) writePeriod(ctx context.Context, p exportPeriod) error {
-	groups, parts, total, err := x.sum(ctx, p.spans)
+	layout := map[string]string{"month": "2006-01", "day": time.DateOnly}[x.in.Bucket]
+	w := &periodWriter{usageExport: x, divided: map[groupID]*client.TopItem{}}
+	w.start = time.UnixMilli(p.start).In(x.zone.Location()).Format(cmp.Or(layout, time.RFC3339))
+	err := x.h.reports.InPasses(ctx, x.in.Account, func(pass *report.Pass) error { return w.writePass(ctx, pass, p.spans) })
+	switch {
+	case err != nil:
+	case len(x.levels) == 0, report.HasRemainder(x.query(x.levels[0])) && remainderOf(w.left) != nil:
+		x.write(x.row(w.left, w.left, w.start))
+	}
+	return err
+}
+
+// periodWriter writes the rows of one period.
+type periodWriter struct {
+	*usageExport
+	start   string
+	left    *client.TopItem             // what the groups so far leave of the total
+	divided map[groupID]*client.TopItem // what their parts so far leave of groups
+}
+
+func (x *usageExport) isInTree() bool {
+	return len(x.levels) == 2 && x.levels[0].isOfTree() && x.levels[1].isOfTree()
+}
+
+// tally returns the groups of the first level, and those of the second by the first.
+func (w *periodWriter) tally(ctx context.Context, pass *report.Pass, spans []UsageSpan) (groups []*report.Group, parts map[groupID][]*report.Group, err error) {
+	var queries []fsm.UsageQuery // the finest first
+	for n := len(w.levels); n >= 0; n-- {
+		queries = append(queries, w.query(w.levels[:n]...))
+	}
+	if w.isInTree() {
+		queries[0] = w.query(w.levels[1])
+		pass.Parent = func(id string) string { return cmp.Or(w.ancestor(id, w.levels[0].entityType), id) }
+	}
+	tallies, err := pass.Tally(ctx, nil, spans, queries...)
+	if err != nil {
+		return nil, nil, err
+	}
+	slices.Reverse(tallies)
+	w.left = cmp.Or(w.left, totalOf(tallies[0]))
+	if len(w.levels) > 0 {
+		groups = w.levels[0].groups(tallies[1])
+	}
+	if len(w.levels) < 2 {
+		return groups, nil, nil
+	}
+	parts = map[groupID][]*report.Group{}
+	for _, part := range w.levels[1].groups(tallies[2]) {
+		parent := groupOf(part.Labels(), w.levels[0].by)
+		if w.isInTree() {
+			parent.id = w.ancestor(parent.id, w.levels[0].entityType)
+		}
+		parts[parent] = append(parts[parent], part)
+	}
+	return groups, parts, nil
+}
+
+func (w *periodWriter) writePass(ctx context.Context, pass *report.Pass, spans []UsageSpan) error {
+	groups, parts, err := w.tally(ctx, pass, spans)
 	if err != nil {
 		return err
 	}
-	layout := map[string]string{"month": "2006-01", "day": time.DateOnly}[x.in.Bucket]
-	start := time.UnixMilli(p.start).In(x.zone.Location()).Format(cmp.Or(layout, time.RFC3339))
-	if len(x.levels) == 0 {
-		x.write(x.row(total, total, start))
-		return nil
-	}
-	for _, g := range x.ranked(groups) {
-		own := parts[groupID{api.OrEmpty(g.ID), g.Kind}]
-		x.name(ctx, &g)
-		for _, part := range x.ranked(own) {
-			x.write(x.row(&g, &part, start))
+	for _, c := range w.ranked(groups, 0) {
+		g := itemOf(c.groupID, c.now)
+		w.name(ctx, g)
+		for _, part := range w.ranked(parts[c.groupID], 1) {
+			if w.divided[c.groupID] == nil {
+				w.divided[c.groupID] = itemOf(groupID{}, c.now)
+			}
+			subtract(w.divided[c.groupID], part.now)
+			w.write(w.row(g, itemOf(part.groupID, part.now), w.start))
 		}
-		if left := remainderOf(&g, maps.Values(own)); len(own) == 0 {
-			x.write(x.row(&g, &client.TopItem{Usage: g.Usage, Events: g.Events}, start))
-		} else if left != nil && x.levels[1].by != fsm.ByEntityType { // levels contain one another
-			x.write(x.row(&g, left, start))
+		if w.levels[0].by == fsm.ByModel && !pass.IsLast { // later passes have more of its parts
+			continue
 		}
-	}
-	if left := remainderOf(total, maps.Values(groups)); left != nil && report.HasRemainder(x.query(x.levels[0])) {
-		x.write(x.row(left, left, start))
-	}
-	return nil
-}
-
-// sum returns the groups of the first level, those of the second by the first, and the total, all of one moment.
-func (x *usageExport) sum(ctx context.Context, spans []UsageSpan) (groups groupSums, parts map[groupID]groupSums, total *client.TopItem, err error) {
-	finest := x.levels
-	inTree := len(x.levels) == 2 && x.levels[0].isOfTree() && x.levels[1].isOfTree()
-	if inTree {
-		finest = x.levels[1:]
-	}
-	first := x.levels[:min(1, len(x.levels))]
-	rows, err := x.h.reports.Groups(ctx, x.in.Account, spans, x.query(finest...), x.query(first...), x.query())
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	groups, parts, total = groupSums{}, map[groupID]groupSums{}, newItem(groupID{})
-	for i := 0; i < len(rows[1]) && len(first) > 0; i++ {
-		err = cmp.Or(err, first[0].add(groups, &rows[1][i]))
-	}
-	for i := 0; i < len(rows[0]) && len(x.levels) == 2; i++ {
-		row := &rows[0][i]
-		parent := groupOf(row, first[0].by)
-		if inTree {
-			parent.id = x.ancestor(parent.id, first[0].entityType)
+		if left := w.divided[c.groupID]; left == nil {
+			w.write(w.row(g, &client.TopItem{Usage: g.Usage, Events: g.Events}, w.start))
+		} else if remainderOf(left) != nil && w.levels[1].by != fsm.ByEntityType { // levels contain one another
+			w.write(w.row(g, left, w.start))
 		}
-		if parts[parent] == nil {
-			parts[parent] = groupSums{}
-		}
-		err = cmp.Or(err, x.levels[1].add(parts[parent], row))
+		delete(w.divided, c.groupID)
+		subtract(w.left, c.now)
 	}
-	return groups, parts, total, cmp.Or(err, addRows(total, rows[2]))
+	return w.csv.Error()
 }
 
 // ancestor returns the nearest entity of a type that is above another now, or "".
@@ -295,8 +323,13 @@ func (x *usageExport) ancestor(id, entityType string) (found string) {
 	return found
 }
 
-func (x *usageExport) ranked(groups groupSums) []client.TopItem {
-	return firstItems(groups, math.MaxInt, func(g *client.TopItem) int64 { return g.Usage[x.in.Capability] })
+func (x *usageExport) ranked(groups []*report.Group, level int) []candidate {
+	all := make([]candidate, len(groups))
+	for i, g := range groups {
+		all[i] = candidateOf(g, x.levels[level].by, x.in.Capability)
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return byRank(&a, &b) })
+	return all
 }
 
 func (x *usageExport) name(ctx context.Context, g *client.TopItem) {

@@ -50,22 +50,5 @@ func (s *Sums) SourceWithin(ctx context.Context, account string, places []string
 
 // GroupsWithin is report.Reader.Groups for the events of some places; see SourceWithin.
 func (s *Sums) GroupsWithin(ctx context.Context, account string, places []string, spans []UsageSpan, queries ...fsm.UsageQuery) ([][]fsm.UsageRow, error) {
-	if places == nil {
-		return s.reports.Groups(ctx, account, spans, queries...)
-	}
-	all := make([][]fsm.UsageRow, len(queries))
-	for _, place := range places {
-		narrowed := slices.Clone(queries)
-		for i := range narrowed {
-			narrowed[i].Entity = place
-		}
-		rows, err := s.reports.Groups(ctx, account, spans, narrowed...)
-		if err != nil {
-			return nil, err
-		}
-		for i := range rows {
-			all[i] = append(all[i], rows[i]...)
-		}
-	}
-	return all, nil
+	return s.reports.Groups(ctx, account, places, spans, queries...)
 }

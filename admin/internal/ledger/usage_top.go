@@ -3,8 +3,6 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"errors"
-	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -15,7 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
-	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 const (
@@ -44,7 +41,7 @@ type TopUsageInput struct {
 	Member     string    `query:"member"`
 	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
-	Limit      int       `query:"limit" minimum:"1" maximum:"5000" default:"10" doc:"of items; 50 where a subject has more than 65,536 values"`
+	Limit      int       `query:"limit" minimum:"1" maximum:"5000" default:"10" doc:"of items"`
 	Charted    int       `query:"charted" minimum:"1" maximum:"50" doc:"how many of the first items the series has; default: all, up to 50"`
 	BeforeFrom time.Time `query:"before_from" doc:"with before_to: an earlier time, with which each group is compared"`
 	BeforeTo   time.Time `query:"before_to"`
@@ -63,7 +60,7 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 	if in.BeforeFrom.IsZero() != in.BeforeTo.IsZero() || in.BeforeTo.Before(in.BeforeFrom) {
 		return nil, api.InvalidField("before_to", "must be given with before_from, and not be earlier")
 	}
-	r := &ranking{h: h, in: in, places: places, by: fsm.Dimension(in.GroupBy), groups: groupSums{},
+	r := &ranking{h: h, in: in, places: places, by: fsm.Dimension(in.GroupBy),
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
 	if in.GroupBy == byTool {
 		r.by = fsm.ByModel
@@ -124,131 +121,7 @@ type ranking struct {
 	by     fsm.Dimension
 	query  fsm.UsageQuery // its filters
 	spans  []UsageSpan
-	groups groupSums
 	top    client.Top
-}
-
-// groupID tells groups apart. Only a spender has a kind.
-type groupID struct{ id, kind string }
-
-func groupOf(row *fsm.UsageRow, by fsm.Dimension) groupID {
-	switch {
-	case by == fsm.ByModel:
-		return groupID{id: row.Model}
-	case by == fsm.BySpender && row.Key != "":
-		return groupID{row.Key, string(fsm.ByKey)}
-	case by == fsm.BySpender:
-		return groupID{row.Member, string(fsm.ByMember)}
-	}
-	return groupID{id: cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Provider, row.Subject, row.Metadata)}
-}
-
-func newItem(g groupID) *client.TopItem {
-	return &client.TopItem{ID: api.OrNull(g.id), Kind: g.kind, Usage: map[string]int64{}}
-}
-
-// groupSums are the sums of some groups.
-type groupSums map[groupID]*client.TopItem
-
-func (s groupSums) add(row *fsm.UsageRow, by fsm.Dimension) error {
-	id := groupOf(row, by)
-	if s[id] == nil {
-		s[id] = newItem(id)
-	}
-	return addUsage(s[id], row)
-}
-
-// sums are the groups of a ranking in one time, and what they are part of.
-type sums struct {
-	groups         groupSums
-	total, overall client.TopItem
-}
-
-// sum adds up all groups. Errors: report.ErrTooManyGroups, too.
-func (r *ranking) sum(ctx context.Context, spans []UsageSpan) (*sums, error) {
-	s := &sums{groups: groupSums{}, total: *newItem(groupID{}), overall: *newItem(groupID{})}
-	rows, err := r.h.GroupsWithin(ctx, r.in.Account, r.places, spans, r.grouped(), r.whole(), r.overall())
-	if err != nil {
-		return nil, err
-	}
-	if r.in.GroupBy == byTool {
-		tools := slices.DeleteFunc(rows[0], isNoTool)
-		rows = [][]fsm.UsageRow{tools, tools, tools}
-	}
-	for i := range rows[0] {
-		err = cmp.Or(err, s.groups.add(&rows[0][i], r.by))
-	}
-	return s, cmp.Or(err, addRows(&s.total, rows[1]), addRows(&s.overall, rows[2]))
-}
-
-func addRows(g *client.TopItem, rows []fsm.UsageRow) (err error) {
-	for i := range rows {
-		err = cmp.Or(err, addUsage(g, &rows[i]))
-	}
-	return err
-}
-
-// rank adds up the groups and the total, and keeps the first of them.
-func (r *ranking) rank(ctx context.Context) error {
-	now, err := r.sum(ctx, r.spans)
-	if _, bySubject := r.by.Subject(); bySubject && errors.Is(err, report.ErrTooManyGroups) {
-		return r.rankManySubjects(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	r.groups, r.top.Groups = now.groups, len(now.groups)
-	if report.HasRemainder(r.grouped()) {
-		r.top.Remainder = remainderOf(&now.overall, maps.Values(now.groups))
-	}
-	if !r.in.BeforeFrom.IsZero() {
-		if err := r.compare(ctx, now); err != nil {
-			return err
-		}
-	}
-	if r.top.Total = now.total; r.hasOverall() {
-		r.top.Overall = &now.overall
-	}
-	r.keepFirst(r.in.Limit)
-	return nil
-}
-
-// keepFirst puts the groups that have used most into the result, and what they leave of its total.
-func (r *ranking) keepFirst(limit int) {
-	capability := r.in.Capability
-	r.top.Items = firstItems(r.groups, limit, func(g *client.TopItem) int64 { return g.Usage[capability] })
-	r.top.Rest = client.TopItem{Usage: map[string]int64{}, Events: r.top.Total.Events}
-	for _, g := range r.top.Items {
-		r.top.Rest.Events = max(0, r.top.Rest.Events-g.Events)
-	}
-	for capability, amount := range r.top.Total.Usage {
-		for _, g := range r.top.Items {
-			amount = less(amount, g.Usage[capability])
-		}
-		if amount > 0 {
-			r.top.Rest.Usage[capability] = amount
-		}
-	}
-}
-
-// firstItems returns the groups with the highest scores, in that order.
-func firstItems(groups groupSums, limit int, score func(*client.TopItem) int64) []client.TopItem {
-	type scored struct {
-		*client.TopItem
-		score int64
-	}
-	all := make([]scored, 0, len(groups))
-	for _, g := range groups {
-		all = append(all, scored{g, score(g)})
-	}
-	slices.SortFunc(all, func(a, b scored) int {
-		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(b.Events, a.Events), cmp.Compare(api.OrEmpty(a.ID), api.OrEmpty(b.ID)))
-	})
-	items := make([]client.TopItem, min(limit, len(all)))
-	for i := range items {
-		items[i] = *all[i].TopItem
-	}
-	return items
 }
 
 // nameGroup gives a member, an entity or a key its name.
@@ -360,19 +233,6 @@ func (r *ranking) only(g groupID) fsm.UsageQuery {
 		q.Entity, q.EntityType = g.id, ""
 	}
 	return q
-}
-
-// addUsage adds a row to a group. Corrections make rows negative, so a sum can exceed either end.
-func addUsage(g *client.TopItem, row *fsm.UsageRow) error {
-	g.Events += row.Events
-	for _, u := range row.Usage {
-		sum := g.Usage[u.Capability]
-		if !AddExactly(&sum, u.Amount) {
-			return ErrSumTooLarge(u.Capability)
-		}
-		g.Usage[u.Capability] = sum
-	}
-	return nil
 }
 
 // AddExactly adds to a sum, unless the result would not fit.

@@ -15,11 +15,11 @@ func (source UsageSource) onlyTools() UsageSource {
 	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
 		q.GroupBy = []fsm.Dimension{fsm.ByModel}
 		rows, next, err := source(q)
-		return slices.DeleteFunc(slices.Clone(rows), isNoTool), next, err
+		return slices.DeleteFunc(slices.Clone(rows), func(row fsm.UsageRow) bool { return !isTool(row) }), next, err
 	}
 }
 
-func isNoTool(row fsm.UsageRow) bool {
-	_, isTool := modelname.Tool(row.Model)
-	return !isTool
+func isTool(row fsm.UsageRow) bool {
+	_, ok := modelname.Tool(row.Model)
+	return ok
 }

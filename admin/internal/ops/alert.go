@@ -51,13 +51,17 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
+	filter := fsm.AlertFilter{Part: fsm.PartAt(in.Entity), Event: in.Event}
+	if in.Entity == "" {
+		filter.Part = h.PartSeen(ctx, in.Account, "alert:read")
+	}
 	see := func(_ *fsm.View, x *fsm.Alert, may func(string) bool) bool { return may(x.Entity) }
 	alerts, next, err := api.ListPart(ctx, h.API, in.Account, "alert:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.Alert, string, error) {
 		seq, err := api.SeqAfter(after)
 		if err != nil {
 			return nil, "", err
 		}
-		page, next, err := h.Machine().ListAlerts(in.Account, fsm.AlertFilter{Entity: in.Entity, Event: in.Event}, seq, limit)
+		page, next, err := h.Machine().ListAlerts(in.Account, filter, seq, limit)
 		return page, api.SeqCursor(next), err
 	})
 	if err != nil {

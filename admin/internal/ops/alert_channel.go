@@ -70,14 +70,20 @@ func (h *Handlers) getChannel(ctx context.Context, in *api.ObjectInput) (*api.Re
 	return out, h.noteFailing(in.Account, &out.Body)
 }
 
-// noteFailing says why an active channel does not deliver, if that is known.
+// noteFailing says why an active channel does not deliver, if that is known, and what that has led to.
 func (h *Handlers) noteFailing(account string, c *client.Channel) (err error) {
+	var health notice.Health
+	h.Machine().View(func(v *fsm.View) { health, c.Pending = notice.Of(v).Health(account, c.ID) })
+	c.Dropped, c.DroppedAt = health.Dropped, api.MomentOrNull(health.DroppedAt)
 	switch {
 	case c.Status != "active":
 	case c.Type == notice.Email && h.Outside().Mail == nil:
 		c.Failing = mailer.ErrNoServer.Error()
 	default:
 		c.Failing, err = notice.Failure(h.Machine(), account, c.ID)
+		if c.Failing == "" && health.FailingSince != 0 && c.Pending > 0 { // the latest of a backlog have not been tried
+			c.Failing = "every attempt has failed since " + api.Moment(health.FailingSince).Format(time.RFC3339)
+		}
 	}
 	return err
 }

@@ -27,5 +27,6 @@ func (h *Handlers) Register() {
 	h.clusterRoutes()
 	h.vaultRoutes()
 	h.healthRoutes()
+	h.capacityRoutes()
 	h.probeRoutes(h.Mux(), h.gatherer)
 }

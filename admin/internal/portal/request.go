@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"sync"
 
 	"github.com/oklog/ulid/v2"
 
@@ -142,26 +143,21 @@ func (h *Handlers) listRequests(ctx context.Context, in *listRequestsInput) (*ap
 		}
 		return (in.State == "" || string(state) == in.State) && (who.Key() == nil || own(x))
 	}
-	list := func(after string, limit int) ([]request.Request, string, error) {
-		if in.Order == "desc" {
-			items, next := request.ListNewest(h.Machine(), in.Account, after, limit, keep)
-			return items, next, nil
-		}
-		return request.List(h.Machine(), in.Account, after, limit, keep)
-	}
-	var items []request.Request
-	var next string
-	if who.Key() != nil {
-		items, next, err = list(in.After, in.Limit)
-	} else {
-		items, next, err = api.ListPart(ctx, h.API, in.Account, people.Read("request"), in.After, in.Limit,
-			func(v *fsm.View, x *request.Request, may func(string) bool) bool {
-				return own(x) || may(x.Entity) || x.DecidedBy == who.Actor().ID || x.StatusAt(at) == request.Pending && request.AuthorityOf(v, who.In(in.Account), x).Decides()
-			}, list)
-	}
-	if err != nil {
+	if err := fsm.CheckCursor(in.After); err != nil && in.Order != "desc" {
 		return nil, err
 	}
+	var may func(entity string) bool
+	var judge sync.Once // the list is read in one view
+	items, next := request.List(h.Machine(), in.Account, in.After, in.Limit, in.Order == "desc", func(v *fsm.View, x *request.Request) bool {
+		if !keep(x) || own(x) {
+			return keep(x)
+		}
+		judge.Do(func() { may = api.Sees(ctx, v, in.Account, people.Read("request")) })
+		if may == nil || may(x.Entity) || x.DecidedBy == who.Actor().ID {
+			return true
+		}
+		return x.StatusAt(at) == request.Pending && request.AuthorityOf(v, who.In(in.Account), x).Decides()
+	})
 	out := &api.Response[client.List[client.Request]]{Index: index}
 	h.Machine().View(func(v *fsm.View) { out.Body = api.ListOf(items, next, newReviewer(ctx, v, in.Account).wire) })
 	return out, nil

@@ -43,6 +43,7 @@ func (h *Handlers) getTeamSpend(ctx context.Context, in *teamSpendInput) (*api.R
 		return sees == nil || sees(entity)
 	}
 	r := &teamReport{m: h.Machine(), sums: h.ledger.Sums, account: in.Account, zone: zone, now: api.Now(), may: may}
+	r.part = h.PartSeen(ctx, in.Account, "entity:read")
 	h.Machine().View(func(v *fsm.View) { r.places = ledgerPlaces(ctx, v, in.Account) })
 	report, err := r.read(ctx)
 	return &api.Response[client.TeamReport]{Index: index, Body: report}, err
@@ -50,6 +51,7 @@ func (h *Handlers) getTeamSpend(ctx context.Context, in *teamSpendInput) (*api.R
 
 // teamReport reads the report on teams for one reader.
 type teamReport struct {
+	part    fsm.Subtrees // has all teams that the reader may see
 	m       *fsm.Machine
 	sums    *ledger.Sums
 	account string
@@ -79,16 +81,12 @@ func (r *teamReport) read(ctx context.Context) (out client.TeamReport, err error
 
 func (r *teamReport) findTeams() {
 	r.teams = map[string]*client.TeamSpend{}
-	isTeam := func(e *fsm.Entity) bool { return e.Type == people.TypeTeam }
-	for after, more := "", true; more; more = after != "" && len(r.teams) < maxTeams {
-		r.m.View(func(v *fsm.View) {
-			var ids []string
-			ids, after = v.EntityIDs(r.account, after, isTeam)
-			for _, id := range ids {
-				r.add(v, id)
-			}
-		})
-	}
+	r.m.EachEntity(fsm.EntityQuery{Account: r.account, Part: r.part, Type: people.TypeTeam}, func(v *fsm.View, e *fsm.Entity) bool {
+		if !e.Archived {
+			r.add(v, e.ID)
+		}
+		return len(r.teams) < maxTeams
+	})
 }
 
 // add gives the report a team that it lacks, if the reader may see it.

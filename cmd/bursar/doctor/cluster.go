@@ -64,6 +64,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			checkCredits(ctx, r, admin, accounts)
 			checkPrices(ctx, r.Check("prices", ""), admin)
 			checkTokenExpiries(ctx, r, admin)
+			checkCapacity(ctx, r, admin)
 			if !cluster.Drill {
 				checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)
 			}

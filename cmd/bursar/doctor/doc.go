@@ -9,6 +9,7 @@
 //	members.go   dead and removed nodes, quorum, cluster ids and slow disks
 //	service.go   providers, prices and backups
 //	age.go       how old the prices and the time zones are; tokens that expire soon
+//	capacity.go  limits that growth is about to reach
 //	keys.go      customers' keys that may name other entities
 //	credits.go   second budgets that stand in the way of credits
 //	credits_forfeited.go   credits that a forfeit has taken

@@ -9,17 +9,17 @@ func pebbleBatch(b *Batch) *pebble.Batch { return b.hidden.(*pebble.Batch) }
 
 // NewBatch returns a batch that cannot be read.
 func (d *DB) NewBatch(o ...pebble.BatchOption) *Batch {
-	return &Batch{reader{Pebble(d).NewBatch(o...)}}
+	return &Batch{reader{Pebble(d).NewBatch(o...), d.rows}}
 }
 
 // NewBatchWithSize is NewBatch with a buffer of so many bytes.
 func (d *DB) NewBatchWithSize(bytes int) *Batch {
-	return &Batch{reader{Pebble(d).NewBatchWithSize(bytes)}}
+	return &Batch{reader{Pebble(d).NewBatchWithSize(bytes), d.rows}}
 }
 
 // NewIndexedBatch returns a batch whose reads see its writes on top of the database.
 func (d *DB) NewIndexedBatch() *Batch {
-	return &Batch{reader{Pebble(d).NewIndexedBatch()}}
+	return &Batch{reader{Pebble(d).NewIndexedBatch(), d.rows}}
 }
 
 // Set adds a write of one key.

@@ -1,6 +1,10 @@
 package kv
 
-import "github.com/cockroachdb/pebble/v2"
+import (
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+)
 
 // DB holds a *pebble.DB. It is safe for concurrent use.
 type DB struct{ reader }
@@ -14,7 +18,7 @@ func Open(dir string, o *pebble.Options) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &DB{reader{db}}, nil
+	return &DB{reader{db, new(atomic.Int64)}}, nil
 }
 
 // Pebble returns the database itself, for flushes, compactions and metrics.
@@ -23,7 +27,7 @@ func Pebble(d *DB) *pebble.DB { return d.hidden.(*pebble.DB) }
 
 // NewSnapshot returns a consistent view, which the caller must close.
 func (d *DB) NewSnapshot() *Snapshot {
-	return &Snapshot{reader{Pebble(d).NewSnapshot()}}
+	return &Snapshot{reader{Pebble(d).NewSnapshot(), d.rows}}
 }
 
 // Set writes one key.

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"io"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -37,11 +38,16 @@ type Iterator interface {
 
 // reader is what DB, Snapshot and Batch share.
 type reader struct {
-	hidden any // a pebble.Reader, whose own methods lead to pebble.DB
+	hidden any           // a pebble.Reader, whose own methods lead to pebble.DB
+	rows   *atomic.Int64 // of the database
 }
+
+// RowsRead counts the look-ups of the database, its snapshots and its batches, and the moves of iterators that are closed.
+func (r *reader) RowsRead() *atomic.Int64 { return r.rows }
 
 // Get returns a key's value, which is valid until the closer is closed, or pebble.ErrNotFound.
 func (r *reader) Get(key []byte) ([]byte, io.Closer, error) {
+	r.rows.Add(1)
 	return r.hidden.(pebble.Reader).Get(key)
 }
 
@@ -55,7 +61,20 @@ func (r *reader) NewIter(o IterOptions) (Iterator, error) {
 	if err != nil {
 		return nil, err // a nil *pebble.Iterator would not be a nil Iterator
 	}
-	return it, nil
+	return &countedIterator{it, r.rows}, nil
+}
+
+type countedIterator struct {
+	Iterator
+	rows *atomic.Int64
+}
+
+// Close implements Iterator.
+func (it *countedIterator) Close() error {
+	const ours = pebble.InterfaceCall
+	s := it.Iterator.(*pebble.Iterator).Stats()
+	it.rows.Add(int64(s.ForwardSeekCount[ours] + s.ForwardStepCount[ours] + s.ReverseSeekCount[ours] + s.ReverseStepCount[ours]))
+	return it.Iterator.Close()
 }
 
 // Close releases the database, the snapshot or the batch.

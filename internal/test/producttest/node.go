@@ -164,6 +164,7 @@ func (n *node) duties() []cluster.Duty {
 	}
 	return append(all,
 		duty.Retention{Machine: m, Log: log}.Run, duty.Members{Machine: m, Log: log}.Run, duty.Tokens{Machine: m, Log: log}.Run,
+		duty.Capacity{Machine: m, Log: log}.Run,
 		admin.Spikes{Machine: m, Log: log}.Run, admin.Summaries{Machine: m, Log: log}.Run)
 }
 

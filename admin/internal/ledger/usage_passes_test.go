@@ -1,0 +1,67 @@
+package ledger
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/internal/admintest"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func TestRankingsAndExportsAreTheSameInLittleMemory(t *testing.T) {
+	p, dice := admintest.NewPlane(t), rand.New(rand.NewPCG(1, 2))
+	var entities []fsm.Entity
+	for i := range 90 {
+		if i%3 == 0 {
+			entities = append(entities, fsm.Entity{ID: fmt.Sprint("c", i/3), Type: "customer"})
+		}
+		entities = append(entities, fsm.Entity{ID: fmt.Sprint("t", i), Type: "team", Parent: fmt.Sprint("c", i/3)})
+	}
+	p.Apply(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "customer"}, {ID: "team"}}})
+	p.Apply(fsm.PutEntities{Account: "acme", Items: entities})
+	var events []fsm.Event
+	for i := range 600 {
+		id, team, at := fmt.Sprint("e", i), dice.IntN(90), api.Now()-dice.Int64N(2)*2*api.DayMS
+		e := fsm.Event{
+			Account: "acme", ID: id, Hash: api.TokenDigest(id), Node: 1, At: at, ReceivedAt: at, Model: []string{"", "small", "large"}[dice.IntN(3)],
+			Chain: []string{fmt.Sprint("t", team), fmt.Sprint("c", team/3), "acme"}[dice.IntN(3):],
+			Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: dice.Int64N(5)}},
+		}
+		if dice.IntN(5) > 0 {
+			e.Subjects = fmt.Appendf(nil, "user:u%d\n", dice.IntN(200))
+		}
+		events = append(events, e)
+	}
+	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
+
+	withRoomFor := func(groups int) *admintest.Plane {
+		h := New(api.New(p.Config()), p.Config())
+		h.reports.MaxGroups = groups
+		h.Register()
+		server := httptest.NewServer(h.Handler())
+		t.Cleanup(server.Close)
+		return p.Through(t, server)
+	}
+	small := withRoomFor(12)
+	daysAgo := func(n int) string { return time.Now().UTC().AddDate(0, 0, -n).Format(time.RFC3339) }
+	compared := "&from=" + daysAgo(1) + "&before_from=" + daysAgo(3) + "&before_to=" + daysAgo(1)
+	for _, query := range []string{
+		"top?group_by=subject:user&limit=70", "top?group_by=subject:user" + compared, "top?group_by=entity&entity_type=team" + compared,
+		"export?group_by=subject:user", "export?group_by=subject:user,model", "export?group_by=model,subject:user",
+		"export?group_by=entity:customer,entity:team", "export?group_by=subject:user&entity=acme",
+	} {
+		lines := func(p *admintest.Plane) []string {
+			return slices.Sorted(strings.Lines(string(p.Must("GET", "/v1/accounts/acme/usage/"+query, "").Body)))
+		}
+		if got, want := lines(small), lines(p); !slices.Equal(got, want) {
+			t.Errorf("%s:\n got %v\nwant %v", query, got, want)
+		}
+	}
+	withRoomFor(2).Fails(409, "GET", "/v1/accounts/acme/usage/top?group_by=model")
+}

@@ -1,0 +1,24 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// checkCapacity names the limits that the alerts capacity.low and capacity.full do.
+func checkCapacity(ctx context.Context, r *Report, admin *client.Admin) {
+	capacity, err := within(ctx, admin.Capacity)
+	switch c := r.Check("capacity", ""); {
+	case errors.Is(err, client.ErrNotFound):
+		c.Skip("a node of an earlier release does not report it", "")
+	case err != nil:
+		c.unread(err)
+	case len(capacity.Limits) == 0:
+		c.OK("no limit on keys, subjects, members and the like is near")
+	}
+	for _, l := range capacity.Limits {
+		r.Check("capacity", l.Account).Warn(l.Summary, l.Fix)
+	}
+}

@@ -1,0 +1,167 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+)
+
+// The hazard: a list that reads the whole account and filters afterwards costs one customer as much as all, and may
+// give up before it has found anything. So a list starts from the tree, at the part of the account that it is about.
+// Only a large part is picked out of the account's own order, where a page soon fills.
+
+// Subtrees is a part of an account: some entities, with all that is below them. nil is the whole account, and an empty one is nothing.
+type Subtrees []string
+
+// PartAt returns the part at an entity, or the whole account for "".
+func PartAt(entity string) Subtrees {
+	if entity == "" {
+		return nil
+	}
+	return Subtrees{entity}
+}
+
+// has reports whether an entity is in a part.
+func (tn *tenant) has(p Subtrees, e *Entity) bool {
+	return p == nil || slices.ContainsFunc(p, func(root string) bool { return e.ID == root || tn.within(e.Parent, root) })
+}
+
+// maxSmallPart bounds the entities, and the values of subjects, that are collected under one lock.
+const maxSmallPart = 8_192
+
+// smallPart returns the entities of a part, ascending by id. ok is false if they are too many.
+func (v *View) smallPart(tn *tenant, p Subtrees) (all []*treeNode, ok bool) {
+	if p == nil {
+		return nil, false
+	}
+	for _, id := range p {
+		if m := tn.entities[id]; m != nil {
+			all = append(all, m)
+		}
+	}
+	for i := 0; i < len(all); i++ {
+		if len(all)+all[i].children.len() > maxSmallPart {
+			return nil, false
+		}
+		all = slices.AppendSeq(all, all[i].children.from(""))
+	}
+	v.CountRows(len(all))
+	slices.SortFunc(all, func(a, b *treeNode) int { return compareID(a, b.ID) })
+	return slices.Compact(all), true
+}
+
+// SmallPart returns the ids of a part's entities, ascending. ok is false if they are too many.
+func (v *View) SmallPart(account string, p Subtrees) (ids []string, ok bool) {
+	tn := v.s.liveAccount(account)
+	if tn == nil {
+		return nil, true
+	}
+	all, ok := v.smallPart(tn, p)
+	for _, m := range all {
+		ids = append(ids, m.ID)
+	}
+	return ids, ok
+}
+
+// EntityQuery selects entities, archived ones included.
+type EntityQuery struct {
+	Account string
+	Part    Subtrees
+	Type    string // empty: all
+	After   string // an id, which need not exist
+
+	runs func(tn *tenant, run []*treeNode) bool // false: no entity of a run of tenant.order is wanted; may be nil
+}
+
+// EachEntity visits entities by id until visit returns false. visit runs with the state locked, for rowsPerLock entities at
+// a time. So an entity that comes or goes meanwhile is visited once or not at all.
+func (m *Machine) EachEntity(q EntityQuery, visit func(v *View, e *Entity) bool) {
+	w := &entityWalk{EntityQuery: q}
+	m.View(func(v *View) { w.ids, w.isSmall = v.SmallPart(q.Account, q.Part) })
+	for more := true; more; {
+		m.View(func(v *View) { more = w.next(v, visit) })
+	}
+}
+
+type entityWalk struct {
+	EntityQuery
+	isSmall bool
+	ids     []string // of a small part
+}
+
+func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bool) {
+	tn := v.s.liveAccount(w.Account)
+	if tn == nil {
+		return false
+	}
+	visits := 0
+	defer func() { v.CountRows(visits) }()
+	for m := range w.left(tn) {
+		if visits == rowsPerLock {
+			return true
+		}
+		visits++
+		w.After = m.ID
+		isOfType := w.Type == "" || m.Type == w.Type
+		if isOfType && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
+			break
+		}
+	}
+	return false
+}
+
+func (w *entityWalk) left(tn *tenant) iter.Seq[*treeNode] {
+	if !w.isSmall {
+		return tn.order.fromIn(w.After+"\x00", func(run []*treeNode) bool { return w.runs == nil || w.runs(tn, run) })
+	}
+	return func(yield func(*treeNode) bool) {
+		for _, id := range idsAfter(w.ids, w.After) {
+			if m := tn.entities[id]; m != nil && !yield(m) {
+				return
+			}
+		}
+	}
+}
+
+// idsAfter returns the end of some ascending ids.
+func idsAfter(ids []string, after string) []string {
+	first, _ := slices.BinarySearch(ids, after+"\x00")
+	return ids[first:]
+}
+
+// PageOfEntities lists what pick returns for the entities of a query; nil leaves one out. pick runs with the state locked.
+func PageOfEntities[T any](m *Machine, q EntityQuery, limit int, pick func(v *View, e *Entity) *T) (items []T, next string, err error) {
+	if err := CheckCursor(q.After); err != nil {
+		return nil, "", err
+	}
+	var last string
+	m.EachEntity(q, func(v *View, e *Entity) bool {
+		switch item := pick(v, e); {
+		case item == nil:
+		case len(items) == pageSize(limit):
+			next = last
+		default:
+			items, last = append(items, *item), e.ID
+		}
+		return next == ""
+	})
+	return items, next, nil
+}
+
+// ListEntities lists an account's entities by id, the root included.
+func (m *Machine) ListEntities(account, after string, limit int) (items []Entity, next string, err error) {
+	return PageOfEntities(m, EntityQuery{Account: account, After: after}, limit, func(_ *View, e *Entity) *Entity { return e })
+}
+
+// CountRows adds rows that a reader has visited in memory to Machine.RowsRead.
+func (v *View) CountRows(n int) {
+	if v.st != nil { // an entry's own view has no store
+		v.st.db.RowsRead().Add(int64(n))
+	}
+}
+
+// RowsRead counts the rows that were read from the present store, and those that lists have visited in memory. Unlike
+// time, it shows in a test what a request costs.
+func (m *Machine) RowsRead() (n int64) {
+	m.View(func(v *View) { n = v.st.db.RowsRead().Load() })
+	return n
+}

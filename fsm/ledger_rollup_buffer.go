@@ -1,0 +1,368 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/internal/kv"
+	"github.com/bursar-dev/bursar/fsm/internal/namegroup"
+)
+
+// The hazard: a customer's call belongs to 16 rollups that no other customer's call shares. To read and write those for
+// each call costs several times all else that an event costs.
+//
+// So the present hour's usage goes into a buffer, which has one value for all rollups of a caller and model. An event
+// rewrites that value and reads nothing from the store. When the hour is over, or the buffers are too large, the oldest is
+// folded into the rollups, in the order of their keys and a part with each commit. Usage of any other hour is folded at once.
+//
+// Invariant, whenever the tail is empty: a sum is its row in the store, plus its sealed rows, plus what the buffers have
+// beyond their Folded. The buffers in memory are those in the store.
+//
+// What is buffered differs between replicas, so only whole sums may leave a node or decide an entry: see sumSnapshot and
+// foldRange.
+
+const (
+	// maxBufferBytes is the size of all buffers from which the oldest is folded: about 240,000 callers and models.
+	maxBufferBytes = 128 << 20
+	// minFoldedNames is how many names a commit folds, beyond twice those that it has added. They take about 10 ms.
+	minFoldedNames = 1024
+)
+
+// A name in a buffer is a rollup's key without what the buffer's head gives: one of these bytes, the dimension, the value
+// and the model. A group's value is the time of its latest call as a varint, and a stored rollup.
+const (
+	nameOfLastCall = bucketLastCall
+	nameInBuckets  = 'b' // stands for one row in each bucket
+)
+
+// The kinds of rows in tableSumBuffer, in their order.
+const (
+	bufferHeadRow  = 'h'
+	bufferNamesRow = 'n'
+	bufferValueRow = 'v'
+)
+
+// bufferHead says which rollups a buffer's names stand for.
+type bufferHead struct {
+	Account string       `msgpack:"a"`
+	Starts  bucketStarts `msgpack:"s"`
+	Folded  []byte       `msgpack:"f,omitempty"` // the last name that the rollups have; nil: it still takes usage
+}
+
+// isOf reports whether a time is in the buffer's hour. A change of the clocks may cut that short, which only delays folding.
+func (h *bufferHead) isOf(now int64) bool { return now >= h.Starts[0] && now < h.Starts[0]+hourMS }
+
+// appendKey appends the key of the row that a name stands for in buckets[bucket].
+func (h *bufferHead) appendKey(dst, name []byte, bucket int) []byte {
+	code, start := buckets[bucket].code, h.Starts[bucket]
+	if name[0] == nameOfLastCall {
+		code, start = bucketLastCall, 0
+	}
+	dst = rollupPrefix(dst, h.Account, code, name[1])
+	return append(appendRollupStart(dst, start), name[2:]...)
+}
+
+// rowOfName returns what a group's value adds to the rows of one of its names.
+func rowOfName(name, value []byte) []byte {
+	lastCall, size := binary.Varint(value)
+	if name[0] == nameOfLastCall {
+		return (&rollup{last: lastCall}).append(nil)
+	}
+	return value[max(0, size):]
+}
+
+// sumBuffer has usage of one account in one hour.
+type sumBuffer struct {
+	bufferHead
+	number uint64
+	table  *namegroup.Table
+}
+
+func (b *sumBuffer) rowKey(dst []byte, kind byte, position uint32) []byte {
+	dst = binary.BigEndian.AppendUint64(append(dst, tableSumBuffer), b.number)
+	return binary.BigEndian.AppendUint32(append(dst, kind), position)
+}
+
+// sumBuffers has what the rollups in the store lack. The zero value is empty.
+type sumBuffers struct {
+	queue    []*sumBuffer // oldest first
+	accounts map[string][]*sumBuffer
+	next     uint64 // number
+	bytes    int
+
+	// Of the tail.
+	changed []*sumBuffer
+	deltas  map[string][]byte // to be added to rollups, by their keys
+	err     error
+
+	sum        rollup // scratch, as the next two
+	key, value []byte
+}
+
+func (c *sumBuffers) fail(err error) { c.err = cmp.Or(c.err, err) }
+
+// add adds a subtotal to the rows of some names.
+func (c *sumBuffers) add(s *subtotal, names namegroup.Group, now int64) {
+	if len(names) == 0 {
+		return
+	}
+	head := bufferHead{Account: s.tn.ID, Starts: s.starts}
+	if !head.isOf(now) {
+		c.addUnbuffered(s, names)
+		return
+	}
+	b := c.open(head)
+	if !b.table.Changed() {
+		c.changed = append(c.changed, b)
+	}
+	c.bytes -= b.table.Bytes()
+	b.table.Update(names, func(old []byte) []byte { return c.valueWith(old, s) })
+	c.bytes += b.table.Bytes()
+}
+
+// addUnbuffered is add for rows that the next commit is to write.
+func (c *sumBuffers) addUnbuffered(s *subtotal, names namegroup.Group) {
+	head := bufferHead{Account: s.tn.ID, Starts: s.starts}
+	value := slices.Clone(c.valueWith(nil, s))
+	for name := range names.Names() {
+		c.addDeltas(&head, name, value)
+	}
+}
+
+// valueWith returns a group's value plus a subtotal. It is valid until the next call.
+func (c *sumBuffers) valueWith(old []byte, s *subtotal) []byte {
+	c.sum.resetAsScratch()
+	lastCall, size := binary.Varint(old)
+	if size > 0 {
+		c.fail(c.sum.mergeStored(old[size:]))
+	}
+	c.sum.merge(&s.rollup)
+	c.value = c.sum.append(binary.AppendVarint(c.value[:0], max(lastCall, s.lastCall)))
+	return c.value
+}
+
+func (c *sumBuffers) open(head bufferHead) *sumBuffer {
+	for _, b := range c.accounts[head.Account] {
+		if b.Starts == head.Starts && b.Folded == nil {
+			return b
+		}
+	}
+	b := &sumBuffer{bufferHead: head, number: c.next, table: &namegroup.Table{}}
+	c.enqueue(b)
+	return b
+}
+
+func (c *sumBuffers) enqueue(b *sumBuffer) {
+	if c.accounts == nil {
+		c.accounts = map[string][]*sumBuffer{}
+	}
+	c.queue = append(c.queue, b)
+	c.accounts[b.Account] = append(c.accounts[b.Account], b)
+	c.next = b.number + 1
+	c.bytes += b.table.Bytes()
+}
+
+// addDeltas notes what a group's value adds to the rows of one of its names. The value must not change afterwards.
+func (c *sumBuffers) addDeltas(head *bufferHead, name, value []byte) {
+	if c.deltas == nil {
+		c.deltas = map[string][]byte{}
+	}
+	rows := len(buckets)
+	if name[0] == nameOfLastCall {
+		rows = 1
+	}
+	for bucket := range rows {
+		c.key = head.appendKey(c.key[:0], name, bucket)
+		delta := rowOfName(name, value)
+		if earlier := c.deltas[string(c.key)]; earlier != nil {
+			delta = slices.Clone(c.sumOf(earlier, delta))
+		}
+		c.deltas[string(c.key)] = delta
+	}
+}
+
+// sumOf adds two stored rollups. The result is valid until the next call.
+func (c *sumBuffers) sumOf(a, b []byte) []byte {
+	c.sum.resetAsScratch()
+	c.fail(c.sum.mergeStored(a))
+	c.fail(c.sum.mergeStored(b))
+	c.value = c.sum.append(c.value[:0])
+	return c.value
+}
+
+// write adds the tail's usage to its batch, and folds a part of the buffers that are due.
+func (c *sumBuffers) write(t *tail) error {
+	added := 0
+	for _, b := range c.changed {
+		added += c.writeBuffer(t.batch, b)
+	}
+	c.changed = slices.Delete(c.changed, 0, len(c.changed))
+
+	var finished []*sumBuffer
+	for left := minFoldedNames + 2*added; left > 0 && len(c.queue) > 0; {
+		b := c.queue[0]
+		isDue := b.Folded != nil || !b.isOf(t.s.now) || c.bytes > t.maxBufferBytes
+		if !isDue {
+			break
+		}
+		if left = c.fold(b, left); left <= 0 {
+			c.writeHead(t.batch, b)
+			break
+		}
+		c.dequeue(b)
+		finished = append(finished, b)
+	}
+	if len(finished) > 0 { // at once, because each range that is deleted slows the store's readers
+		c.deleteRows(t.batch, finished[0], finished[len(finished)-1])
+	}
+	return c.writeDeltas(t)
+}
+
+func (c *sumBuffers) writeBuffer(batch *kv.Batch, b *sumBuffer) (addedNames int) {
+	put := func(kind byte, position uint32, data []byte) {
+		c.key = b.rowKey(c.key[:0], kind, position)
+		c.fail(batch.Set(c.key, data, nil))
+	}
+	putNames := func(offset uint32, names []byte) {
+		if offset == 0 {
+			c.writeHead(batch, b)
+		}
+		put(bufferNamesRow, offset, names)
+	}
+	return b.table.Commit(putNames, func(number uint32, value []byte) { put(bufferValueRow, number, value) })
+}
+
+func (c *sumBuffers) writeHead(batch *kv.Batch, b *sumBuffer) {
+	value, err := encodeValue(&b.bufferHead)
+	c.fail(err)
+	c.fail(batch.Set(b.rowKey(nil, bufferHeadRow, 0), value, nil))
+}
+
+// fold turns about so many of a buffer's next names into deltas. If it comes to the end, some are left.
+func (c *sumBuffers) fold(b *sumBuffer, names int) (left int) {
+	for it := b.view().unfolded(); it.Valid(); it.Next() {
+		if names <= 0 && !bytes.Equal(it.Name(), b.Folded) { // a name is folded with all its groups
+			return 0
+		}
+		c.addDeltas(&b.bufferHead, it.Name(), it.Value())
+		b.Folded = it.Name()
+		names--
+	}
+	return max(1, names)
+}
+
+func (c *sumBuffers) dequeue(b *sumBuffer) {
+	isThis := func(other *sumBuffer) bool { return other == b }
+	if c.queue[0] == b {
+		c.queue[0], c.queue = nil, c.queue[1:]
+	} else {
+		c.queue = slices.DeleteFunc(c.queue, isThis)
+	}
+	c.accounts[b.Account] = slices.DeleteFunc(c.accounts[b.Account], isThis)
+	if len(c.accounts[b.Account]) == 0 {
+		delete(c.accounts, b.Account)
+	}
+	c.bytes -= b.table.Bytes()
+}
+
+func (c *sumBuffers) deleteRows(batch *kv.Batch, first, last *sumBuffer) {
+	c.fail(batch.DeleteRange(first.rowKey(nil, 0, 0), last.rowKey(nil, 0xff, 0), nil))
+}
+
+// writeDeltas adds the deltas to their rows. In the order of the keys, one iterator finds each near the last.
+func (c *sumBuffers) writeDeltas(t *tail) error {
+	if len(c.deltas) == 0 || c.err != nil {
+		return c.err
+	}
+	keys := slices.Sorted(maps.Keys(c.deltas))
+	stored, err := t.reader().NewIter(kv.IterOptions{LowerBound: []byte(keys[0]), UpperBound: after([]byte(keys[len(keys)-1]))})
+	if err != nil {
+		return err
+	}
+	stored.First()
+	for _, key := range keys {
+		c.key = append(c.key[:0], key...)
+		if stored.Valid() && bytes.Compare(stored.Key(), c.key) < 0 {
+			stored.SeekGE(c.key)
+		}
+		value := c.deltas[key]
+		if stored.Valid() && bytes.Equal(stored.Key(), c.key) {
+			old, err := stored.ValueAndErr()
+			c.fail(err)
+			value = c.sumOf(old, value)
+		}
+		c.fail(t.batch.Set(c.key, value, nil))
+	}
+	c.deltas = nil
+	c.fail(stored.Error())
+	c.fail(stored.Close())
+	return c.err
+}
+
+// foldRange makes an indexed tail read the whole unsealed sums in [lower, upper), which are of one account.
+func (t *txn) foldRange(lower, upper []byte) {
+	t.fail(t.s.rollups.write(t.tail))
+	c := &t.s.rollups.buffers
+	for _, b := range slices.Clone(c.accounts[accountOfRollup(lower)]) {
+		if len(b.view().cursors(lower, upper)) > 0 {
+			c.fold(b, math.MaxInt)
+			c.dequeue(b)
+			c.deleteRows(t.tail.batch, b, b)
+		}
+	}
+	t.fail(c.writeDeltas(t.tail))
+}
+
+// dropBuffers forgets the buffered usage of an account whose rollups are about to be deleted.
+func (t *txn) dropBuffers(account string) {
+	t.fail(t.s.rollups.write(t.tail)) // or the commit would write sums of earlier entries afterwards
+	c := &t.s.rollups.buffers
+	for _, b := range slices.Clone(c.accounts[account]) {
+		c.dequeue(b)
+		c.deleteRows(t.tail.batch, b, b)
+	}
+}
+
+// load reads the buffers of a store.
+func (c *sumBuffers) load(r kv.Reader) error {
+	const kindAt, keyBytes = 9, 14
+	type storedBuffer struct {
+		sumBuffer
+		names  []byte
+		values [][]byte
+	}
+	var all []*storedBuffer
+	lower, upper := tableRange(tableSumBuffer)
+	err := scan(r, lower, upper, false, func(key, value []byte) (bool, error) {
+		if len(key) != keyBytes {
+			return false, fmt.Errorf("key %q: %w", key, errRollup)
+		}
+		if number := binary.BigEndian.Uint64(key[1:]); len(all) == 0 || all[len(all)-1].number != number {
+			all = append(all, &storedBuffer{sumBuffer: sumBuffer{number: number}})
+		}
+		switch b := all[len(all)-1]; key[kindAt] {
+		case bufferHeadRow:
+			return true, decodeValue(value, &b.bufferHead)
+		case bufferNamesRow:
+			b.names = append(b.names, value...)
+		default:
+			b.values = append(b.values, slices.Clone(value))
+		}
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, b := range all {
+		if b.table, err = namegroup.Load(b.names, b.values); err != nil || b.Account == "" {
+			return fmt.Errorf("buffer %d of sums: %w", b.number, cmp.Or(err, errRollup))
+		}
+		c.enqueue(new(b.sumBuffer))
+	}
+	return nil
+}
