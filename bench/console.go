@@ -205,7 +205,7 @@ func (n *consoleNode) post(ctx context.Context, path, token string, body any) ([
 }
 
 // cost returns the CPU time that the node uses while it serves a request.
-func (n *consoleNode) cost(ctx context.Context, role, path string) (cpu time.Duration, _ error) {
+func (n *consoleNode) cost(ctx context.Context, role, path string) (time.Duration, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.Admins[0]+"/v1/accounts/"+consoleAccount+path, nil)
 	if err != nil {
 		return 0, err
@@ -213,14 +213,19 @@ func (n *consoleNode) cost(ctx context.Context, role, path string) (cpu time.Dur
 	for _, cookie := range n.sessions[role] {
 		request.AddCookie(cookie)
 	}
-	before, err := threadActivity(n.Nodes[0].PID())
+	return requestCPU(n.Nodes[0], request)
+}
+
+// requestCPU returns the CPU time of all of a node's threads while it serves a request without a body.
+func requestCPU(node *sandbox.Server, request *http.Request) (cpu time.Duration, _ error) {
+	before, err := threadActivity(node.PID())
 	if err != nil {
 		return 0, err
 	}
 	if _, err := exchange(request); err != nil {
 		return 0, err
 	}
-	after, err := threadActivity(n.Nodes[0].PID())
+	after, err := threadActivity(node.PID())
 	for thread, a := range after {
 		cpu += a.cpu - before[thread].cpu
 	}

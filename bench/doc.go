@@ -43,6 +43,7 @@
 //	idle.go          what nodes cost while nothing calls them
 //	growth*.go       what a cluster costs as its ledger grows
 //	console.go       what the console's requests cost; company/: the generated company that they are about
+//	customers*.go    what a vendor's customers cost as they grow
 //	overload.go      more than a cluster can do
 //	scenes.go        checks while something else goes on in the cluster
 //	agents*.go       three nodes under the calls of a company's coding agents

@@ -21,4 +21,9 @@
 //	service.go   a program's calls
 //	history.go   everybody's calls as events, and sending them
 //	create.go    the teams, members and keys in an account
+//
+// It also generates a vendor of credits, with a long tail of small customers and a few enterprises:
+//
+//	vendor.go          the customers and their calls
+//	vendor_create.go   their budgets, grants, keys and plans in an account
 package company

@@ -26,13 +26,14 @@ type Cmd struct {
 	Diff   benchDiffCmd   `cmd:"" help:"Compare two load reports."`
 	Bare   benchFloorCmd  `cmd:"" hidden:"" help:"Serve the bare handler that bench load starts."`
 
-	Gateway  benchGatewayCmd  `cmd:"" help:"Measure what the gateway adds to the calls of a company's coding agents."`
-	Proxy    benchProxyCmd    `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
-	Scale    benchScaleCmd    `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
-	Ledger   benchLedgerCmd   `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
-	Console  benchConsoleCmd  `cmd:"" help:"Measure the CPU time of the console's requests for a company of 2,000 people."`
-	Overload benchOverloadCmd `cmd:"" help:"Measure how nodes behave under overload."`
-	Idle     benchIdleCmd     `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
+	Gateway   benchGatewayCmd   `cmd:"" help:"Measure what the gateway adds to the calls of a company's coding agents."`
+	Proxy     benchProxyCmd     `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
+	Scale     benchScaleCmd     `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
+	Ledger    benchLedgerCmd    `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
+	Console   benchConsoleCmd   `cmd:"" help:"Measure the CPU time of the console's requests for a company of 2,000 people."`
+	Customers benchCustomersCmd `cmd:"" help:"Measure a vendor of credits with 2,000 to 200,000 customers."`
+	Overload  benchOverloadCmd  `cmd:"" help:"Measure how nodes behave under overload."`
+	Idle      benchIdleCmd      `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
 
 	Compare benchCompareCmd `cmd:"" help:"Deprecated: print how to run the comparison with Redis and PostgreSQL."`
 }

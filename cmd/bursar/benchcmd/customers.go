@@ -1,0 +1,74 @@
+package benchcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/bench"
+	"github.com/bursar-dev/bursar/bench/company"
+	"github.com/bursar-dev/bursar/bench/sandbox"
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+)
+
+// benchCustomersCmd is `bursar bench customers`.
+type benchCustomersCmd struct {
+	Customers []int `help:"Sizes of the generated vendor. Each gets a new cluster." default:"2000,20000,200000" sep:","`
+	Nodes     int   `help:"Nodes of a cluster." default:"3"`
+	Events    int   `help:"Events of each measurement." default:"100000"`
+	textOutput
+}
+
+// Help implements kong's HelpProvider.
+func (*benchCustomersCmd) Help() string {
+	return `Starts a cluster on loopback for each size, and signs up customers with monthly credits and a key each. One in a thousand
+is an enterprise with teams and end users. Reports events a second, the share of local checks, the CPU time of requests, memory, and
+the time to start. Needs Linux. 200,000 customers take several minutes, and 3 GB of memory for each node. The nodes and their data are
+removed at the end.`
+}
+
+// Validate implements kong's hook.
+func (c *benchCustomersCmd) Validate() error {
+	switch {
+	case runtime.GOOS != "linux":
+		return errors.New("a request's CPU time can be measured on Linux only")
+	case c.Nodes < 1 || c.Nodes > sandbox.MaxNodes:
+		return fmt.Errorf("--nodes %d: want 1 to %d", c.Nodes, sandbox.MaxNodes)
+	case c.Events < 1:
+		return fmt.Errorf("--events %d: want at least 1", c.Events)
+	}
+	for _, n := range c.Customers {
+		if n < 1 || n > company.MaxCustomers {
+			return fmt.Errorf("--customers %d: choose 1 to %d", n, company.MaxCustomers)
+		}
+	}
+	return nil
+}
+
+// Run measures one size after another.
+func (c *benchCustomersCmd) Run(ctx context.Context, k *kong.Context) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	live := ctl.NewBenchProgress(k.Stderr)
+	defer live.Done()
+	report := &bench.CustomersReport{Nodes: c.Nodes}
+	for _, n := range c.Customers {
+		cluster, err := sandbox.StartNodes(ctx, self, c.Nodes)
+		if err != nil {
+			return err
+		}
+		row, err := (&bench.Customers{Count: n, Events: c.Events, Cluster: cluster, Say: live.Step}).Run(ctx)
+		if err = errors.Join(err, cluster.Close()); err != nil {
+			return fmt.Errorf("bench customers, at %d: %w", n, err)
+		}
+		report.Sizes = append(report.Sizes, row)
+	}
+	live.Done()
+	return c.write(k.Stdout, report)
+}
