@@ -10,7 +10,7 @@ import (
 
 // commitEvery bounds how long applied entries are only in raft's log and in memory. If few events
 // come and nobody reads the store, they are written together once in this time. If many come, their
-// size decides. Each write has every sum that its events have changed, and a team's calls change the same ones.
+// size decides. Each write has every budget that its events have changed, and a team's calls change the same ones.
 const commitEvery = 5 * time.Second
 
 // watchFailure ends the node when the state's store fails. A goroutine that uses the store would

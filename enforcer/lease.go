@@ -289,6 +289,8 @@ type slot struct {
 	rate       int64     // admitted per second, smoothed
 	lastTaken  int64     // the demand at the last tick
 	lastMoved  int64     // last tick at which anything moved, Unix milliseconds
+	measuredAt int       // the agent's count of ticks, as the next
+	restsUntil int       // see lookAtLive
 }
 
 // maxCredits bounds the grants of one budget that the replica does not show yet.

@@ -3,6 +3,7 @@ package enforcer
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,7 @@ type agent struct {
 	tight     map[fsm.BudgetKey]bool
 	moveAfter time.Time
 	ticks     int
+	resting   [ampleTicks][]*slot // by the tick at which they are live again
 }
 
 // returning is a release on its way. Its amount is taken out of the slot before the release is
@@ -243,20 +245,34 @@ func (a *agent) lookAtUrgent(part *fsm.Part, now time.Time) {
 	}
 }
 
-// lookAtLive measures the rate of every slot in use and looks at the slot.
+// lookAtLive measures the rate of every slot in use and looks at the slot. An ample one without calls rests until its
+// next look or call, because a rare caller's one call would otherwise cost quietTicks visits.
 func (a *agent) lookAtLive(part *fsm.Part, now time.Time) {
+	a.ticks++
+	rested := &a.resting[a.ticks%ampleTicks]
+	for _, s := range *rested {
+		a.activate(s)
+	}
+	*rested = slices.Delete(*rested, 0, len(*rested))
+
 	a.mu.Lock()
 	slots := a.live
 	a.live = nil
 	a.mu.Unlock()
 	kept := slots[:0]
-	a.ticks++
 	for _, s := range slots {
 		s.mu.Lock()
-		s.measure(now)
+		hasCalls := s.measure(now, a.ticks)
 		switch {
 		case s.quiet(now):
 			s.active.Store(false)
+		case s.ample() && !hasCalls:
+			s.active.Store(false)
+			s.low.Store(s.rate * horizon / 2)
+			if s.restsUntil <= a.ticks {
+				s.restsUntil, *rested = a.ticks+ampleTicks, append(*rested, s)
+				a.look(s, part, now, false)
+			}
 		case s.ample() && a.ticks%ampleTicks != 0:
 			kept = append(kept, s)
 			s.low.Store(s.rate * horizon / 2)
@@ -272,17 +288,22 @@ func (a *agent) lookAtLive(part *fsm.Part, now time.Time) {
 	a.mu.Unlock()
 }
 
-// measure folds what was admitted since the last tick into the slot's rate. mu is held.
-func (s *slot) measure(now time.Time) {
+// measure folds what was admitted since the last tick into the slot's rate, and reports whether that was anything.
+// mu is held.
+func (s *slot) measure(now time.Time, ticks int) (moved bool) {
 	taken := s.Demand()
 	idle := now.Sub(time.UnixMilli(s.lastMoved))
 	if s.lastTaken == 0 { // the slot was made for this call
 		idle = longestPause
 	}
-	s.rate = rateAfterPause(s.rate, taken-s.lastTaken, idle)
-	if taken != s.lastTaken {
+	for range min(ticks-s.measuredAt-1, ampleTicks) { // while it has rested
+		s.rate = rateAfterPause(s.rate, 0, idle)
+	}
+	s.rate, s.measuredAt = rateAfterPause(s.rate, taken-s.lastTaken, idle), ticks
+	if moved = taken != s.lastTaken; moved {
 		s.lastTaken, s.lastMoved = taken, now.UnixMilli()
 	}
+	return moved
 }
 
 // ample reports whether a slot has so much in hand that rule N11 would ask for nothing. What it has to give back is

@@ -2,8 +2,6 @@ package fsm
 
 import (
 	"math"
-
-	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 // TreeRow is one assignment of one entity with its present budget. The pointers are shared, so
@@ -294,10 +292,13 @@ func (w *idWalk) next(v *View) {
 // entities yields the entities that are left, in order.
 func (w *idWalk) entities(tn *tenant) func(func(*treeNode) bool) {
 	var wanted func([]*treeNode) bool
-	if w.Whole || w.Text != "" { // a page without a search ends too soon to repay the filters
+	if w.Whole || w.Text != "" { // a page without a search ends too soon to repay this
 		wanted = func(run []*treeNode) bool {
-			filter := tn.names.of(run)
-			return filter == nil || filter.budgeted != nil && filter.budgeted.Best(w.Text) != fold.None
+			if w.Text != "" && !tn.names.of(run).mayHaveBudgetOf(w.Text) {
+				return false
+			}
+			prefetchBudgets(run)
+			return true
 		}
 	}
 	switch {

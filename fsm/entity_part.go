@@ -69,6 +69,8 @@ type EntityQuery struct {
 	Type    string // empty: all
 	After   string // an id, which need not exist
 
+	Sketcher *Sketcher // whose Gauge the walk is for; may be nil
+
 	runs func(tn *tenant, run []*treeNode) bool // false: no entity of a run of tenant.order is wanted; may be nil
 }
 
@@ -100,7 +102,9 @@ func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bo
 			return true
 		}
 		visits++
-		w.After = m.ID
+		if w.After = m.ID; w.Sketcher != nil {
+			w.Sketcher.visited = m
+		}
 		isOfType := w.Type == "" || m.Type == w.Type
 		if isOfType && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
 			break
@@ -111,7 +115,15 @@ func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bo
 
 func (w *entityWalk) left(tn *tenant) iter.Seq[*treeNode] {
 	if !w.isSmall {
-		return tn.order.fromIn(w.After+"\x00", func(run []*treeNode) bool { return w.runs == nil || w.runs(tn, run) })
+		return tn.order.fromIn(w.After+"\x00", func(run []*treeNode) bool {
+			if w.runs != nil && !w.runs(tn, run) {
+				return false
+			}
+			if prefetchEntities(run); w.Sketcher != nil {
+				prefetchBudgets(run)
+			}
+			return true
+		})
 	}
 	return func(yield func(*treeNode) bool) {
 		for _, id := range idsAfter(w.ids, w.After) {

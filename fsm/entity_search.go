@@ -29,6 +29,11 @@ type runFilter struct {
 	budgeted *fold.Filter // of the entities with assignments; nil: none has any
 }
 
+// mayHaveBudgetOf reports whether an entity with assignments may have a text. A nil filter cannot tell.
+func (f *runFilter) mayHaveBudgetOf(text string) bool {
+	return f == nil || f.budgeted != nil && f.budgeted.Best(text) != fold.None
+}
+
 // of returns a run's filter. If it has to make one it returns nil, so that the caller visits the run, and counts that
 // against its time under the lock.
 func (f *runFilters) of(run []*treeNode) *runFilter {

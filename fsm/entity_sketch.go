@@ -7,7 +7,8 @@ import "github.com/bursar-dev/bursar/internal/saturate"
 type Sketcher struct {
 	row     TreeRow
 	credits creditChange
-	cadence Cadence // of row.Start and row.End
+	cadence Cadence   // of row.Start and row.End
+	visited *treeNode // by EachEntity, which saves Gauge a look-up
 }
 
 // sketch returns a row whose credits are drawn. Its assignment has only a number, a capability and a scope. It is valid
@@ -28,7 +29,11 @@ func (k *Sketcher) sketch(v *View, r *record, now int64) *TreeRow {
 
 // Gauge is TreeRow.Gauge for the budget of an entity's Standing. ok is false if there is none.
 func (k *Sketcher) Gauge(v *View, e *Entity, capability string, now int64) (used, of int64, ok bool) {
-	r, used, of := k.firstToRunOut(v, v.s.accounts[e.Account].entities[e.ID], capability, now)
+	m := k.visited
+	if m == nil || &m.Entity != e {
+		m = v.s.accounts[e.Account].entities[e.ID]
+	}
+	r, used, of := k.firstToRunOut(v, m, capability, now)
 	return used, of, r != nil
 }
 

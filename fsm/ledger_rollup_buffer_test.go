@@ -106,7 +106,7 @@ func TestEventsOfThisHourReadNoSumsAndChangeNoReadersSums(t *testing.T) {
 		r.must(settle(1, events...))
 		before := r.m.RowsRead()
 		committed(t, r.m)
-		return r.m.RowsRead() - before
+		return r.m.RowsRead() - before - int64(len(events)) // the look-ups of their ids are counted now
 	}
 	record()
 	before := dump(t, r.m)

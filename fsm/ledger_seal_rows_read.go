@@ -262,15 +262,19 @@ func (it *rowIterator) gather() bool {
 	return it.err == nil
 }
 
+// add leaves a damaged row as the value, so that its reader can name it.
 func (it *rowIterator) add(value []byte) {
-	switch it.addends++; it.addends {
-	case 1:
-		it.value = value
-	case 2:
-		it.sum.resetAsScratch()
-		it.err = cmp.Or(it.err, it.sum.mergeStored(it.value), it.sum.mergeStored(value))
-	default:
-		it.err = cmp.Or(it.err, it.sum.mergeStored(value))
+	if it.addends == 0 {
+		it.value, it.addends = value, 1
+		return
+	}
+	if it.addends == 1 {
+		if it.sum.resetAsScratch(); it.sum.mergeStored(it.value) != nil {
+			return
+		}
+	}
+	if it.addends++; it.sum.mergeStored(value) != nil {
+		it.value, it.addends = value, 1
 	}
 }
 

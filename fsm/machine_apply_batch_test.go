@@ -15,14 +15,7 @@ import (
 // stored returns what the store holds, by key.
 func (r *rig) stored() map[string]string {
 	r.t.Helper()
-	all := map[string]string{}
-	if err := r.m.scan([]byte{0}, []byte{0xff}, false, func(key, value []byte) (bool, error) {
-		all[string(key)] = string(value)
-		return true, nil
-	}); err != nil {
-		r.t.Fatal(err)
-	}
-	return all
+	return dump(r.t, r.m)
 }
 
 // mixedLog is a log that two releases have written: packed entries and older ones, in turns, that

@@ -141,16 +141,8 @@ func (d *desk) unchanged(before map[string]string, what string) {
 // dump returns everything stored but the applied mark.
 func (d *desk) dump() map[string]string {
 	d.t.Helper()
-	out := map[string]string{}
-	err := d.m.scan(nil, nil, false, func(key, value []byte) (bool, error) {
-		if string(key) != string(keyApplied) {
-			out[string(key)] = string(value)
-		}
-		return true, nil
-	})
-	if err != nil {
-		d.t.Fatalf("dump: %v", err)
-	}
+	out := dump(d.t, d.m)
+	delete(out, string(keyApplied))
 	return out
 }
 

@@ -435,7 +435,7 @@ func TestMachineFollowsTheLeaseRules(t *testing.T) {
 }
 
 // dump returns every key and value of the store.
-func dump(t testing.TB, m *Machine) map[string]string {
+func dump(t fataler, m *Machine) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	err := m.readSums(nil, func(snap *sumSnapshot) error {
@@ -445,7 +445,7 @@ func dump(t testing.TB, m *Machine) map[string]string {
 		})
 	})
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("dump: %v", err)
 	}
 	return out
 }

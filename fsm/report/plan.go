@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
@@ -69,7 +70,7 @@ func (p *plan) selectEntities(m *fsm.Machine) {
 		return
 	}
 	m.EachEntity(fsm.EntityQuery{Account: p.account, Part: fsm.PartAt(root), Type: kind}, func(_ *fsm.View, e *fsm.Entity) bool {
-		p.forms = append(p.forms, e.ID)
+		p.forms = grow.Append(p.forms, e.ID)
 		return true
 	})
 	if p.selected = p.forms != nil; !p.selected {

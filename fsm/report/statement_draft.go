@@ -89,7 +89,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	key, _ := head.Layout.GroupBy.Metadata()
 	sum := newStatementSum(head, d.under(head.Layout), presentCenters(d.m, d.account, key))
 	if q.ForExport {
-		sum.maxRows = fsm.MaxExportRows
+		sum.maxRows, sum.maxAmounts = fsm.MaxExportRows, maxExportAmounts
 	}
 	sum.keepParts(billed)
 	if err := sum.read(d.ledger); err != nil {

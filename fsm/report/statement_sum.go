@@ -15,27 +15,30 @@ import (
 // MaxStatementBytes anyway.
 const maxStatementAmounts = fsm.MaxStatementBytes / 8
 
+// maxExportAmounts is the same for a draft that becomes a CSV file.
+const maxExportAmounts = 8 * fsm.MaxExportRows
+
 // StatementSum adds up the lines of one statement. The result depends only on these lines and on
 // the head that the sum was made for. So anybody who has a ledger's lines can recompute a
 // statement; see RecomputeStatement. It is not safe for concurrent use.
 type StatementSum struct {
-	head     fsm.StatementHead // of the statement
-	under    func(e *fsm.Event) string
-	period   struct{ start, end int64 } // the latest month that was looked up
-	rows     map[rowKey]*rowSum
-	adjusted int  // rows of adjustments
-	amounts  int  // number of amounts in the rows, without adjustments as long as these have reasons
-	reasons  bool // adjustments are still told apart by their reasons
-	opening  fsm.Sum
-	lines    fsm.StatementLines
-	hash     hash.Hash
-	last     uint64 // Seq of the latest line
-	tooLarge *fsm.Error
-	centers  *costCenters
-	markups  markups
-	maxRows  int
-	daily    bool                     // see StatementDays
-	parts    map[string]*StatementSum // by entity; see keepParts
+	head                fsm.StatementHead // of the statement
+	under               func(e *fsm.Event) string
+	period              struct{ start, end int64 } // the latest month that was looked up
+	rows                map[rowKey]*rowSum
+	adjusted            int  // rows of adjustments
+	amounts             int  // number of amounts in the rows, without adjustments as long as these have reasons
+	reasons             bool // adjustments are still told apart by their reasons
+	opening             fsm.Sum
+	lines               fsm.StatementLines
+	hash                hash.Hash
+	last                uint64 // Seq of the latest line
+	tooLarge            *fsm.Error
+	centers             *costCenters
+	markups             markups
+	maxRows, maxAmounts int
+	daily               bool                     // see StatementDays
+	parts               map[string]*StatementSum // by entity; see keepParts
 }
 
 // rowKey identifies a row: lines with the same key share one.
@@ -58,7 +61,7 @@ type rowSum struct {
 func newStatementSum(head fsm.StatementHead, under func(e *fsm.Event) string, centers *costCenters) *StatementSum {
 	return &StatementSum{
 		head: head, under: under, rows: map[rowKey]*rowSum{}, reasons: true, hash: sha256.New(),
-		centers: centers, markups: markupsOf(&head), maxRows: fsm.MaxStatementRows,
+		centers: centers, markups: markupsOf(&head), maxRows: fsm.MaxStatementRows, maxAmounts: maxStatementAmounts,
 	}
 }
 
@@ -193,8 +196,8 @@ func (s *StatementSum) addRow(k rowKey, e *fsm.Event, events, lines int64) {
 	if k.kind == "" || !s.reasons {
 		s.amounts += row.Capabilities() - before
 	}
-	if s.amounts > maxStatementAmounts && s.tooLarge == nil {
-		s.tooLarge = fsm.StatementTooLarge("the statement would have more than %d amounts in its rows", maxStatementAmounts)
+	if s.amounts > s.maxAmounts && s.tooLarge == nil {
+		s.tooLarge = fsm.StatementTooLarge("the statement would have more than %d amounts in its rows", s.maxAmounts)
 	}
 }
 

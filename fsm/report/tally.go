@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -78,7 +79,7 @@ func (t *Tally) of(k groupKey, maxGroups int) (fsm.SumTarget, error) {
 		return nil, ErrTooManyGroups
 	}
 	g := &Group{key: k, tally: t, amounts: make([]int64, 0, min(len(t.capabilities), maxCellsPerGroup))}
-	t.groups = append(t.groups, g)
+	t.groups = grow.Append(t.groups, g)
 	if t.byKey != nil {
 		t.byKey[k] = g
 	}

@@ -84,6 +84,9 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	}
 	named := api.NameMatcher(in.Search)
 	q := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Type: in.EntityType}
+	if page.SortBy == "balance" || page.SortBy == "utilization" {
+		q.Sketcher = &page.sketcher
+	}
 	inOrder := page.SortBy == sortByID && !page.Descending
 	if inOrder && page.after != nil {
 		q.After = page.after.ID

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
 
@@ -130,7 +131,7 @@ func (p *summaryPage) offer(v *fsm.View, e *fsm.Entity, name string, hidden bool
 	case hidden:
 		r.at.Last = true
 	case p.SortBy == sortBySpend:
-		p.unranked = append(p.unranked, r.entity())
+		p.unranked = grow.Append(p.unranked, r.entity())
 		return
 	default:
 		used, limit, ok := p.sketcher.Gauge(v, e, p.Capability, p.now)

@@ -96,7 +96,7 @@ func (h *Handlers) readTree(ctx context.Context, in *getTreeInput, q *treeQuery)
 	if isSmall {
 		inOrder = false
 		err = h.Machine().Rows(rowQuery, begin, nil)
-	} else { // the order of ids can skip names, and keys without budgets
+	} else { // the order of ids can skip names
 		from := ""
 		rowQuery.Whole = !inOrder
 		if inOrder && q.after != nil {

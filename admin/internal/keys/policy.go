@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -222,38 +221,41 @@ func (h *Handlers) getBindings(ctx context.Context, in *getBindingsInput) (*api.
 func (h *Handlers) readBindings(ctx context.Context, in *getBindingsInput) (*api.Response[client.Bindings], error) {
 	out := api.Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
 	part := h.PartSeen(ctx, in.Account, "policy:read")
+	var ids []string
 	out.Index, _ = h.View(func(v *fsm.View) error {
-		s, may := access.Of(v), api.Sees(ctx, v, in.Account, "policy:read")
-		first := topn.New(cmp.Or(in.Limit, math.MaxInt), func(a, b *string) int { return strings.Compare(*a, *b) })
-		total, left := 0, 0
-		for id := range s.BindingsNear(v, in.Account, in.ID, part) {
-			if may != nil && !may(id) {
-				continue
-			}
-			if total++; id > in.After {
-				first.Offer(id)
-				left++
-			}
-		}
-		page := first.Sorted()
-		if in.Limit != 0 {
-			out.Body.Total = total
-		}
-		if left > len(page) {
-			out.Body.Next = page[len(page)-1]
-		}
-		for _, id := range page {
-			if who := api.Caller(ctx); who.Token() == nil && isLocked(v, who.In(in.Account), bindingChange{policy: in.ID, entity: id}) {
-				out.Body.Locked = append(out.Body.Locked, id)
-			}
-			if s.Key(in.Account, id) != nil {
-				out.Body.Keys = append(out.Body.Keys, id)
-			} else {
-				out.Body.Entities = append(out.Body.Entities, id)
-			}
+		ids = slices.Collect(access.Of(v).BindingsNear(v, in.Account, in.ID, part))
+		if may := api.Sees(ctx, v, in.Account, "policy:read"); may != nil {
+			ids = slices.DeleteFunc(ids, func(id string) bool { return !may(id) })
 		}
 		return nil
 	})
+	if in.Limit != 0 {
+		out.Body.Total = len(ids)
+	}
+	first := topn.New(cmp.Or(in.Limit, len(ids))+1, func(a, b *string) int { return strings.Compare(*a, *b) })
+	for _, id := range ids {
+		if id > in.After {
+			first.Offer(id)
+		}
+	}
+	if ids = first.Sorted(); first.Full() {
+		ids, out.Body.Next = ids[:in.Limit], ids[in.Limit-1]
+	}
+	who := api.Caller(ctx)
+	for some := range slices.Chunk(ids, api.PageMax) { // entries wait for a view
+		h.Machine().View(func(v *fsm.View) {
+			for _, id := range some {
+				if who.Token() == nil && isLocked(v, who.In(in.Account), bindingChange{policy: in.ID, entity: id}) {
+					out.Body.Locked = append(out.Body.Locked, id)
+				}
+				if access.Of(v).Key(in.Account, id) != nil {
+					out.Body.Keys = append(out.Body.Keys, id)
+				} else {
+					out.Body.Entities = append(out.Body.Entities, id)
+				}
+			}
+		})
+	}
 	return &out, nil
 }
 

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func TestRankingsAndExportsAreTheSameInLittleMemory(t *testing.T) {
@@ -40,15 +42,16 @@ func TestRankingsAndExportsAreTheSameInLittleMemory(t *testing.T) {
 	}
 	p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: events}}})
 
-	withRoomFor := func(groups int) *admintest.Plane {
-		h := New(api.New(p.Config()), p.Config())
-		h.reports.MaxGroups = groups
-		h.Register()
-		server := httptest.NewServer(h.Handler())
-		t.Cleanup(server.Close)
-		return p.Through(t, server)
+	h := New(api.New(p.Config()), p.Config())
+	h.reports.MaxGroups = 2
+	if _, err := h.TopUsage(t.Context(), &TopUsageInput{Account: "acme", GroupBy: "model", Limit: 1}); !errors.Is(err, report.ErrTooManyGroups) {
+		t.Errorf("groups that no pass can divide: %v", err)
 	}
-	small := withRoomFor(12)
+	h.reports.MaxGroups = 12
+	h.Register()
+	server := httptest.NewServer(h.Handler())
+	defer server.Close()
+	small := p.Through(t, server)
 	daysAgo := func(n int) string { return time.Now().UTC().AddDate(0, 0, -n).Format(time.RFC3339) }
 	compared := "&from=" + daysAgo(1) + "&before_from=" + daysAgo(3) + "&before_to=" + daysAgo(1)
 	for _, query := range []string{
@@ -63,5 +66,4 @@ func TestRankingsAndExportsAreTheSameInLittleMemory(t *testing.T) {
 			t.Errorf("%s:\n got %v\nwant %v", query, got, want)
 		}
 	}
-	withRoomFor(2).Fails(409, "GET", "/v1/accounts/acme/usage/top?group_by=model")
 }

@@ -264,6 +264,8 @@ export type Bindings = {
   "entities"?: Array<string>;
   "keys"?: Array<string>;
   "locked"?: Array<string> | null;
+  "next"?: string;
+  "total"?: Integer;
 };
 
 export type Budget = {
@@ -331,6 +333,20 @@ export type Capability = {
   "unit": string;
 };
 
+export type Capacity = {
+  "limits": Array<CapacityLimit>;
+};
+
+export type CapacityLimit = {
+  "account"?: string;
+  "fix": string;
+  "id"?: string;
+  "limit": string;
+  "max": Integer;
+  "summary": string;
+  "used": Integer;
+};
+
 export type CarryOver = {
   "debt"?: boolean;
   "max": Integer;
@@ -366,10 +382,13 @@ export type ChangeWords = {
 
 export type Channel = {
   "created_at"?: string;
+  "dropped"?: Integer;
+  "dropped_at"?: string;
   "entity"?: string | null;
   "events"?: Array<string>;
   "failing"?: string;
   "id"?: string;
+  "pending"?: Integer;
   "reason"?: string;
   "secret"?: string;
   "status"?: "active" | "disabled";

@@ -400,6 +400,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/cache", ids: { "account": account }, query });
   }
 
+  /** The limits of the cluster and its accounts that are at least 80% reached, such as a default's subjects. */
+  getCapacity(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Capacity> {
+    return this._json({ method: "GET", path: "/v1/cluster/capacity", query });
+  }
+
   /** Get an entity and its ancestors, root first, with every budget that its calls are charged to. */
   getChain(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListKin> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/chain", ids: { "account": account, "id": id }, query });
@@ -541,7 +546,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List a policy's bindings. */
-  getPolicyBindings(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Bindings> {
+  getPolicyBindings(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.Bindings> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/policies/{id}/bindings", ids: { "account": account, "id": id }, query });
   }
 

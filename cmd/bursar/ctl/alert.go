@@ -42,6 +42,9 @@ func (r alertRow) says() string {
 	if x := new(notice.Expiry); strings.HasSuffix(r.Event, ".expiring") && json.Unmarshal(r.Details, x) == nil {
 		return strings.TrimSpace(x.Node+" "+x.Name) + ": valid until " + x.ExpiresAt.Format(time.RFC3339)
 	}
+	if x := new(client.CapacityLimit); strings.HasPrefix(r.Event, "capacity.") && json.Unmarshal(r.Details, x) == nil {
+		return x.Summary
+	}
 	if x := new(client.CreditAlert); r.Assignment != "" && json.Unmarshal(r.Details, x) == nil {
 		amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }
 		words := describeCredits(client.CreditBalance{CreditRemaining: &x.CreditRemaining, Overdraft: &x.Overdraft}, amount)

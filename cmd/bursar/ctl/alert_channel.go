@@ -35,13 +35,16 @@ var channelColumns = []column[client.Channel]{
 	{title: "EVENTS", cell: func(c client.Channel) string { return strings.Join(c.Events, ",") }},
 	{title: "ENTITY", cell: func(c client.Channel) string { return text(c.Entity) }},
 	{title: "STATUS", cell: func(c client.Channel) string {
+		status := c.Status
 		if c.Failing != "" {
-			return "failing: " + c.Failing
+			status = "failing: " + c.Failing
+		} else if c.Reason != "" {
+			status += ": " + c.Reason
 		}
-		if c.Reason != "" {
-			return c.Status + ": " + c.Reason
+		if c.Dropped > 0 {
+			status += fmt.Sprintf("; %d alerts dropped", c.Dropped)
 		}
-		return c.Status
+		return status
 	}},
 }
 

@@ -2,6 +2,7 @@ package namegroup
 
 import (
 	"bytes"
+	"runtime"
 	"slices"
 	"sort"
 )
@@ -10,6 +11,7 @@ import (
 type Iterator struct {
 	view  *View
 	heads []head // ascending by name
+	steps int
 }
 
 // head is what is left of a run. It is not empty.
@@ -41,7 +43,32 @@ func (it *Iterator) Value() []byte {
 }
 
 // Next moves to the name's next group, or to the next name.
-func (it *Iterator) Next() { it.skip(1) }
+func (it *Iterator) Next() {
+	if it.steps++; it.steps > prefetched && len(it.heads[0].entries)%prefetched == 0 {
+		it.view.prefetch(it.heads[0].entries[:prefetched])
+	}
+	it.skip(1)
+}
+
+const prefetched = 64 // entries
+
+// prefetch has the processor wait for the memory of many entries at once. Names and values lie in the order in which they
+// were written, so a long scan would wait for each of them in turn.
+func (v *View) prefetch(entries []entry) {
+	const cacheLine = 64
+	var sum byte
+	var values [prefetched][]byte
+	for i, e := range entries {
+		values[i] = v.blocks[e.group/blockValues].values[e.group%blockValues]
+		sum += v.names[e.offset] + v.names[min(int(e.offset)+cacheLine/2, len(v.names)-1)]
+	}
+	for _, value := range values {
+		if n := len(value); n > 0 {
+			sum += value[0] + value[n/2] + value[n-1]
+		}
+	}
+	runtime.KeepAlive(sum)
+}
 
 // SkipUntil moves to the first name that is reached. All later names must count as reached, too.
 func (it *Iterator) SkipUntil(reached func(name []byte) bool) {

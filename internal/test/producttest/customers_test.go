@@ -22,8 +22,16 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// readsOthers has the questions about one customer that read the rows of others, each with its reason.
-var readsOthers = map[string]string{}
+// readsOthers has the questions about one customer that read rows of others, with how many for each.
+var readsOthers = map[string]int64{
+	// The audit trail has no index by target. A page reads at most 10,000 entries.
+	`~/audit\? by target`: 12,
+
+	// Lines are found through one filter for each 64 of them, and for each 4,096 once they are sealed. No stored sums answer
+	// two of entity, type, member and subject together, or doubts in a part of an hour.
+	`~/(ledger|statements/preview|uncertain|unattributed|assignments/{id}/overspend)\?`:         1,
+	`~/usage.*(entity_type=|=subject:user (by entity|with its token)|=\S+ by (member|subject))`: 1,
+}
 
 // RoundTrip lets a client.Admin call the install.
 func (in *install) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -54,7 +62,7 @@ func newShop(t *testing.T, dice *rand.Rand) *shop {
 	return s
 }
 
-// grow gives each new customer a call in this hour and one in the last, and a request for more.
+// grow gives each new customer a call in this hour and one in the last.
 func (s *shop) grow(customers int) {
 	first := len(s.Customers)
 	must(0, s.Grow(s.t.Context(), s.root, customers))
@@ -142,7 +150,7 @@ func (s *shop) costs(questions map[string]httpCall) map[string]readCost {
 }
 
 func TestAQuestionAboutOneCustomerReadsThatCustomer(t *testing.T) {
-	const few, many, slack = 40, 400, 40
+	const few, many, slack = 40, 400, 12
 	eachSeed(t, 1, func(t *testing.T, dice *rand.Rand) {
 		s := newShop(t, dice)
 		s.grow(few)
@@ -159,9 +167,9 @@ func TestAQuestionAboutOneCustomerReadsThatCustomer(t *testing.T) {
 				t.Errorf("%s has %d items on its first page among %d customers, and %d among %d", name, was.items, few, is.items, many)
 			}
 			isExcused := is.rows <= was.rows+slack
-			for pattern := range readsOthers {
+			for pattern, each := range readsOthers {
 				if !isExcused && must(regexp.MatchString(pattern, name)) {
-					isExcused = true
+					isExcused = is.rows <= was.rows+each*(many-few)
 					delete(unused, pattern)
 				}
 			}

@@ -329,6 +329,10 @@ class Operations(ControlPlane):
         """What misses of prompt caches have cost in coding agents' calls."""
         return self._json(Operation("GET", "/v1/accounts/{account}/usage/cache", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "from": from_, "to": to, "entity": entity, "member": member, "subject": subject, "model": model, "provider": provider, "cause": cause, "limit": limit, "calls": calls}))
 
+    def get_capacity(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Capacity:
+        """The limits of the cluster and its accounts that are at least 80% reached, such as a default's subjects."""
+        return self._json(Operation("GET", "/v1/cluster/capacity", query={"consistency": consistency}))
+
     def get_chain(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKin:
         """Get an entity and its ancestors, root first, with every budget that its calls are charged to."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/chain", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -441,9 +445,9 @@ class Operations(ControlPlane):
         """Get a policy."""
         return self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Bindings:
+    def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.Bindings:
         """List a policy's bindings."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def get_price_layers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.PriceLayers:
         """Summarize the price book's three sources: overrides, imported and built-in prices."""
@@ -1723,6 +1727,10 @@ class AsyncOperations(AsyncControlPlane):
         """What misses of prompt caches have cost in coding agents' calls."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/usage/cache", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "from": from_, "to": to, "entity": entity, "member": member, "subject": subject, "model": model, "provider": provider, "cause": cause, "limit": limit, "calls": calls}))
 
+    async def get_capacity(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Capacity:
+        """The limits of the cluster and its accounts that are at least 80% reached, such as a default's subjects."""
+        return await self._json(Operation("GET", "/v1/cluster/capacity", query={"consistency": consistency}))
+
     async def get_chain(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKin:
         """Get an entity and its ancestors, root first, with every budget that its calls are charged to."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/chain", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -1835,9 +1843,9 @@ class AsyncOperations(AsyncControlPlane):
         """Get a policy."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    async def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Bindings:
+    async def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.Bindings:
         """List a policy's bindings."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     async def get_price_layers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.PriceLayers:
         """Summarize the price book's three sources: overrides, imported and built-in prices."""

@@ -508,6 +508,8 @@ Bindings = TypedDict("Bindings", {
     "entities": NotRequired[list[str]],
     "keys": NotRequired[list[str]],
     "locked": NotRequired[list[str] | None],
+    "next": NotRequired[str],
+    "total": NotRequired[int],
 })
 
 CacheGroup = TypedDict("CacheGroup", {
@@ -565,6 +567,20 @@ Capabilities = TypedDict("Capabilities", {
     "capabilities": list[Capability],
 })
 
+CapacityLimit = TypedDict("CapacityLimit", {
+    "account": NotRequired[str],
+    "fix": str,
+    "id": NotRequired[str],
+    "limit": str,
+    "max": int,
+    "summary": str,
+    "used": int,
+})
+
+Capacity = TypedDict("Capacity", {
+    "limits": list[CapacityLimit],
+})
+
 ChainRow = TypedDict("ChainRow", {
     "allowed": bool,
     "cadence": Cadence,
@@ -589,10 +605,13 @@ ChainRow = TypedDict("ChainRow", {
 
 Channel = TypedDict("Channel", {
     "created_at": NotRequired[str],
+    "dropped": NotRequired[int],
+    "dropped_at": NotRequired[str],
     "entity": NotRequired[str | None],
     "events": NotRequired[list[str]],
     "failing": NotRequired[str],
     "id": NotRequired[str],
+    "pending": NotRequired[int],
     "reason": NotRequired[str],
     "secret": NotRequired[str],
     "status": NotRequired[Literal["active", "disabled"]],

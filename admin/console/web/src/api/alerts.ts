@@ -15,6 +15,9 @@ export const events: Record<string, string> = {
   "cache.failing": "Prompt cache failing",
   "certificate.expiring": "Certificate expiring",
   "token.expiring": "Access token expiring",
+  "capacity.*": "All limits of Bursar",
+  "capacity.low": "A limit of Bursar is near",
+  "capacity.full": "A limit of Bursar is reached",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
 };
 
@@ -59,6 +62,11 @@ export function says(a: Alert, zone: string): string {
     const what = node ? `the ${name} certificate of ${node}` : `the access token ${name}`;
     return `needs to renew ${what}, which is valid until ${shortDate(expires_at, zone)}`;
   }
+  if (a.event.startsWith("capacity.")) {
+    const { summary, fix } = a.details as { summary: string; fix: string };
+    const state = a.event === "capacity.low" ? "is near a limit" : "has reached a limit";
+    return `${state}: ${summary}. To make room, ${fix.replaceAll("`", "")}`;
+  }
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
   if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} on a usual day${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
@@ -67,7 +75,7 @@ export function says(a: Alert, zone: string): string {
 
 export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount }) : undefined);
 
-const failures = ["budget.exhausted", "provider.failing", "backup.failed"];
+const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full"];
 
 export function toneOf({ event }: Alert) {
   if (failures.includes(event) || event.startsWith("reconciliation.")) return "full";

@@ -5,6 +5,7 @@ import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { edit, put } from "../api/edit";
+import { mostDrawn } from "../api/lists";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
 import { useAccount, useAsk, useChange } from "../api/queries";
@@ -80,12 +81,25 @@ const columns: Column<Policy>[] = [
 const noBindings = { keys: [], entities: [] };
 const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
 
+/** A policy's bindings. Those of a large plan are read again only when their number changes. */
+function useBindings(id: string) {
+  const read = (account: string, limit?: number) =>
+    take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params: { path: { account, id }, query: { limit } } }));
+  const first = useAsk(["policy", id, "bindings", "first"], (account) => read(account, mostDrawn));
+  const isLarge = !!first.data?.next;
+  const all = useAsk(["policy", id, "bindings", first.data?.total], (account) => read(account), {
+    enabled: isLarge,
+    refetchInterval: false,
+  });
+  return isLarge ? all : first;
+}
+
 function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const me = useMe();
   const { id: account } = useAccount();
   const [doing, setDoing] = useState<"edit" | "delete">();
   const params = { path: { account, id: p.id! } };
-  const bound = useAsk(["policy", p.id, "bindings"], () => take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params })));
+  const bound = useBindings(p.id!);
   const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
   // Only the binding that changes is sent: a plan has one for each customer.
   const rebind = (from: Schemas["Bindings"], to: Schemas["Bindings"]) => edit(["accounts", account, "policies", p.id!, "bindings"], from, to);

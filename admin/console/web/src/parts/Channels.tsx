@@ -7,7 +7,8 @@ import { api, take, type Schemas } from "../api/client";
 import { edit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
-import { fromNow, moment } from "../api/time";
+import { fromNow, moment, shortDate } from "../api/time";
+import { count } from "../api/words";
 import { Beside } from "./Beside";
 import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
@@ -61,12 +62,17 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const again = useChange((_: void, a) => edit(["accounts", a, "channels", c.id!], { status: c.status }, { status: "active" }));
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } } })), close);
   const [deleting, setDeleting] = useState(false);
-  const waiting = data?.items.filter((d) => d.state === "pending").length ?? 0;
+  const waiting = c.pending ?? 0;
   const last = test.data?.attempts.at(-1);
   return (
     <Beside title={c.id} sub={goes(c)} close={close}>
       {c.status === "disabled" && <Box color="red" variant="light" p="xs">It is disabled{c.reason ? `: ${c.reason}` : ""}. {may && <Button size="compact-xs" variant="light" loading={again.isPending} onClick={() => again.mutate()}>Enable</Button>}</Box>}
       {c.failing && <Box color="red" variant="light" p="xs">It is failing: {c.failing}.</Box>}
+      {c.dropped_at && (
+        <Box color="orange" variant="light" p="xs">
+          Its backlog was full, so it dropped {count(Number(c.dropped), "alert")}, the latest on {shortDate(c.dropped_at, zone)}.
+        </Box>
+      )}
       {may && (
         <Group gap={8}>
           <Button variant="default" loading={test.isPending} onClick={() => test.mutate()}>Send a test</Button>
