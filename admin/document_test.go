@@ -267,6 +267,7 @@ var contract = []string{
 	"PUT /v1/accounts/{account}/identity-providers/{id}",
 	"DELETE /v1/accounts/{account}/identity-providers/{id}",
 	"GET /v1/cluster/health",
+	"GET /v1/cluster/capacity",
 	"POST /v1/accounts/{account}/names",
 	"GET /v1/cluster",
 	"POST /v1/cluster/nodes/{id}/remove",

@@ -193,7 +193,10 @@ func (c *Customers) localShare(ctx context.Context) (float64, error) {
 func (c *Customers) call(ctx context.Context, node *client.Client) error {
 	customer := c.vendor.Caller(c.dice)
 	e := c.vendor.Event(customer, c.dice, time.Now())
-	d, err := node.Check(ctx, client.CheckRequest{Key: customer.Secret, Entities: e.Entities, Model: e.Model, Usage: e.Usage, ReserveTTLMS: time.Minute.Milliseconds()})
+	d, err := node.Check(ctx, client.CheckRequest{
+		Key: customer.Secret, Entities: e.Entities, Model: e.Model, Usage: e.Usage,
+		ReserveTTLMS: time.Minute.Milliseconds(),
+	})
 	if err != nil || !d.Allowed {
 		return err
 	}

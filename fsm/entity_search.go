@@ -31,7 +31,10 @@ type runFilter struct {
 
 // mayHaveBudgetOf reports whether an entity with assignments may have a text. A nil filter cannot tell.
 func (f *runFilter) mayHaveBudgetOf(text string) bool {
-	return f == nil || f.budgeted != nil && f.budgeted.Best(text) != fold.None
+	if f == nil {
+		return true
+	}
+	return f.budgeted != nil && f.budgeted.Best(text) != fold.None
 }
 
 // of returns a run's filter. If it has to make one it returns nil, so that the caller visits the run, and counts that

@@ -70,7 +70,10 @@ func (days Days) FOCUS(w io.Writer, s *client.Statement, in *time.Location) erro
 		f.names[text(s.Adjustments[i].Entity, "")] = s.Adjustments[i].Name
 	}
 	for _, d := range days {
-		f.write(focusRow{from: d.Start, to: d.End, category: "Usage", description: cmp.Or(d.Model, focusNoModel), group: d.Group, entity: d.Entity, events: d.Events, cost: d.Cost})
+		f.write(focusRow{
+			from: d.Start, to: d.End, category: "Usage", description: cmp.Or(d.Model, focusNoModel),
+			group: d.Group, entity: d.Entity, events: d.Events, cost: d.Cost,
+		})
 	}
 	for i := range s.Usage {
 		u := &s.Usage[i]

@@ -39,7 +39,10 @@ type rate struct {
 
 // compile sorts a proposal by entity.
 func (p *Proposal) compile(account string) *Replay {
-	r := &Replay{book: p.Book, zones: p.Zones, budgets: map[string][]*budget{}, policies: map[string][]*bound{}, groups: map[group]*Refused{}}
+	r := &Replay{
+		book: p.Book, zones: p.Zones, budgets: map[string][]*budget{},
+		policies: map[string][]*bound{}, groups: map[group]*Refused{},
+	}
 	for i := range p.Assignments {
 		r.budget(&p.Assignments[i], "")
 	}
@@ -77,5 +80,7 @@ func (p *Proposal) compile(account string) *Replay {
 }
 
 func (r *Replay) budget(a *fsm.Assignment, policy string) {
-	r.budgets[a.Entity] = append(r.budgets[a.Entity], &budget{Assignment: *a, policy: policy, zones: r.zones, used: map[int64]int64{}})
+	r.budgets[a.Entity] = append(r.budgets[a.Entity], &budget{
+		Assignment: *a, policy: policy, zones: r.zones, used: map[int64]int64{},
+	})
 }

@@ -78,7 +78,10 @@ func (v *Vendor) Caller(dice *rand.Rand) *Customer {
 
 // Event returns a call of a customer, which costs less than a credit.
 func (v *Vendor) Event(c *Customer, dice *rand.Rand, at time.Time) client.Event {
-	x := call{caller: c.ID, number: dice.Int64(), at: at, model: c.model, input: 100 + dice.Int64N(700), output: 20 + dice.Int64N(100)}
+	x := call{
+		caller: c.ID, number: dice.Int64(), at: at, model: c.model, input: 100 + dice.Int64N(700),
+		output: 20 + dice.Int64N(100),
+	}
 	e := x.event(v.Account)
 	e.Key, e.Metadata = c.KeyID, nil // the vendor's own code has called the provider
 	if len(c.Teams) > 0 {

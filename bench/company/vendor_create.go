@@ -13,7 +13,8 @@ import (
 // Bounds of a vendor's requests.
 const (
 	customersPerRequest = 500
-	bindingsPerRequest  = 20_000 // new ones
+	bindingsPerRequest  = 20_000  // new ones
+	maxListedBindings   = 200_000 // that fit into a request
 	parallelSignUps     = 64
 )
 
@@ -59,10 +60,16 @@ func (v *Vendor) signUp(ctx context.Context, root *client.Admin, customers []Cus
 	var prepaid, shares []client.Assignment
 	for _, c := range customers {
 		entities = append(entities, client.Entity{ID: c.ID, Type: "customer", Name: c.Name, Parent: new(CustomersProject)})
-		prepaid = append(prepaid, client.Assignment{Entity: c.ID, Capability: Credits, Limit: new(int64(0)), Cadence: client.Cadence{Every: "never"}})
+		prepaid = append(prepaid, client.Assignment{
+			Entity: c.ID, Capability: Credits, Limit: new(int64(0)),
+			Cadence: client.Cadence{Every: "never"},
+		})
 		for i, team := range c.Teams {
 			entities = append(entities, client.Entity{ID: team, Type: "team", Name: teamNames[i], Parent: &c.ID})
-			shares = append(shares, client.Assignment{Entity: team, Capability: Credits, Limit: new(c.Allowance / 2), Cadence: client.Cadence{Every: "month"}})
+			shares = append(shares, client.Assignment{
+				Entity: team, Capability: Credits, Limit: new(c.Allowance / 2),
+				Cadence: client.Cadence{Every: "month"},
+			})
 		}
 	}
 	if _, err := root.PutEntities(ctx, v.Account, entities); err != nil {
@@ -106,7 +113,8 @@ func (v *Vendor) equip(ctx context.Context, root *client.Admin, c *Customer) err
 // BindPlans puts each customer under the rate limit of its plan.
 func (v *Vendor) BindPlans(ctx context.Context, root *client.Admin) error {
 	bound := map[string][]string{}
-	for some := range slices.Chunk(v.Customers, bindingsPerRequest) {
+	listed := min(len(v.Customers), maxListedBindings)
+	for some := range slices.Chunk(v.Customers[:listed], bindingsPerRequest) {
 		for _, c := range some {
 			bound[c.Plan] = append(bound[c.Plan], c.ID)
 		}
@@ -116,5 +124,13 @@ func (v *Vendor) BindPlans(ctx context.Context, root *client.Admin) error {
 			}
 		}
 	}
-	return nil
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallelSignUps)
+	for _, c := range v.Customers[listed:] {
+		group.Go(func() error {
+			_, err := root.PutEntityPolicies(ctx, v.Account, c.ID, []string{c.Plan})
+			return err
+		})
+	}
+	return group.Wait()
 }

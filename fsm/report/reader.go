@@ -32,7 +32,10 @@ type Reader struct {
 
 // NewReader returns a reader of a machine's ledgers. engine may be nil.
 func NewReader(m *fsm.Machine, engine Engine) *Reader {
-	return &Reader{EngineLines: DefaultEngineLines, MaxLines: DefaultMaxLines, MaxGroups: maxGroups, m: m, engine: engine, readers: make(chan struct{}, maxReaders)}
+	return &Reader{
+		EngineLines: DefaultEngineLines, MaxLines: DefaultMaxLines, MaxGroups: maxGroups, m: m,
+		engine: engine, readers: make(chan struct{}, maxReaders),
+	}
 }
 
 // Source returns a page of an account's sums, sorted by bucket, group and model. next is empty at the end.

@@ -43,7 +43,10 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	head := fsm.StatementHead{Account: d.account, Timezone: d.timezone.Name, ZoneRules: d.timezone.Rules, Through: d.Last, Index: d.Index, Layout: settings.Layout, Invoice: settings.DraftInvoice()}
+	head := fsm.StatementHead{
+		Account: d.account, Timezone: d.timezone.Name, ZoneRules: d.timezone.Rules,
+		Through: d.Last, Index: d.Index, Layout: settings.Layout, Invoice: settings.DraftInvoice(),
+	}
 	if q.Layout != nil {
 		head.Layout = *q.Layout
 	}

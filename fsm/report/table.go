@@ -79,7 +79,11 @@ func (t *table) fitsSubtotals() bool {
 }
 
 func (t *table) request(f fsm.LedgerFilter, segments []fsm.Segment) *Request {
-	r := &Request{Account: t.account, Filter: f, FirstAt: fsm.Forever, Bucket: t.q.Bucket, Zone: t.zone, ByMember: t.has(fsm.SumByMember) || t.has(bySpender), Subject: strings.TrimSuffix(t.plans[0].stem, ":")}
+	r := &Request{
+		Account: t.account, Filter: f, FirstAt: fsm.Forever, Bucket: t.q.Bucket, Zone: t.zone,
+		ByMember: t.has(fsm.SumByMember) || t.has(bySpender),
+		Subject:  strings.TrimSuffix(t.plans[0].stem, ":"),
+	}
 	r.Filter.Model = "" // a page leaves out other models
 	r.ByChain = slices.ContainsFunc(t.plans, func(p *plan) bool {
 		return p.dimension == fsm.SumByType || p.dimension == byCenter || p.dimension == bySpender || p.dimension == fsm.SumByEntity && p.value != t.account

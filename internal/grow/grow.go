@@ -1,4 +1,3 @@
-// Package grow appends to long, short-lived slices.
 package grow
 
 import "slices"

@@ -149,7 +149,10 @@ func (a *API) refusedWrite(ctx context.Context, rt *Route, who Identity, p *Prob
 	} else if p.Status == http.StatusNotFound {
 		return // a slip, and nobody was kept from anything
 	}
-	written := a.denied.add(who.actor, fsm.Note{Account: account, Action: AuditAction(rt.ID), Target: target, Reason: p.Code + ": " + p.Detail})
+	written := a.denied.add(who.actor, fsm.Note{
+		Account: account, Action: AuditAction(rt.ID), Target: target,
+		Reason: p.Code + ": " + p.Detail,
+	})
 	if written == nil {
 		return
 	}

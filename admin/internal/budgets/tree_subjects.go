@@ -41,7 +41,10 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 				for _, sp := range values {
 					for _, x := range v.BudgetsOf(in.Account, sp) {
 						if start, end := h.Machine().ZoneRules().Period(x.Cadence, at); e != nil && !e.Archived && x.ID != "" {
-							page.offer(v, &fsm.TreeRow{Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)), Start: start, End: end})
+							page.offer(v, &fsm.TreeRow{
+								Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)),
+								Start: start, End: end,
+							})
 						}
 					}
 				}

@@ -44,7 +44,8 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 			return true
 		}
 	}
-	return access.Of(v).AtHome(p) && (len(p.Home) == 0 || slices.ContainsFunc(p.Home, meets))
+	meetsHome := len(p.Home) == 0 || slices.ContainsFunc(p.Home, meets)
+	return meetsHome && access.Of(v).AtHome(p)
 }
 
 // mayBorrow reports whether a policy counts for a part of the account in which rights bind it.

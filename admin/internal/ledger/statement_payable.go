@@ -132,7 +132,10 @@ func (h *Handlers) withDays(ctx context.Context, s *stated, places chan struct{}
 	for i := range rows {
 		r := &rows[i]
 		_, end := s.Zone().Day(r.Period)
-		day := statement.Day{Start: api.Moment(r.Period), End: api.Moment(end), Group: names.Name(subject, r.Group), Entity: r.Entity, Model: r.Model, Events: r.Events}
+		day := statement.Day{
+			Start: api.Moment(r.Period), End: api.Moment(end), Group: names.Name(subject, r.Group),
+			Entity: r.Entity, Model: r.Model, Events: r.Events,
+		}
 		day.Cost = api.AmountsOf(r.Usage)[s.Invoice.Capability]
 		s.days = append(s.days, day)
 	}

@@ -8,6 +8,7 @@
 //	scenes.go                 checks while one follower is in trouble
 //	scale.go, idle.go         many budgets; a cluster without calls
 //	ledger.go, console.go     a growing ledger; a company's pages
+//	customers.go              a vendor with many customers
 //	gateway*.go               calls through a gateway
 //	replay.go, compare.go     recorded traffic; other systems
 package benchcmd

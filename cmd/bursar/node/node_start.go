@@ -47,7 +47,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	err = whileLoading(func() (err error) {
-		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{Logger: n.log, Observer: &n.observer, Modules: modules.All(), KeepFormat: true, OnPanic: n.showPanic, SmallStore: n.C.SmallStore})
+		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{
+			Logger: n.log, Observer: &n.observer, Modules: modules.All(), KeepFormat: true,
+			OnPanic: n.showPanic, SmallStore: n.C.SmallStore,
+		})
 		return err
 	})
 	if err != nil {

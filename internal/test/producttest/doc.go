@@ -25,8 +25,9 @@
 //	roles.go     members with built-in roles      names.go     what a further entity does to a call
 //	tool.go      calls of MCP tools, and their server
 //
-// Two further tests run one node (install_test.go). A feature that depends on time joins years_test.go, which lets ten
-// years pass. A route joins extremes_test.go by itself, which sends it boundary values.
+// Three further tests run one node (install_test.go). A feature that depends on time joins years_test.go, which lets ten
+// years pass. A route joins extremes_test.go by itself, which sends it boundary values, and customers_test.go,
+// which counts the rows that it reads for one customer among many.
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure
 // may need a few runs to show again.

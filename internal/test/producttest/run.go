@@ -117,7 +117,9 @@ func (r *run) start() bool {
 }
 
 func (r *run) startNode(name string, d disk) {
-	r.nodes[name].Store(startNode(name, d, settings{members: nodeNames}, r.network, r.logger(), func(err error) { r.fail(oracle.WrongAnswer, "%s has failed: %v", name, err) }))
+	r.nodes[name].Store(startNode(name, d, settings{
+		members: nodeNames,
+	}, r.network, r.logger(), func(err error) { r.fail(oracle.WrongAnswer, "%s has failed: %v", name, err) }))
 }
 
 func (r *run) allReady() bool {

@@ -1,0 +1,2 @@
+// Package grow appends to long, short-lived slices.
+package grow
