@@ -104,8 +104,6 @@ type Bindings struct {
 	Entities []string `json:"entities" merge:"add" required:"false" nullable:"false"`
 
 	Locked []string `json:"locked,omitempty" readOnly:"true" doc:"those that were bound from above, and that the caller may not unbind"`
-	Total  int      `json:"total,omitempty" readOnly:"true" doc:"of all pages; only if limit was given"`
-	Next   string   `json:"next,omitempty" readOnly:"true" doc:"the cursor of the next page"`
 }
 
 // Effective lists, for each part, what every policy contributes that a key's or an entity's calls

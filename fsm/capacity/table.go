@@ -24,7 +24,7 @@ const (
 )
 
 var (
-	subjects       = limit{"default_subjects", "subjects", 0, "raise its --max with `bursar default set`, or lower --idle-days; new subjects beyond it are refused"}
+	subjects       = limit{"default_subjects", "subjects", 0, "run `bursar default set ACCOUNT ID --keep --max N`; subjects beyond the limit are refused"}
 	teamLimits     = limit{"default_team_limits", "team limits", fsm.MaxTeamLimits, "remove those that equal the default"}
 	defaults       = limit{"defaults", "defaults", fsm.MaxDefaults, "share one default among customers, or " + anotherAccount}
 	keys           = limit{"keys", "API keys, revoked ones included", access.MaxKeys, "rotate keys in place of replacing them, or " + anotherAccount}

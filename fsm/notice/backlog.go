@@ -20,8 +20,7 @@ const (
 // Health is what has become of a channel's deliveries, from Version9 on. Times are Unix milliseconds.
 type Health struct {
 	FailingSince int64 `msgpack:"f,omitempty"` // 0: the latest attempt has succeeded
-	LooksDead    bool  `msgpack:"x,omitempty"` // attempts have failed over DeadAfter
-	Dropped      int64 `msgpack:"d,omitempty"` // deliveries that were still pending
+	Dropped      int64 `msgpack:"d,omitempty"` // deliveries that were forgotten before anybody could replay them
 	DroppedAt    int64 `msgpack:"t,omitempty"` // the latest of them
 }
 
@@ -38,34 +37,40 @@ func (l *line) setHealth(t *fsm.Txn, h Health) {
 	}
 }
 
-// noteAttempt follows each outcome.
-func (l *line) noteAttempt(t *fsm.Txn, succeeded bool) {
-	h := l.health
+// noteAttempt follows each outcome. Only a failure cuts the backlog, so a receiver that has been repaired loses nothing.
+func (l *line) noteAttempt(t *fsm.Txn, d *Delivery, succeeded bool) {
+	h, bound := l.health, MaxBacklog
 	switch {
 	case succeeded:
-		h.FailingSince, h.LooksDead = 0, false
+		h.FailingSince = 0
 	case h.FailingSince == 0 || h.FailingSince > t.Now():
 		h.FailingSince = t.Now()
 	case t.Now()-h.FailingSince >= DeadAfter.Milliseconds():
-		h.LooksDead = true
+		bound = MaxDeliveries
 	}
 	l.setHealth(t, h)
+	l.trim(t, bound)
+	if d.State == Dead && !l.known(d.ID) { // it is older than all finished ones that are kept
+		l.countDropped(t, 1)
+	}
 }
 
-// trim forgets what is beyond a channel's bounds, the oldest first.
-func (l *line) trim(t *fsm.Txn) {
+// trim forgets the oldest deliveries beyond a bound, and the oldest finished ones beyond MaxDeliveries.
+func (l *line) trim(t *fsm.Txn, bound int) {
 	for len(l.ended) > MaxDeliveries {
 		l.forget(t, l.ended[0])
 	}
-	bound := MaxBacklog
-	if t.Version() < fsm.Version9 || l.channel.Disabled != "" || l.health.LooksDead {
+	if t.Version() < fsm.Version9 {
 		bound = MaxDeliveries
 	}
 	pending := len(l.open)
 	l.keepLatest(t, bound)
-	if dropped := pending - len(l.open); dropped > 0 {
-		h := l.health
-		h.Dropped, h.DroppedAt = h.Dropped+int64(dropped), t.Now()
+	l.countDropped(t, pending-len(l.open))
+}
+
+func (l *line) countDropped(t *fsm.Txn, n int) {
+	if h := l.health; n > 0 {
+		h.Dropped, h.DroppedAt = h.Dropped+int64(n), t.Now()
 		l.setHealth(t, h)
 	}
 }

@@ -66,6 +66,7 @@ func TestEveryAlertIsDeliveredPendingOrCountedAsDropped(t *testing.T) {
 	r.now += DeadAfter.Milliseconds()
 	attempt(1, Pending)
 	raise(10)
+	attempt(1, Pending)
 	dead := look()
 	r.m.Close()
 	r.open()
@@ -73,11 +74,22 @@ func TestEveryAlertIsDeliveredPendingOrCountedAsDropped(t *testing.T) {
 		t.Fatalf("a dead receiver has %d deliveries and %+v, and after a restart %d and %+v", len(dead.ids), dead.health, len(l.ids), l.health)
 	}
 
-	attempt(1, Delivered)
 	raise(100)
+	attempt(1, Delivered)
 	if l := look(); l.health.Dropped != dead.health.Dropped {
 		t.Errorf("a receiver that is back still loses alerts: %+v", l.health)
 	}
+	oldest, all := slices.MinFunc(r.due(), func(a, b Delivery) int { return a.ID.Compare(b.ID) }), &Record{}
+	for _, d := range r.due() {
+		if d.ID != oldest.ID {
+			all.Outcomes = append(all.Outcomes, Outcome{Account: "acme", Channel: "ops", Delivery: d.ID, State: Delivered})
+			delivered++
+		}
+	}
+	all.Outcomes = append(all.Outcomes, Outcome{Account: "acme", Channel: "ops", Delivery: oldest.ID, State: Dead})
+	r.must(Body(Command{Record: all}))
+	look()
+
 	r.must(Body(Command{Delete: &Name{"acme", "ops"}}))
 	r.m.Close()
 	r.open() // which fails for a row without its channel

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -142,6 +143,11 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 // reportedAs returns what tells a report from others.
 func reportedAs(a *fsm.Alert) string {
 	what := a.Account + "\x00" + a.Event + "\x00" + a.Target
+	if strings.HasPrefix(a.Event, "capacity.") { // a limit that was raised is announced anew
+		var limit struct{ Max int64 }
+		_ = json.Unmarshal(a.Details, &limit) // without details it is 0
+		return fmt.Sprint(what, "\x00", limit.Max)
+	}
 	if a.Event == fsm.EventWeeklySummary {
 		return what + "\x00" + a.Entity
 	}

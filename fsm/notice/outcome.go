@@ -49,7 +49,7 @@ func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
 func (l *line) deliver(t *fsm.Txn, id ulid.ULID, a *fsm.Alert, to []string) {
 	c := l.channel
 	l.storeDelivery(t, &Delivery{ID: id, Account: c.Account, Channel: c.ID, Alert: *a, State: Pending, Since: a.At, NextAt: a.At, Left: to})
-	l.trim(t)
+	l.trim(t, MaxBacklog)
 }
 
 func (l *line) storeDelivery(t *fsm.Txn, d *Delivery) {
@@ -105,8 +105,7 @@ func (s *State) end(t *fsm.Txn, now int64, o *Outcome) {
 		d.NextAt = 0
 	}
 	l.storeDelivery(t, &d)
-	l.noteAttempt(t, succeeded)
-	l.trim(t)
+	l.noteAttempt(t, &d, succeeded)
 	if o.Disable != "" && l.channel.Disabled == "" {
 		l.disable(t, now, o.Disable)
 	}
@@ -121,7 +120,7 @@ func (l *line) disable(t *fsm.Txn, now int64, why string) {
 
 // giveUp ends what is pending. The latest MaxDeliveries can be replayed.
 func (l *line) giveUp(t *fsm.Txn) {
-	l.trim(t)
+	l.trim(t, MaxDeliveries)
 	for _, open := range slices.Clone(l.due) {
 		d := *open
 		d.State, d.NextAt = Dead, 0

@@ -15,7 +15,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/internal/modelname"
-	"github.com/bursar-dev/bursar/internal/topn"
 )
 
 func (h *Handlers) policyRoutes() {
@@ -200,25 +199,19 @@ func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 		return nil, err
 	}
 	h.showDeferred(ctx, in.Account, in.ID)
-	return h.readBindings(ctx, &getBindingsInput{Account: in.Account, ID: in.ID})
+	return h.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
 }
 
-type getBindingsInput struct {
-	Account string `path:"account"`
-	ID      string `path:"id"`
-	Limit   int    `query:"limit" minimum:"1" maximum:"1000" doc:"of keys and entities together, by id; default: all"`
-	After   string `query:"after" doc:"the next cursor of the previous page"`
-}
-
-func (h *Handlers) getBindings(ctx context.Context, in *getBindingsInput) (*api.Response[client.Bindings], error) {
-	if _, err := h.getPolicy(ctx, &policyInput{in.Account, in.ID}); err != nil {
+func (h *Handlers) getBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
+	if _, err := h.getPolicy(ctx, in); err != nil {
 		return nil, err
 	}
 	return h.readBindings(ctx, in)
 }
 
-// readBindings returns those of a policy's bindings that the caller may read.
-func (h *Handlers) readBindings(ctx context.Context, in *getBindingsInput) (*api.Response[client.Bindings], error) {
+// readBindings returns those of a policy's bindings that the caller may read. They are not paged, because an edit writes back
+// what it has read.
+func (h *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
 	out := api.Response[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
 	part := h.PartSeen(ctx, in.Account, "policy:read")
 	var ids []string
@@ -229,18 +222,7 @@ func (h *Handlers) readBindings(ctx context.Context, in *getBindingsInput) (*api
 		}
 		return nil
 	})
-	if in.Limit != 0 {
-		out.Body.Total = len(ids)
-	}
-	first := topn.New(cmp.Or(in.Limit, len(ids))+1, func(a, b *string) int { return strings.Compare(*a, *b) })
-	for _, id := range ids {
-		if id > in.After {
-			first.Offer(id)
-		}
-	}
-	if ids = first.Sorted(); first.Full() {
-		ids, out.Body.Next = ids[:in.Limit], ids[in.Limit-1]
-	}
+	slices.Sort(ids)
 	who := api.Caller(ctx)
 	for some := range slices.Chunk(ids, api.PageMax) { // entries wait for a view
 		h.Machine().View(func(v *fsm.View) {

@@ -264,8 +264,6 @@ export type Bindings = {
   "entities"?: Array<string>;
   "keys"?: Array<string>;
   "locked"?: Array<string> | null;
-  "next"?: string;
-  "total"?: Integer;
 };
 
 export type Budget = {

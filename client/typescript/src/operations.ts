@@ -546,7 +546,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List a policy's bindings. */
-  getPolicyBindings(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.Bindings> {
+  getPolicyBindings(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Bindings> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/policies/{id}/bindings", ids: { "account": account, "id": id }, query });
   }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/notice"
 )
 
 type channelCmd struct {
@@ -40,6 +41,9 @@ var channelColumns = []column[client.Channel]{
 			status = "failing: " + c.Failing
 		} else if c.Reason != "" {
 			status += ": " + c.Reason
+		}
+		if c.Pending > notice.MaxDeliveries { // disabling it would drop some
+			status += fmt.Sprintf("; %d alerts pending", c.Pending)
 		}
 		if c.Dropped > 0 {
 			status += fmt.Sprintf("; %d alerts dropped", c.Dropped)

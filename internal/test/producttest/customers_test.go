@@ -216,7 +216,8 @@ func TestALimitIsAnnouncedBeforeItIsReached(t *testing.T) {
 		weekLater()
 		want(1, "capacity.full", "capacity.full", "capacity.low")
 		setMax(2 * most)
-		weekLater()
 		want(0, "capacity.full", "capacity.full", "capacity.low")
+		s.grow(2 * most)
+		want(1, "capacity.full", "capacity.full", "capacity.full", "capacity.low")
 	})
 }

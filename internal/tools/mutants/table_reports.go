@@ -71,8 +71,8 @@ var reportBugs = []bug{
 		name:   "customers: a healthy channel keeps a short backlog",
 		breaks: "webhooks vanish when many customers renew",
 		file:   "fsm/notice/backlog.go",
-		old:    "bound := MaxBacklog",
-		new:    "bound := MaxDeliveries",
+		old:    "l.health, MaxBacklog",
+		new:    "l.health, MaxDeliveries",
 		test:   "TestEveryAlertIsDeliveredPendingOrCountedAsDropped",
 	},
 }

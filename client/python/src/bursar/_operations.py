@@ -445,9 +445,9 @@ class Operations(ControlPlane):
         """Get a policy."""
         return self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.Bindings:
+    def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Bindings:
         """List a policy's bindings."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def get_price_layers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.PriceLayers:
         """Summarize the price book's three sources: overrides, imported and built-in prices."""
@@ -1843,9 +1843,9 @@ class AsyncOperations(AsyncControlPlane):
         """Get a policy."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    async def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.Bindings:
+    async def get_policy_bindings(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Bindings:
         """List a policy's bindings."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/policies/{id}/bindings", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     async def get_price_layers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.PriceLayers:
         """Summarize the price book's three sources: overrides, imported and built-in prices."""

@@ -508,8 +508,6 @@ Bindings = TypedDict("Bindings", {
     "entities": NotRequired[list[str]],
     "keys": NotRequired[list[str]],
     "locked": NotRequired[list[str] | None],
-    "next": NotRequired[str],
-    "total": NotRequired[int],
 })
 
 CacheGroup = TypedDict("CacheGroup", {

@@ -8,7 +8,7 @@ import { edit, put } from "../api/edit";
 import { mostDrawn } from "../api/lists";
 import { useMay, useMe } from "../api/me";
 import { useName } from "../api/names";
-import { useAccount, useAsk, useChange } from "../api/queries";
+import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { stoppedByPolicy } from "../api/stops";
 import { count } from "../api/words";
 import { Beside } from "../parts/Beside";
@@ -81,17 +81,11 @@ const columns: Column<Policy>[] = [
 const noBindings = { keys: [], entities: [] };
 const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
 
-/** A policy's bindings. Those of a large plan are read again only when their number changes. */
+/** A policy's bindings. Those of a large plan are not polled. */
 function useBindings(id: string) {
-  const read = (account: string, limit?: number) =>
-    take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params: { path: { account, id }, query: { limit } } }));
-  const first = useAsk(["policy", id, "bindings", "first"], (account) => read(account, mostDrawn));
-  const isLarge = !!first.data?.next;
-  const all = useAsk(["policy", id, "bindings", first.data?.total], (account) => read(account), {
-    enabled: isLarge,
-    refetchInterval: false,
-  });
-  return isLarge ? all : first;
+  const read = (account: string) => take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params: { path: { account, id } } }));
+  const isLarge = (b?: Schemas["Bindings"]) => (b?.keys?.length ?? 0) + (b?.entities?.length ?? 0) > mostDrawn;
+  return useAsk(["policy", id, "bindings"], read, { refetchInterval: (q) => (isLarge(q.state.data) ? false : live) });
 }
 
 function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
