@@ -38,7 +38,7 @@ func (b *bucket) left() int64 {
 	if b.limit.Permits() {
 		return b.limit.Burst - b.out
 	}
-	return b.level
+	return max(b.level, -b.limit.Amount) // more is owed only until nodes have reported on a cut (R9)
 }
 
 // refill adds the tokens that have come back, up to a full bucket (R2).
@@ -59,15 +59,23 @@ func (b *bucket) add(tokens int64) {
 	b.level += tokens
 }
 
+// edit takes over a newer limit, and keeps what was used: Burst − level − out (R9).
 func (b *bucket) edit(l *Limit) {
-	if l.Version > b.limit.Version {
-		b.limit, b.part = *l, 0
+	if l.Version <= b.limit.Version {
+		return
 	}
+	growth := l.Burst - b.limit.Burst
+	b.level += growth
+	b.first += growth
+	b.limit, b.part = *l, 0
 }
 
-// trim removes surplus tokens (R2). There are some after a limit was cut, or when a node reports
-// late that it has tokens.
-func (b *bucket) trim() { b.level = min(b.level, max(0, b.limit.Burst-b.out)) }
+// trim removes the surplus tokens that there are when a node reports late that it has some (R2). It also bounds the debt
+// of a limit that was cut below what was used (R9).
+func (b *bucket) trim() {
+	b.level = min(b.level, max(0, b.limit.Burst-b.out))
+	b.level = max(b.level, -b.limit.Amount-b.out)
+}
 
 func (b *bucket) account(node fsm.NodeNum) *account {
 	for i := range b.accounts {

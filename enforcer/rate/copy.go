@@ -50,7 +50,9 @@ func (c *Copy) newer(term, stamp uint64) bool {
 
 // levelAfter returns the bucket's level ms milliseconds later, if nothing is taken from it.
 func (c *Copy) levelAfter(ms int64) int64 {
-	made, _ := c.Limit.made(ms, 0)
+	limit := c.Limit
+	limit.Burst -= min(0, c.Level) // a bucket in debt takes more than its size
+	made, _ := limit.made(ms, 0)
 	return min(c.Limit.Burst, c.Level+made)
 }
 
@@ -187,6 +189,7 @@ func (l *Leader) learn(now int64, c *Copy) {
 		return
 	}
 	first := c.levelAfter(c.Age - (now - b.began))
+	first += b.limit.Burst - c.Limit.Burst // the copy may be from before an edit (R9)
 	if !l.opened || first < b.first {
 		b.level += first - b.first
 		b.first = first

@@ -35,6 +35,8 @@
 //	    node tells the leader how long reservations live before it takes a permit for one.
 //	R8  Before a bucket gets emptier, a process other than the leader's knows it. So the next
 //	    leader knows what was used. See copy.go.
+//	R9  An edit moves level by the change of B, so what was used stays used. After a cut below that,
+//	    the bucket owes A at most.
 //
 // Two things go beyond R2:
 //

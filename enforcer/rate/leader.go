@@ -155,6 +155,9 @@ func (l *Leader) sweep(now int64) {
 			}
 			return a.out == 0 && now-a.askedAt > claimLasts || silence >= lapseAfter+a.life
 		})
+		if l.opened {
+			b.trim()
+		}
 		if len(b.accounts) == 0 && (b.limit.Permits() || b.level == b.limit.Burst) {
 			delete(l.buckets, key)
 		}

@@ -2,6 +2,7 @@ package rate
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 )
 
@@ -109,8 +110,8 @@ func TestAnEditedLimitKeepsItsBucket(t *testing.T) {
 		t.Fatalf("%d of 60", n)
 	}
 	w.limits[0] = Limit{Amount: 600, Every: 60_000, Burst: 600, Version: 2}
-	if n := w.drain(1, 0); n > 1 {
-		t.Errorf("an edit gave %d calls", n)
+	if n := w.drain(1, 0) + w.drain(0, 0); n < 540 || n > 545 { // ten come back in a second
+		t.Errorf("60 were used, and a raise to 600 gave %d calls", n)
 	}
 	w.run(60_000, nil)
 	w.limits[0] = Limit{Amount: 10, Every: 60_000, Burst: 10, Version: 3}
@@ -118,6 +119,51 @@ func TestAnEditedLimitKeepsItsBucket(t *testing.T) {
 	w.run(200, nil)
 	if n := w.drain(1, 0) + w.drain(2, 0); n > 10 {
 		t.Errorf("after a cut to 10: %d calls", n)
+	}
+}
+
+func TestAnEditedLimitKeepsWhatWasUsed(t *testing.T) {
+	daily := func(n int64, version uint64) Limit {
+		return Limit{Amount: n, Every: 86_400_000, Burst: n, Version: version}
+	}
+	dice := rand.New(rand.NewPCG(1, 1))
+	for i := range 60 {
+		before, after := 1+dice.Int64N(200), 1+dice.Int64N(200)
+		used := 1 + dice.Int64N(before)
+		w := newWorld(t, 1, 3, daily(before, 1))
+		w.run(300, nil)
+		w.take(1, 0, used)
+		w.run(2*copyEvery, nil)
+		w.limits[0] = daily(after, 2)
+		w.pool(1, 0)
+		var unreported int64 // what a node gives back between two leaders counts as used
+		if i%2 == 0 {        // the next leader has copies from before the edit
+			w.crash(0)
+			w.elect(1)
+			unreported = before / (3 * idleShare)
+		}
+		w.run(2*copyEvery, nil)
+		got, want := w.drain(2, 0)+w.drain(1, 0), max(0, after-used)
+		if kept := after / (3 * idleShare); got < want-unreported || got > max(want, kept) {
+			t.Errorf("case %d: %d of %d were used, and a limit of %d admits %d, want %d", i, used, before, after, got, want)
+		}
+	}
+}
+
+func TestACutLeavesADebtOfOnePeriodAtMost(t *testing.T) {
+	w := newWorld(t, 1, 3, Limit{Amount: 6_000, Every: 5_000, Burst: 6_000, Version: 1})
+	w.run(300, nil)
+	w.take(1, 0, 6_000)
+	w.limits[0] = Limit{Amount: 10, Every: 5_000, Burst: 10, Version: 2}
+	if ok, wait := w.take(2, 0, 1); ok || wait > 5_500 {
+		t.Errorf("admitted %v, wait %d ms", ok, wait)
+	}
+	w.run(11_000, nil)
+	w.crash(0)
+	w.elect(1)
+	w.run(400, nil)
+	if n := w.drain(2, 0); n != 10 {
+		t.Errorf("two periods later, a new leader admits %d of 10", n)
 	}
 }
 
