@@ -32,6 +32,8 @@ const (
 	muchFaster = 4 // times
 	// diskHandOverRest is the least time between two handovers of one node for its disk.
 	diskHandOverRest = 30 * time.Second
+	// failedHandOverRest is how many times as long as its tries a leader rests. Raft refuses writes during each.
+	failedHandOverRest = 4
 	// maxCommitTime bounds CommitTime, and so the timeouts that follow from it.
 	maxCommitTime = 2500 * time.Millisecond
 
@@ -188,11 +190,13 @@ func (l *leadership) watchOwnDisk() {
 		if own < SlowWrite || isResting || hasFallenSilent {
 			continue
 		}
+		began := time.Now()
 		for _, name := range l.n.fasterMajority(own) {
 			if !l.n.isStopping(name) && l.handOverForDisk(name, own) {
 				break
 			}
 		}
+		pause.For(l.ctx, min(diskHandOverRest, failedHandOverRest*time.Since(began)))
 	}
 }
 

@@ -49,7 +49,7 @@
 //	archive_check.go  the archive compared with the list, and reread
 //
 //	membership_nodes.go       the nodes, from the replica
-//	membership_discover.go    finding other nodes             gossip.go    memberlist
+//	membership_discover.go    finding other nodes             gossip*.go   memberlist, and whom it calls
 //	membership_bootstrap.go   forming a cluster, once         transfer.go  handing leadership over
 //	membership_join.go, membership_promote.go, membership_remove.go
 //	membership_replace.go     a new node in a dead one's place; freeing that one's leases

@@ -121,46 +121,37 @@ func decodeMeta(b []byte) (m gossipMeta, err error) {
 
 // rejoinLoop keeps contact until ctx ends.
 func (g *gossip) rejoinLoop(ctx context.Context) {
-	var lastJoin time.Time
-	var silent []string // a node that has lost its disk knows no address, and must be called before it founds a cluster
-	for {
-		if time.Since(lastJoin) >= rejoinEvery || g.list.NumMembers() < 2 {
-			lastJoin = time.Now()
-			silent = g.rejoin()
-		} else {
-			silent = g.contact(silent)
+	c := newContacts(g.exchange, net.DefaultResolver.LookupHost)
+	defer c.wait(gossipLeave)
+	var lastRound time.Time
+	for again := true; again; again = pause.ForTick(ctx, metaEvery) {
+		if time.Since(lastRound) >= rejoinEvery || g.list.NumMembers() < 2 {
+			lastRound = time.Now()
+			c.forget()
+			c.call(ctx, g.unlisted())
 		}
+		c.call(ctx, g.join) // a node that has lost its disk knows no address, and must be called before it founds a cluster
 		g.updateMeta()
-		select {
-		case <-pause.Tick(metaEvery):
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 
-// rejoin contacts the addresses of every known node, and the configured ones. It returns those of them that are silent.
-func (g *gossip) rejoin() (silent []string) {
-	var known []string
-	self := g.list.LocalNode()
+// unlisted returns the addresses of the known nodes that are not among the configured ones.
+func (g *gossip) unlisted() (addrs []string) {
 	for _, m := range g.list.Members() {
-		if m.Name != self.Name && !slices.Contains(g.join, m.Address()) {
-			known = append(known, m.Address())
+		if m.Name != g.self && !slices.Contains(g.join, m.Address()) {
+			addrs = append(addrs, m.Address())
 		}
 	}
-	g.contact(known)
-	return g.contact(g.join)
+	return addrs
 }
 
-// contact exchanges what is known with the nodes at some addresses, and returns the addresses that are silent.
-func (g *gossip) contact(addrs []string) (silent []string) {
-	for _, addr := range addrs {
-		if reached, err := g.list.Join([]string{addr}); reached == 0 {
-			g.log.Debug("gossip did not reach a node", "addr", addr, "error", err)
-			silent = append(silent, addr)
-		}
+// exchange exchanges what is known with the node at an address, and reports whether that has answered.
+func (g *gossip) exchange(addr string) bool {
+	reached, err := g.list.Join([]string{addr})
+	if reached == 0 {
+		g.log.Debug("gossip did not reach a node", "addr", addr, "error", err)
 	}
-	return silent
+	return reached > 0
 }
 
 func (g *gossip) updateMeta() {
