@@ -146,6 +146,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 	lost := 0
 	var last failure
 	unsent := false // the last try
+	reachedCluster := false
 	try := 0
 	for try < c.maxTries {
 		e, rest, fresh := c.pool.pick(tried, r.ingests)
@@ -175,6 +176,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			return f.err
 		}
 		unsent = f.unsent
+		reachedCluster = reachedCluster || lacksLease(f.err)
 		if f.turned || !lacksLeader(last.err) && !lacksLease(last.err) { // these say more than a dead node's silence
 			last = *f
 		}
@@ -195,10 +197,16 @@ func (c *caller) do(ctx context.Context, r *request) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: %w (last try: %v)", r.path, err, last.err)
 	}
-	return &UnavailableError{Path: r.path, Tries: try, Unknown: lost > 0, After: last.after, Err: last.err}
+	return &UnavailableError{
+		Path: r.path, Tries: try, Unknown: lost > 0, After: last.after, Err: last.err,
+		reachedCluster: reachedCluster,
+	}
 }
 
 func retryable(s safety, f *failure, lost int) bool {
+	if isInDoubt(f.err) {
+		return false // it would only use up the retries of other calls
+	}
 	switch s {
 	case holding:
 		return lost <= maxLostHolds
@@ -340,6 +348,10 @@ func (c *caller) judge(e *endpoint, r *request, a *answer) *failure {
 		f.turned = true
 		f.after = retryAfter(a.retryAfter, defaultRest)
 		c.pool.resting(e, f.after, r.ingests)
+	case a.status == http.StatusServiceUnavailable && c.dataPlane && lacksLease(p):
+		f.turned = true
+		f.after = retryAfter(a.retryAfter, 0)
+		c.pool.verdict(e)
 	case a.status == http.StatusServiceUnavailable:
 		// The data plane has done nothing then. A write of the control plane may have been
 		// proposed, unless the node lacks a setting for it.

@@ -180,7 +180,7 @@ func (p *pool) resting(e *endpoint, d time.Duration, ingest bool) {
 }
 
 // suspect takes the endpoint out. With dead it has not answered, and each such failure delays the
-// next probe. Otherwise it has answered that it cannot decide. That may be true of one budget only,
+// next probe. Otherwise it has answered that it cannot decide. That may be over in a moment,
 // so it is probed at once.
 func (p *pool) suspect(e *endpoint, dead bool) {
 	p.mu.Lock()

@@ -14,8 +14,12 @@ import (
 func lacksLeader(err error) bool { return nodeSays(err, "no_leader", "this node has had no leader") }
 
 // lacksLease reports whether a node with a leader could not get what is left of a budget.
-func lacksLease(err error) bool {
-	return wasSlow(err) || nodeSays(err, "lease_unreachable", "is with a node that is down")
+// That is one budget's trouble: the node has not failed, and the cluster is not away.
+func lacksLease(err error) bool { return wasSlow(err) || isInDoubt(err) }
+
+// isInDoubt reports whether the rest of a budget is leased to a node that is down. Every other node says the same.
+func isInDoubt(err error) bool {
+	return nodeSays(err, "lease_unreachable", "is with a node that is down")
 }
 
 // wasSlow reports whether a node has waited in vain for the others, which may only be busy.
@@ -76,7 +80,7 @@ func whyUndecided(err error) string {
 		return ", because its cluster has no leader"
 	case wasSlow(err):
 		return ", because its cluster is slow to commit"
-	case lacksLease(err):
+	case isInDoubt(err):
 		return ", because the rest of a budget is leased to a node that is down"
 	case !answered:
 		return ", because no node responds"

@@ -82,3 +82,52 @@ func TestARequestThatHasReachedOnlyOneSilentNodeIsRepeated(t *testing.T) {
 		})
 	}
 }
+
+// inTurn gives each check the next of some reasons, and the last from then on. Its nodes are never ready.
+type inTurn struct {
+	reasons []string
+	checks  int
+}
+
+func (n *inTurn) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodPost {
+		return nil, io.EOF
+	}
+	n.checks++
+	node := electing{until: time.Now().Add(time.Hour), reason: n.reasons[min(n.checks, len(n.reasons))-1]}
+	return node.RoundTrip(r)
+}
+
+func TestOneBudgetsTroubleFailsNoNodeAndDoesNotFailOpen(t *testing.T) {
+	for _, c := range []struct {
+		reasons       string
+		tries, failed int
+		opens         bool
+	}{
+		{"lease_unreachable", 1, 0, false},
+		{"timeout", 3, 0, false},
+		{"stale lease_unreachable", 2, 1, false},
+		{"timeout no_leader", 3, 2, false},
+		{"no_leader", 3, 3, true},
+		{"stale", 3, 3, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := &inTurn{reasons: strings.Fields(c.reasons)}
+			client, err := New(Options{Endpoints: []string{"http://a", "http://b", "http://c"}, Token: "t", HTTPClient: &http.Client{Transport: nodes}, WhenAway: FailOpen})
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = client.Check(t.Context(), CheckRequest{Account: "acme"})
+			client.Close()
+			failed := 0
+			for _, e := range client.caller.pool.endpoints {
+				if e.out {
+					failed++
+				}
+			}
+			if errors.Is(err, ErrUnavailable) == c.opens || nodes.checks != c.tries || failed != c.failed {
+				t.Errorf("%+v: %d tries, %d failed nodes, error %v", c, nodes.checks, failed, err)
+			}
+		})
+	}
+}

@@ -161,9 +161,12 @@ func (c *Client) post(ctx context.Context, r *request, body any) error {
 	return c.caller.do(ctx, r)
 }
 
-// failOpen reports whether this client may grant a call by itself after err: no node has answered,
+// failOpen reports whether this client may grant a call by itself after err: the cluster is away,
 // the caller is still waiting, and the options allow it.
 func (c *Client) failOpen(ctx context.Context, err error) bool {
+	if unavailable, ok := errors.AsType[*UnavailableError](err); ok && unavailable.reachedCluster {
+		return false
+	}
 	return c.opts.WhenAway == FailOpen && errors.Is(err, ErrUnavailable) && ctx.Err() == nil
 }
 

@@ -112,7 +112,8 @@
 //
 // FailClosed, the default, returns an error that matches ErrUnavailable: the call must not be made.
 // FailOpen grants the call, with Degraded set. Limits do not hold then. A refused token or a
-// malformed request is an error under both.
+// malformed request is an error under both. So is a call that a working cluster has left undecided:
+// a Problem with the Reason timeout or lease_unreachable.
 //
 // # Errors
 //

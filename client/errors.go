@@ -90,6 +90,8 @@ type UnavailableError struct {
 	Unknown bool          // a try was sent, and its answer was lost
 	After   time.Duration // when to come back, if Bursar has said so; 0: it has not
 	Err     error         // of the last try; often a *Problem
+
+	reachedCluster bool // a node with a leader has answered some try
 }
 
 func (e *UnavailableError) Error() string {

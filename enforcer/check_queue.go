@@ -185,7 +185,7 @@ func (e *Enforcer) await(ctx context.Context, sc *scratch, t *target, w *waiter,
 	w.need, w.via = t.amount, via
 	if !s.queue.join(w) {
 		s.mu.Unlock()
-		return errCrowded
+		return errQueueFull
 	}
 	s.watched.Store(true)
 	v, _ := s.judge(w.need, via)

@@ -46,6 +46,7 @@ var (
 	errRateUnknown = fmt.Errorf("%w: the leader did not say in time whether the rate limit allows the call", ErrUnavailable)
 	errNoDefaults  = fmt.Errorf("%w: the caller's default budgets could not be set up", ErrUnavailable)
 	errCrowded     = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
+	errQueueFull   = fmt.Errorf("%w: too many checks wait for one budget; retry", ErrUnavailable)
 	errInDoubt     = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
 	errUpgrading   = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)
 )
@@ -57,7 +58,7 @@ func UnavailableReason(err error) string {
 	switch {
 	case is(errLeaderless):
 		return "no_leader"
-	case is(errUndecided), is(errRateUnknown), is(errNoDefaults), is(errNotEnded):
+	case is(errUndecided), is(errQueueFull), is(errRateUnknown), is(errNoDefaults), is(errNotEnded):
 		return "timeout"
 	case is(errInDoubt):
 		return "lease_unreachable"

@@ -146,7 +146,7 @@ func TestAMissingLeaseIsReportedInTheWordsThatGatewaysKnow(t *testing.T) {
 }
 
 func TestAnUndecidedCallHasAReasonAlsoFromAnotherNode(t *testing.T) {
-	for err, want := range map[error]string{errLeaderless: "no_leader", errUndecided: "timeout", errInDoubt: "lease_unreachable", errCrowded: ""} {
+	for err, want := range map[error]string{errLeaderless: "no_leader", errUndecided: "timeout", errInDoubt: "lease_unreachable", errQueueFull: "timeout", errCrowded: ""} {
 		forwarded := fmt.Errorf("%w: node n2: %s", ErrUnavailable, err.Error())
 		if own, other := UnavailableReason(err), UnavailableReason(forwarded); own != want || other != want {
 			t.Errorf("%v has the reasons %q and %q, want %q", err, own, other, want)

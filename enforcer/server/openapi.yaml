@@ -391,7 +391,7 @@ components:
           minimum: 0
           maximum: ${wait}
           default: ${defaultWait}
-          description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503.
+          description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503. Below 350, a call at the very end of a budget may get that 503 in place of a refusal.
         explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
         repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
         standing:

@@ -429,3 +429,28 @@ def test_a_settled_reservation_says_what_it_has_cost():
             reservation.settle(usage)
             assert reservation.cost() == want
     assert cluster.seen[-1].body == {"model": "m", "service_tier": "flex", "usage": {"tokens": 7}}
+
+
+@pytest.mark.parametrize("verb", ["check", "reserve"])
+@pytest.mark.parametrize(
+    ("reasons", "tries", "fails_a_node", "raised"),
+    [
+        (["lease_unreachable"], 1, False, "lease_unreachable"),
+        (["timeout"], 3, False, "timeout"),
+        (["timeout", "no_leader"], 3, True, "timeout"),
+        (["no_leader"], 3, True, None),
+    ],
+)
+def test_one_budgets_trouble_fails_no_node_and_does_not_fail_open(verb, reasons, tries, fails_a_node, raised):
+    def undecided(_):
+        body = {"code": "unavailable", "reason": reasons[: len(cluster.seen)][-1]}
+        return httpx.Response(503, json=body, headers={"Content-Type": "application/problem+json"})
+
+    cluster, got = Cluster(undecided), None
+    with cluster.client(fail_open=True) as client:
+        try:
+            getattr(client, verb)(**CALL)
+        except bursar.UnavailableError as error:
+            got = error.reason or "away"
+        failed = any(node.failed for node in client._core.nodes._nodes)
+        assert (len(cluster.seen), failed, got) == (tries, fails_a_node, raised)

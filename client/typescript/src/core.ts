@@ -67,9 +67,10 @@ export class Core {
     return decision;
   }
 
-  /** Allows a call that no node could decide, under failOpen. Otherwise it throws error. */
+  /** Allows a call while the cluster is away, under failOpen. Otherwise it throws error. */
   degrade(error: unknown): Decision {
-    if (!(this.options.failOpen && error instanceof UnavailableError)) throw error;
+    const isAway = error instanceof UnavailableError && !error.reason;
+    if (!(this.options.failOpen && isAway)) throw error;
     return { allowed: true, code: "unavailable", degraded: true };
   }
 

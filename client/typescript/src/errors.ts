@@ -26,7 +26,7 @@ export class ProblemError extends BursarError {
   }
 }
 
-/** No node responded in time. With `outcomeUnknown`, a node may have acted on the request. */
+/** No node decided in time. With `outcomeUnknown`, a node may have acted on the request. */
 export class UnavailableError extends BursarError {
   override name = "UnavailableError";
 
@@ -34,6 +34,8 @@ export class UnavailableError extends BursarError {
     tries: number,
     public outcomeUnknown: boolean,
     last: string,
+    /** Set if the cluster works, and has left only this request undecided. */
+    readonly reason?: "timeout" | "lease_unreachable",
   ) {
     super(`Bursar is unavailable after ${tries} tries: ${last}`);
   }

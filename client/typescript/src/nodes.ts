@@ -110,6 +110,7 @@ export class Nodes {
     const tried: Node[] = [];
     let lost = false;
     let last = "every node is overloaded";
+    let reason: UnavailableError["reason"];
     while (tried.length < maxTries && !(post.once && lost) && !post.signal?.aborted) {
       const node = this.#pick(tried, kind);
       if (!node) break;
@@ -135,6 +136,12 @@ export class Nodes {
           node.failed = false;
           throw problem;
         }
+        if (problem.problem.reason === "timeout" || problem.problem.reason === "lease_unreachable") {
+          node.failed = false; // it is one budget's trouble
+          reason = problem.problem.reason;
+          if (reason === "lease_unreachable") break; // every node says the same
+          continue;
+        }
         lost ||= !this.#didNothing(problem);
       } catch (error) {
         if (error instanceof ProblemError) throw error;
@@ -145,7 +152,7 @@ export class Nodes {
       node.failed = true;
       node.avoidUntil = performance.now() + avoidMs;
     }
-    throw new UnavailableError(tried.length, lost, last);
+    throw new UnavailableError(tried.length, lost, last, reason);
   }
 
   #didNothing({ status, problem }: ProblemError): boolean {

@@ -276,3 +276,26 @@ test("a settled reservation says what it has cost", async () => {
   assert.deepEqual(seen.at(-1).body, { model: "m", service_tier: "flex", usage: { tokens: 7 } });
   await client.close();
 });
+
+const undecided = (reason) =>
+  new Response(JSON.stringify({ code: "unavailable", reason }), { status: 503, headers: { "Content-Type": "application/problem+json" } });
+
+test("one budget's trouble does not fail open", async () => {
+  for (const [reasons, tries] of [[["lease_unreachable"], 1], [["timeout"], 3], [["timeout", "no_leader"], 3]]) {
+    for (const verb of ["check", "reserve"]) {
+      const { client, seen } = setUp((_, seen) => undecided(reasons.slice(0, seen.length).at(-1)), { failOpen: true });
+      await assert.rejects(client[verb](call), { name: "UnavailableError", reason: reasons[0] });
+      assert.equal(seen.length, tries);
+    }
+  }
+  const { client } = setUp(() => undecided("no_leader"), { failOpen: true });
+  assert.ok((await client.check(call)).degraded);
+});
+
+test("one budget's trouble fails no node", async () => {
+  for (const reason of ["lease_unreachable", "timeout"]) {
+    const { client, seen } = setUp((_, seen) => (seen.length === 1 ? undecided(reason) : undefined));
+    for (let i = 0; i < 50; i++) await client.check(call).catch(() => {});
+    assert.ok(seen.slice(1).some((request) => request.url === seen[0].url), reason);
+  }
+});

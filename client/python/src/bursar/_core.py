@@ -197,7 +197,7 @@ class Core:
                 _unfinished.discard(self)
 
     def degrade(self, error: UnavailableError) -> Decision:
-        if not self._fail_open:
+        if not self._fail_open or error.reason:
             raise error
         return {"allowed": True, "code": "unavailable", "degraded": True}
 

@@ -26,6 +26,7 @@ MAX_RETRY_AFTER_SECONDS = 30
 MAX_CONTROL_PAUSE_SECONDS = 5  # a control plane that asks for more has locked the caller out
 RETRY_BURST = 20.0
 RETRIES_PER_CALL = 0.2  # so that retries add at most a fifth to the load of a cluster that is down
+BUDGET_REASONS = ("timeout", "lease_unreachable")  # of a 503 from a sound node, about one budget
 REQUEST_HEADER = "Bursar-Request"  # echoed by the node, which exposes a response to another request
 
 
@@ -108,6 +109,7 @@ class Nodes:
         ingest = request.path == "/v1/ingest"
         tried: list[_Node] = []
         lost, last = False, "every node is overloaded"
+        reason: str | None = None
         while len(tried) < self._max_tries and (request.repeatable or not lost):
             node, pause = self._pick(tried, ingest)
             left = deadline - time.monotonic() - pause
@@ -144,9 +146,14 @@ class Nodes:
                 if got.status_code < 500 and got.status_code != 408:
                     node.failed = False
                     raise problem
+                if problem.problem.get("reason") in BUDGET_REASONS:
+                    node.failed, reason = False, problem.problem["reason"]
+                    if reason == "lease_unreachable":  # every node says the same
+                        break
+                    continue
                 lost |= not self._did_nothing(problem)
             node.failed, node.avoid_until = True, time.monotonic() + AVOID_SECONDS
-        raise UnavailableError(len(tried), lost, last)
+        raise UnavailableError(len(tried), lost, last, reason)
 
     def _did_nothing(self, problem: ProblemError) -> bool:
         if self._control_plane:  # a write may have been proposed, unless the node lacks a setting for it

@@ -30,9 +30,13 @@ class ProblemError(BursarError):
 
 
 class UnavailableError(BursarError):
-    """No node responded in time. With outcome_unknown, a node may have acted on the request."""
+    """No node decided in time. With outcome_unknown, a node may have acted on the request.
 
-    def __init__(self, tries: int, outcome_unknown: bool, last: str) -> None:
+    reason is timeout or lease_unreachable if the cluster works, and has left only this request undecided.
+    """
+
+    def __init__(self, tries: int, outcome_unknown: bool, last: str, reason: str | None = None) -> None:
+        self.reason = reason
         self.outcome_unknown = outcome_unknown
         super().__init__(f"Bursar is unavailable after {tries} tries: {last}")
 
