@@ -27,9 +27,19 @@ type Cluster struct {
 
 	Segments *SegmentCopies `json:"segments,omitempty" doc:"how well the files of sealed ledger lines are kept; absent while that is unknown"`
 
+	Lost []LostNode `json:"lost,omitempty" doc:"nodes that were removed or replaced in the last three days without having stopped in order"`
+
 	Drill            bool     `json:"drill,omitempty" doc:"the cluster was restored with --drill: it writes to no archive, and sends no backup, alert, mail or log"`
 	DiscardedSecrets []string `json:"discarded_secrets,omitempty" doc:"what restore --discard-secrets has discarded and nobody has entered again; the first 1,000"`
 	PausedRetentions []string `json:"paused_retentions,omitempty" doc:"accounts whose retention a restore has paused; the first 1,000"`
+}
+
+// LostNode says which calls of a lost machine the ledger may lack. It is also the Details of the alert node.lost.
+type LostNode struct {
+	Node      string    `json:"node"`
+	From      time.Time `json:"from" doc:"the ledger may lack calls that began at the node from this time on"`
+	To        time.Time `json:"to" doc:"it admitted no call after this time"`
+	RemovedAt time.Time `json:"removed_at"`
 }
 
 // TimeZones describes a release of the IANA time zone database.

@@ -144,7 +144,7 @@ func (l *leadership) watchBoots() {
 			if silence < l.n.cfg.DeadAfter {
 				continue
 			}
-			_, err := l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: fsm.DeadNode{Node: m.Num}})
+			_, err := l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: l.deathOf(m.Num)})
 			if l.ctx.Err() != nil {
 				return
 			}
@@ -154,4 +154,28 @@ func (l *leadership) watchBoots() {
 			l.n.log.Warn("a node is not responding: declared dead", "peer", m.Name, "silence", silence, "error", err)
 		}
 	}
+}
+
+// deathOf returns the command that declares a node dead. After an outage of the whole cluster, that is long after its last call.
+func (l *leadership) deathOf(num fsm.NodeNum) fsm.DeadNode {
+	death := fsm.DeadNode{Node: num}
+	if l.n.machine.Version() < fsm.Version9 {
+		return death
+	}
+	now := time.Now()
+	if heard := now.Add(-l.boots.silence(num, now)); heard.After(l.boots.since) {
+		death.HeardAt = l.n.cfg.Wall(heard)
+	} else { // the last leader had not declared it dead
+		death.HeardAt = max(0, l.ledUntil-l.n.cfg.DeadAfter.Milliseconds())
+	}
+	return death
+}
+
+// lastLed returns the latest time at which this node knows the cluster to have had a leader, in Unix milliseconds.
+func (n *Node) lastLed() (at int64) {
+	n.machine.View(func(v *fsm.View) { at = v.Now() })
+	if heard := n.HeardLeader(); !heard.IsZero() {
+		return max(at, n.cfg.Wall(heard))
+	}
+	return at
 }

@@ -21,6 +21,7 @@ type leadership struct {
 	cancel   context.CancelFunc
 	ready    chan struct{} // closed when the term's first entries are applied here
 	boots    *boots
+	ledUntil int64 // see lastLed
 	batch    *batcher
 	verifier *verifier
 	rates    *rates
@@ -108,6 +109,7 @@ func (l *leadership) wait(ctx context.Context) error {
 
 // run takes over and then looks after the cluster until the term ends.
 func (l *leadership) run() {
+	l.ledUntil = l.n.lastLed()
 	for _, step := range []func() error{l.firstEntry, l.initialize, l.admitConfigured, l.upgradeAtOnce} {
 		if !l.insist(step) {
 			return

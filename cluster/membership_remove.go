@@ -91,12 +91,15 @@ func (n *Node) CallAnyMember(ctx context.Context, m enforcer.Method, req, reply 
 	return err
 }
 
+// ErrLeft is ErrRemoved, with what the operator can do.
+var ErrLeft = fmt.Errorf("%w: to join again, start it with an empty --data-dir", peer.ErrRemoved)
+
 // removedError is the failure of a node that has learned of its removal.
 func removedError(nameTaken bool) error {
 	if nameTaken {
 		return fmt.Errorf("%w, and a new node has taken its name: to join again, start it with an empty --data-dir and another --node-id", peer.ErrRemoved)
 	}
-	return fmt.Errorf("%w: to join again, start it with an empty --data-dir", peer.ErrRemoved)
+	return ErrLeft
 }
 
 // remove removes a node. Once begun, the removal goes on even if its caller gives up.

@@ -157,7 +157,7 @@ func (l *leadership) nextReplacement() (lost, successor string) {
 	return "", ""
 }
 
-// freeLeases gives the budgets that never reset what removed nodes have leased, once the time for that has come.
+// freeLeases frees what removed nodes have leased, once the time for that has come.
 func (l *leadership) freeLeases(ctx context.Context) {
 	if !l.replaces() || l.n.machine.Version() < fsm.Version8 {
 		return
@@ -169,7 +169,7 @@ func (l *leadership) freeLeases(ctx context.Context) {
 			continue
 		}
 		if err := l.proposeDuty(ctx, fsm.FreeLeases{Node: m.Num}); err == nil { // otherwise the next tick repeats it
-			l.n.log.Info("a removed node's leases of credits, and of budgets that never reset, are released", "peer", m.Name)
+			l.n.log.Info("a removed node's leases are released", "peer", m.Name)
 		}
 	}
 }

@@ -296,3 +296,25 @@ func TestANodeThatIsLostDuringAnUpgradeIsReplaced(t *testing.T) {
 		r.wantVoters("afterwards", 3)
 	})
 }
+
+func TestALossIsDatedByTheNodesLastContactAlsoAfterAnOutage(t *testing.T) {
+	for _, outage := range []time.Duration{0, time.Minute} {
+		inBubble(t, 3, func(r *rig) {
+			r.startAll()
+			time.Sleep(30 * time.Second)
+			followers := r.followers()
+			num, lostAt := followers[0].node.number(), time.Now()
+			followers[0].crash()
+			if outage > 0 {
+				followers[1].crash()
+				time.Sleep(outage)
+				followers[1].start()
+			}
+			time.Sleep(15 * time.Second)
+			heardAt := time.UnixMilli(r.leader().node.nodes.Load().node(num).HeardAt)
+			if early := lostAt.Sub(heardAt); early < -100*time.Millisecond || early > time.Second+outage {
+				t.Errorf("with an outage of %v, it was last heard %v before its loss", outage, early)
+			}
+		})
+	}
+}

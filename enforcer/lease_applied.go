@@ -369,6 +369,7 @@ func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 			b := *s.Budget()
 			if a != nil {
 				b = v.Budget(a, s.key.Start)
+				s.slice = v.SliceCap(&b, s.end) // an upgrade or a new limit changes it
 			} else { // deleted: like a budget that has become soft it has no leases, so the slot goes idle
 				b.Leased, b.Leases = false, nil
 			}

@@ -94,3 +94,17 @@ func TestBeforeTheUpgradeAReleasedCallIsNotChargedAfterACrashOfTheMachine(t *tes
 		}
 	})
 }
+
+func TestALargeLeaseFromBeforeTheUpgradeGoesBack(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSimAt(t, 3, 1, fsm.Version7)
+		defer s.close()
+		num := s.assign("team", 1_000_000, fsm.EveryNever)
+		s.node(2).mustReserve(1)
+		s.commit(fsm.Upgrade{To: fsm.Version8})
+		time.Sleep(2 * sweepEvery)
+		if b := s.budget(num); b.LeaseOf(2) > 200 {
+			t.Errorf("%d on the lease, want two slices at most\n%s", b.LeaseOf(2), s.state(num))
+		}
+	})
+}

@@ -239,7 +239,7 @@ const (
 	maxLeaseAge = 12 * time.Hour
 	// longCallAge is just before a gateway's first renewal. From then on, a call with an event on expiry is worth a row,
 	// which any node charges if this one is lost (rule N16).
-	longCallAge = 19 * time.Second
+	longCallAge = fsm.LongCall - time.Second
 	// slowCommit is from when a call is better off on its lease, where its growth waits for no entry.
 	slowCommit = 500 * time.Millisecond
 )

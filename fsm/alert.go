@@ -50,6 +50,8 @@ const (
 
 	EventCapacityLow  = "capacity.low"  // since Version9
 	EventCapacityFull = "capacity.full" // since Version9
+
+	EventNodeLost = "node.lost" // since Version9
 )
 
 // AlertEvents has every event that an alert can have.
@@ -58,7 +60,7 @@ var AlertEvents = []string{
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
-	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull,
+	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull, EventNodeLost,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

@@ -43,6 +43,14 @@ func (t *txn) materialize(r *record, start int64) *Budget {
 }
 
 func (t *txn) materialized(r *record, start int64) *cachedBudget {
+	b := t.storeBudget(r, start)
+	t.fixCarried(r, b)
+	t.updateCredits(b)
+	return b
+}
+
+// storeBudget is materialized, but leaves the budget's limit as it is.
+func (t *txn) storeBudget(r *record, start int64) *cachedBudget {
 	k := BudgetKey{Assignment: r.num, Start: start}
 	b := t.s.cached(k)
 	if b == nil {
@@ -54,8 +62,6 @@ func (t *txn) materialized(r *record, start int64) *cachedBudget {
 		}
 	}
 	t.note(b)
-	t.fixCarried(r, b)
-	t.updateCredits(b)
 	return b
 }
 

@@ -43,6 +43,7 @@ var commands = [...]entryKind{
 	kindDrainNode:           on((*txn).applyDrainNode),
 	kindForfeit:             on((*txn).applyForfeit),
 	kindFreeLeases:          on((*txn).applyFreeLeases),
+	kindTopUpLeases:         on((*txn).applyTopUpLeases),
 	kindBackup:              on((*txn).applyBackup),
 	kindRestore:             on((*txn).applyRestore),
 	kindEndDoubt:            on((*txn).applyEndDoubt),

@@ -72,16 +72,21 @@ func (t *txn) renewCredits(r *record, b *cachedBudget, by int64) {
 
 	actor, id := t.cmd.Actor, t.s.assignment(r).ID
 	t.cmd.Actor = creditActor
+	hasRenewed := false
 	for _, was := range before.Grants {
 		switch g := x.find(was.ID); {
 		case g.Ended == CreditExpired:
 			t.audit(actionCreditExpire, r.account(), id, was.document(), g.document())
 			t.creditAlert(r, b, EventCreditExpired, creditDetails{Grant: g.ID, Expired: g.Expired - was.Expired})
 		case g.Granted != was.Granted:
+			hasRenewed = true
 			t.audit(actionCreditRenew, r.account(), id, was.document(), g.document())
 		}
 	}
 	t.cmd.Actor = actor
+	if hasRenewed && t.s.version() >= Version9 {
+		b.topUp(t.roster, t.s.sliceCap(r, b))
+	}
 }
 
 // endCredits brings up to date the budgets whose turn has come. Like endRaises it runs at the beginning of every

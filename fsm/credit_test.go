@@ -408,7 +408,7 @@ func TestAForfeitSpendsCreditsOnlyBeforeVersion8(t *testing.T) {
 		all := r.wallets(maxEndsPerEntry + 1)
 		w := all[maxEndsPerEntry]
 		r.must(ask(2, Ask{Budget: w.key(), NeedMin: 30, NeedSum: 30})) // beside its slice of 10
-		r.must(DeadNode{2})
+		r.must(DeadNode{Node: 2})
 		_, r.now = period.Newest().Period(*monthly, r.now)
 		r.must(Forfeit{Name: "n2", Charge: true})
 		w.holds(want.left, want.grant)

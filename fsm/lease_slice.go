@@ -6,7 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// A slice is a lease that no call has asked for: at a period's start, with a credit grant, or on top of an ask.
+// A slice is a lease that no call has asked for: at a period's start, with credits, after a node's start, or on top of an ask.
 //
 // The hazard: whatever a node has leased is in doubt when its machine is lost. So from Version8 on, a slice covers a few
 // large calls, or a few seconds at the pace that would spend the limit. More comes only from demand (rule N11).
@@ -87,8 +87,8 @@ func (t *txn) capSlices(s *Settings) {
 	t.changes.c.Nodes = true // so that nodes derive their slots again
 }
 
-// keepsSlices reports whether nodes keep whole slices of a budget as it runs down. That is so if it resets: what a lost
-// machine has of it is in doubt only until then, and is never freed (see FreeLeases).
+// keepsSlices reports whether nodes keep whole slices of a budget as it runs down. That is so if it resets. A lost
+// machine's calls can pass any budget by its lease (see FreeLeases). Where no reset ends that excess, slices shrink sooner.
 func (b *Budget) keepsSlices(r Roster) bool {
 	resets := b.Key.Start != 0 && b.Credits == nil
 	return resets && r.KeepsSlices
@@ -108,7 +108,7 @@ func (b *Budget) Slice(r Roster, sliceCap int64) int64 {
 }
 
 // topUp raises every live node's lease to a slice, out of the free pool. It is for a budget that has just got credits,
-// or is no longer tight.
+// or is no longer tight, and for TopUpLeases.
 func (b *Budget) topUp(r Roster, sliceCap int64) {
 	if !r.Lean || !b.Leased {
 		return

@@ -124,12 +124,12 @@ func TestANodeThatLeavesGetsNoLeaseAndStaysLive(t *testing.T) {
 	}
 }
 
-func TestARemovedNodesLeasesAreFreedOnlyWhereNoResetWould(t *testing.T) {
-	r := newRig(t)
+func TestLeasesOfBudgetsThatResetAreFreedFromVersion9On(t *testing.T) {
+	r := newRigAt(t, Version8)
 	lifetime, monthly := r.period(r.assign(1000, per(EveryNever))), r.period(r.assign(1000, per(EveryYear)))
 	r.refused(CodeConflict, FreeLeases{3})
 	r.refused(CodeConflict, RemoveNode{Name: "n3", ReplacedBy: "n3"})
-	r.must(DeadNode{3})
+	r.must(DeadNode{Node: 3})
 	r.must(RemoveNode{Name: "n3", ReplacedBy: "n3"})
 	r.now += (DefaultMaxStaleness + MaxLocalTTL + MaxClockSkew).Milliseconds() - 1
 	r.refused(CodeConflict, FreeLeases{3})
@@ -141,6 +141,15 @@ func TestARemovedNodesLeasesAreFreedOnlyWhereNoResetWould(t *testing.T) {
 	found, _, err := r.m.ListAudit(AuditFilter{Action: actionNodeFreeLeases}, 0, 10)
 	if want := `{"id":"n3","charge":false,"budgets":1,"freed":{"requests":100}}`; err != nil || len(found) != 1 || string(found[0].To) != want {
 		t.Errorf("the audit trail has %+v, %v; want %s", found, err, want)
+	}
+	r.must(Upgrade{To: Version9})
+	if due := r.m.s.settings.FreesAt(r.m.s.node(3)); due > r.now {
+		t.Errorf("after the upgrade, the rest is freed at %d; it is %d", due, r.now)
+	}
+	r.must(FreeLeases{3})
+	r.expect(monthly, "after the upgrade", 0, "1:100 2:100", 0, 0)
+	if due := r.m.s.settings.FreesAt(r.m.s.node(3)); due != Forever {
+		t.Errorf("it is freed once more at %d", due)
 	}
 }
 

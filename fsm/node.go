@@ -53,6 +53,10 @@ type Node struct {
 	Replaces NodeNum `msgpack:"replaces,omitempty"` // the dead node whose place it has taken
 	Vacated  bool    `msgpack:"vacated,omitempty"`  // it was removed for a new node of its name
 	Freed    bool    `msgpack:"freed,omitempty"`    // FreeLeases has been applied to it
+
+	// From Version9 on.
+	FreedAll bool  `msgpack:"freed_all,omitempty"` // FreeLeases has covered the budgets that reset, too
+	HeardAt  int64 `msgpack:"heard_at,omitempty"`  // see DeadNode
 }
 
 // BornWith reports whether the node has a birth slice of a period that starts at start. It depends
@@ -165,6 +169,14 @@ func (t *txn) applyBootNode(c BootNode) *Error {
 	return nil
 }
 
+// Needs implements Versioned.
+func (c DeadNode) Needs() Version {
+	if c.HeardAt != 0 {
+		return Version9
+	}
+	return Version1
+}
+
 // applyDeadNode marks a node that the leader no longer hears. Its leases and rows stay:
 // nobody takes a lease away.
 func (t *txn) applyDeadNode(c DeadNode) *Error {
@@ -175,7 +187,7 @@ func (t *txn) applyDeadNode(c DeadNode) *Error {
 	n = t.change(n)
 	n.Dead = true
 	if t.s.version() >= Version8 {
-		n.DeadAt = max(1, t.s.now)
+		n.DeadAt, n.HeardAt = max(1, t.s.now), c.HeardAt
 	}
 	t.putNode(n)
 	t.passOn(n.Num)
@@ -195,7 +207,7 @@ func (t *txn) applyRecoverNode(c RecoverNode) *Error {
 		return nil
 	}
 	n = t.change(n)
-	n.Dead, n.DeadAt = false, 0
+	n.Dead, n.DeadAt, n.HeardAt = false, 0, 0
 	t.putNode(n)
 	t.unack(n.Num)
 	return nil

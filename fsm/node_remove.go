@@ -56,7 +56,8 @@ func (s *state) vacatedFor(name string) NodeNum {
 	return 0
 }
 
-// FreeLeases frees a removed node's leases of the budgets that never reset, where they would stay in doubt for ever.
+// FreeLeases frees a removed node's leases. Before Version9 it leaves those of budgets that reset, so it is due once more
+// after the upgrade.
 //
 // The hazard: the node may only be cut off, and still grant from them. It stops granting and extending within the staleness
 // bound (rule N17), and its last reservation expires MaxLocalTTL later. From then on, all that can be spent twice is what its
@@ -72,25 +73,36 @@ func (FreeLeases) Needs() Version { return Version8 }
 
 // FreesAt returns from when FreeLeases is applied to a node, or Forever if there is nothing to do. A restore has its own rule.
 func (s *Settings) FreesAt(n *Node) int64 {
-	if n.RemovedAt == 0 || n.Freed || n.Num < s.FirstNode {
+	if n.RemovedAt == 0 || s.isFreed(n) || n.Num < s.FirstNode {
 		return Forever
 	}
 	return n.RemovedAt + s.MaxStalenessMS + MaxLocalTTL.Milliseconds() + clockSlack
 }
 
+func (s *Settings) isFreed(n *Node) bool {
+	if s.ClusterVersion() < Version9 {
+		return n.Freed
+	}
+	return n.FreedAll
+}
+
 func (t *txn) applyFreeLeases(c FreeLeases) *Error {
 	n := t.s.node(c.Node)
-	if n == nil || n.Freed {
+	if n == nil || t.s.settings.isFreed(n) {
 		return nil
 	}
 	if t.s.now < t.s.settings.FreesAt(n) {
 		return conflict("reservations on the leases of node %q may still be live", n.Name)
 	}
 	n = t.change(n)
-	n.Freed = true
+	n.Freed, n.FreedAll = true, t.s.version() >= Version9
 	t.putNode(n)
-	neverResets := func(b *cachedBudget) bool { return b.end == Forever }
-	if given := t.giveUp([]NodeNum{n.Num}, neverResets, noBudget); given.budgets > 0 {
+	removed := []NodeNum{n.Num}
+	if n.FreedAll {
+		t.materializeBirths(removed, t.s.now) // its last birth is a minute ago, so no later period has one
+	}
+	isCovered := func(b *cachedBudget) bool { return n.FreedAll || b.end == Forever }
+	if given := t.giveUp(removed, isCovered, noBudget); given.budgets > 0 {
 		t.audit(actionNodeFreeLeases, "", n.Name, nil, forfeitDocument{ID: n.Name, Budgets: given.budgets, Freed: given.freed})
 	}
 	return nil

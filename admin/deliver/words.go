@@ -255,6 +255,10 @@ func operationsWording(a *client.Alert, n Names) wording {
 		return say("A limit of Bursar is nearly reached in "+n.Entity, ": %s. To make room, %s.", details.Summary, details.Fix)
 	case fsm.EventCapacityFull:
 		return say("A limit of Bursar is reached in "+n.Entity, ": %s. To make room, %s.", details.Summary, details.Fix)
+	case fsm.EventNodeLost:
+		var loss fsm.Loss
+		_ = json.Unmarshal(a.Details, &loss) // the cluster has written them
+		return say("The node "+loss.Node+" was lost", ", and %s. If its disk still exists, start it once to hand them over.", loss.Gap())
 	case fsm.EventBackupFailed:
 		return say("A backup of the cluster failed", ". Calls go on. To see why, run: bursar backups status")
 	case fsm.EventReconciliationDiffers:

@@ -9,6 +9,8 @@
 //	capacity.go    announces limits that are nearly reached
 //	children.go    removes child keys that have ended
 //	defaults.go    keeps idle spenders in line with their default budgets
+//	leases.go      gives slices to nodes that have started or joined
+//	losses.go      announces lost nodes
 //	raises.go      ends raises when their time has come
 //	members.go     suspends members whose end date has come
 //	retention.go   drops old ledger lines

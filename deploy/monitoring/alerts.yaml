@@ -47,6 +47,14 @@ groups:
           summary: "Nodes that are dead or stopped: {{ $value }}."
           runbook_url: docs/runbook.md#bursarnodedown
 
+      - alert: BursarNodeLost
+        # A replacement is over before BursarNodeDown fires.
+        expr: time() - max by (namespace, job) (bursar_node_lost_timestamp_seconds > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "A node was lost, and the ledger may lack its last calls; `bursar doctor` names the seconds."
+          runbook_url: docs/runbook.md#bursarnodelost
+
       - alert: BursarLeasesInDoubt
         # Those of a node that is down have BursarNodeDown.
         expr: |

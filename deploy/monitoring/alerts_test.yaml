@@ -150,6 +150,22 @@ tests:
         expr: *firing
         exp_samples: [{labels: '{alertname="BursarRequestsUnavailable"}', value: 1}]
 
+  - name: a node is lost and replaced at once
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x70}
+      - {series: 'bursar_node_lost_timestamp_seconds{job="bursar", instance="a"}', values: 0 0 120x68}
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 3m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarNodeLost"}', value: 1}]
+      - eval_time: 65m
+        expr: *firing
+        exp_samples: []
+
   - name: a gateway fails open
     interval: 1m
     input_series:

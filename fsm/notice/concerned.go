@@ -49,7 +49,8 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 		return concernedBySpike(v, a)
 	case a.Event == fsm.EventSpike:
 		return []*people.Member{s.Member(a.Account, a.Target)}
-	case a.Event == fsm.EventCertificateExpiring, a.Event == fsm.EventTokenExpiring, strings.HasPrefix(a.Event, "capacity."):
+	case a.Event == fsm.EventCertificateExpiring, a.Event == fsm.EventTokenExpiring,
+		a.Event == fsm.EventNodeLost, strings.HasPrefix(a.Event, "capacity."):
 		return allowedAt(v, a.Account, people.Write("token"), a.Account)
 	case r == nil:
 		return nil

@@ -139,7 +139,12 @@ func (h *Handlers) readCluster() (*api.Response[client.Cluster], error) {
 	}}
 	zones := h.Machine().ZoneRules()
 	out.Body.TimeZones = &client.TimeZones{Release: zones.Release(), PublishedAt: zones.Published()}
-	h.Machine().View(func(v *fsm.View) { addRestore(&out.Body, v) })
+	h.Machine().View(func(v *fsm.View) {
+		addRestore(&out.Body, v)
+		for _, l := range v.Losses(time.Now()) {
+			out.Body.Lost = append(out.Body.Lost, client.LostNode{Node: l.Node, From: l.From, To: l.To, RemovedAt: l.RemovedAt})
+		}
+	})
 	return out, nil
 }
 

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"math"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -34,6 +35,7 @@ var (
 	descCommit    = prometheus.NewDesc("bursar_raft_commit_index", "Log index known to be committed.", nil, nil)
 	descApplied   = prometheus.NewDesc("bursar_raft_applied_index", "Log index applied to the state machine.", nil, nil)
 	descMembers   = prometheus.NewDesc("bursar_cluster_members", "Nodes by status, as this node sees them.", []string{"status"}, nil)
+	descLost      = prometheus.NewDesc("bursar_node_lost_timestamp_seconds", "Unix time at which a node was last removed or replaced without having stopped in order; 0 if none was in three days.", nil, nil)
 	descLedger    = prometheus.NewDesc("bursar_ledger_disk_bytes", "Approximate size of all ledgers on this node's disk, by part: lines, index, events (the ids that prevent duplicates) and sums.", []string{"part"}, nil)
 	descVersion   = prometheus.NewDesc("bursar_cluster_version", "The cluster version in use, and the highest that this node's program has.", []string{"of"}, nil)
 	descBoot      = prometheus.NewDesc("bursar_node_boot", "How often each node has started.", []string{"node"}, nil)
@@ -42,7 +44,10 @@ var (
 
 // Describe implements prometheus.Collector.
 func (r *raftCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descCluster, descWrite, descLeader, descHasLeader, descTerm, descCommit, descApplied, descMembers, descLedger, descVersion, descBoot, descSession} {
+	for _, d := range []*prometheus.Desc{
+		descCluster, descWrite, descLeader, descHasLeader, descTerm, descCommit, descApplied,
+		descMembers, descLost, descLedger, descVersion, descBoot, descSession,
+	} {
 		ch <- d
 	}
 }
@@ -65,7 +70,11 @@ func (r *raftCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descVersion, float64(fsm.LatestVersion), "program")
 	counts := map[string]int{"live": 0, "dead": 0, "drained": 0, "removed": 0}
 	boots := map[string]uint64{}
+	var lostAt int64
 	r.machine.View(func(v *fsm.View) {
+		for _, loss := range v.Losses(time.Now()) {
+			lostAt = max(lostAt, loss.RemovedAt.Unix())
+		}
 		for _, n := range v.Nodes() {
 			counts[nodeStatus(n, &s)]++
 			if n.RemovedAt == 0 {
@@ -73,6 +82,7 @@ func (r *raftCollector) Collect(ch chan<- prometheus.Metric) {
 			}
 		}
 	})
+	gauge(descLost, float64(lostAt))
 	if disk, err := r.machine.LedgerDisk(""); err == nil { // fails only if the store has failed, which other metrics say
 		for part, n := range map[string]uint64{"lines": disk.Lines, "index": disk.Index, "events": disk.Events, "sums": disk.Sums} {
 			gauge(descLedger, float64(n), part)

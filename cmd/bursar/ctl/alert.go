@@ -39,6 +39,9 @@ func (r alertRow) says() string {
 	if x := new(client.WeeklySummary); r.Event == fsm.EventWeeklySummary && json.Unmarshal(r.Details, x) == nil {
 		return fmt.Sprintf("%s to %s: %s, after %s", x.From, x.Through, dollars(x.Spent), dollars(x.Before))
 	}
+	if x := new(fsm.Loss); r.Event == fsm.EventNodeLost && json.Unmarshal(r.Details, x) == nil {
+		return x.Node + ": " + x.Gap()
+	}
 	if x := new(notice.Expiry); strings.HasSuffix(r.Event, ".expiring") && json.Unmarshal(r.Details, x) == nil {
 		return strings.TrimSpace(x.Node+" "+x.Name) + ": valid until " + x.ExpiresAt.Format(time.RFC3339)
 	}

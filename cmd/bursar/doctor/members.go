@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 const setReplaceAfter = "set replace-after: 1m on every node"
@@ -46,7 +47,7 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 	voters, live := 0, 0
 	var unseen []string
 	for _, m := range state.Members {
-		checkMember(r.Check("nodes", m.ID), m, replaces(nodes))
+		checkMember(r.Check("nodes", m.ID), m, replaces(nodes), fsm.Version(state.Version))
 		if m.Status == "live" && !slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID }) {
 			unseen = append(unseen, m.ID)
 		}
@@ -59,13 +60,14 @@ func checkMembers(r *Report, state client.Cluster, nodes []*nodeState) {
 	if len(unseen) > 0 {
 		r.Check("nodes", strings.Join(unseen, ", ")).Skip("readiness, certificates, disk and master key are not checked", "name every node in --admin, separated by commas")
 	}
+	checkLosses(r, state.Lost)
 	checkQuorum(r, state.Leader, voters, live)
 	if voters > 1 {
 		checkHealing(r, nodes)
 	}
 }
 
-func checkMember(c Check, m client.ClusterNode, replaces bool) {
+func checkMember(c Check, m client.ClusterNode, replaces bool, version fsm.Version) {
 	switch {
 	case m.Status == "dead" && !m.Voter:
 		c.Fail("dead, and without a vote", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
@@ -79,12 +81,22 @@ func checkMember(c Check, m client.ClusterNode, replaces bool) {
 		c.OK("it lets its calls end, and is removed then")
 	case m.Status == "live" && !m.Voter:
 		c.Warn("it has no vote yet", "let it catch up; if another node is dead, start, replace or remove that one")
+	case len(m.InDoubt) > 0 && replaces && version >= fsm.Version9:
+		c.OK("the removed node's leases will be released")
 	case len(m.InDoubtLasting) > 0 && replaces:
 		c.OK("the removed node's leases of credits, and of budgets that never reset, will be released")
 	case len(m.InDoubtLasting) > 0:
 		c.Warn("the removed node holds leases of credits, or of budgets that never reset", setReplaceAfter+", which releases them")
 	case len(m.InDoubt) > 0:
 		c.OK("the removed node's leases stay in doubt until their budgets reset")
+	}
+}
+
+// checkLosses names the seconds for which the ledger may lack calls. A verification cannot see what never arrived.
+func checkLosses(r *Report, lost []client.LostNode) {
+	for _, l := range lost {
+		r.Check("nodes", l.Node).Warn("it was lost, and "+fsm.Loss{From: l.From, To: l.To}.Gap(),
+			"if its disk still exists, start it once to hand them over; otherwise compare that day with your providers' bills. This warning ends after three days")
 	}
 }
 
@@ -139,7 +151,7 @@ func checkDiskSpeed(r *Report, state client.Cluster, nodes []*nodeState) {
 	for _, name := range slices.Sorted(maps.Keys(writes)) {
 		if write := writes[name]; write >= cluster.SlowWrite {
 			r.Check("disk", name).Warn(fmt.Sprintf("it is slow: a durable write takes %v", write.Round(time.Millisecond)),
-				"check the disk of --data-dir for faults, throttling and other load, or replace the node")
+				"check the disk of --data-dir for faults, throttling and other load, and whether the node lacks processor time, which looks the same; or replace the node")
 		}
 	}
 }

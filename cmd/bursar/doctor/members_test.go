@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
@@ -22,12 +23,13 @@ func TestNoAdviceForALostNodeChargesAnything(t *testing.T) {
 		{client.ClusterNode{Status: "dead", Voter: true}, false, "`bursar cluster remove n3`"},
 		{client.ClusterNode{Status: "removed", InDoubt: some}, false, "ok    nodes         n3: the removed node's leases stay in doubt until"},
 		{client.ClusterNode{Status: "removed", InDoubt: some, InDoubtLasting: some}, false, "Fix: set replace-after"},
+		{client.ClusterNode{Status: "removed", InDoubt: some}, true, "leases will be released"},
 		{client.ClusterNode{Status: "live", Voter: true, InDoubt: some, InDoubtLasting: some}, true, "0 warnings"},
 	} {
 		var r Report
 		var got strings.Builder
 		c.node.ID = "n3"
-		checkMember(r.Check("nodes", "n3"), c.node, c.replaces)
+		checkMember(r.Check("nodes", "n3"), c.node, c.replaces, fsm.LatestVersion)
 		if r.Print(&got); !strings.Contains(got.String(), c.want) || strings.Contains(got.String(), "forfeit") {
 			t.Errorf("%+v: want %q in\n%s", c.node, c.want, &got)
 		}

@@ -42,6 +42,8 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,
 			duty.StandIns{Machine: n.Machine, Log: n.log}.Run, duty.Members{Machine: n.Machine, Log: n.log}.Run,
 			duty.Capacity{Machine: n.Machine, Log: n.log}.Run,
+			duty.Leases{Machine: n.Machine, Log: n.log}.Run,
+			duty.Losses{Machine: n.Machine, Log: n.log}.Run,
 			duty.Tokens{Machine: n.Machine, Log: n.log}.Run,
 			admin.Spikes{Machine: n.Machine, Log: n.log}.Run,
 			admin.BrokenCaches{Machine: n.Machine, Cache: n.cache, Log: n.log}.Run,

@@ -158,6 +158,7 @@ func (n *node) duties() []cluster.Duty {
 	all := []cluster.Duty{
 		duty.Raises{Machine: m, Log: log}.Run, duty.Children{Machine: m, Log: log}.Run,
 		duty.Defaults{Machine: m, Log: log}.Run, duty.StandIns{Machine: m, Log: log}.Run,
+		duty.Leases{Machine: m, Log: log}.Run, duty.Losses{Machine: m, Log: log}.Run,
 	}
 	if !n.ages {
 		return all

@@ -46,6 +46,7 @@ func (w *World) finale() {
 	}
 	w.judgeErin(d)
 	w.spendAll(d)
+	w.judgeHealed(d)
 	w.closeBooks()
 }
 

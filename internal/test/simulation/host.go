@@ -28,6 +28,7 @@ type host struct {
 	disk       *disk
 	ahead      atomic.Int64 // of true time its clock is, in nanoseconds; less than nothing: behind
 	busy       atomic.Bool  // its processors are; see busy.go
+	disksLost  atomic.Int32 // see replace.go
 	handedOver atomic.Bool  // its node was removed, and has given its events to another
 	stepped    atomic.Bool  // since the sums were checked
 
@@ -161,7 +162,11 @@ func (p *process) open() (err error) {
 		Name: p.h.name, DataDir: "/data", PeerAddr: p.h.addr(), Join: join, BootstrapExpect: len(w.founders),
 		Network: turnNet{&processNet{w.links.net.Host(p.h.name), &p.dead}, p.h}, FS: fs, Logger: log, Wall: p.h.wall, Sealing: w.sealing(),
 		ReplaceAfter: w.replaceAfter(),
-		Duties:       []cluster.Duty{duty.Raises{Machine: p.machine, Wall: p.h.wall, Log: log}.Run, duty.Defaults{Machine: p.machine, Wall: p.h.wall, Log: log}.Run},
+		Duties: []cluster.Duty{
+			duty.Raises{Machine: p.machine, Wall: p.h.wall, Log: log}.Run,
+			duty.Defaults{Machine: p.machine, Wall: p.h.wall, Log: log}.Run,
+			duty.Leases{Machine: p.machine, Wall: p.h.wall, Log: log}.Run,
+		},
 		Tuning: cluster.Tuning{
 			OpenStores:        func(string) (cluster.RaftStores, error) { return p.disk.log, nil },
 			SnapshotThreshold: w.c.SnapshotThreshold, SnapshotInterval: w.c.SnapshotInterval, TrailingLogs: w.c.TrailingLogs,

@@ -102,6 +102,7 @@ func (w *World) loseDisk(h *host, d *dice) {
 	h.mu.Lock()
 	h.disk = newDisk()
 	h.mu.Unlock()
+	h.disksLost.Add(1)
 	w.oracle.losesDisk(h.name)
 	time.Sleep(d.wait(0, 3*time.Second))
 	if w.c.Departure == lostForNewName {

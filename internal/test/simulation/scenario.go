@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer"
@@ -227,7 +228,7 @@ func (w *World) tree() []fsm.Body {
 	if w.c.SealAfter != 0 {
 		all = append(all, fsm.PutAccount{ID: bulkAccount})
 	}
-	return append(all, erinsPolicy()...)
+	return slices.Concat(all, erinsPolicy(), idleTree())
 }
 
 // rows calls f for every assignment with its present budget.

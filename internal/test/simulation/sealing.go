@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -94,8 +95,20 @@ func (a *archive) Files(_ context.Context, prefix string, found func(string, int
 
 // bulkBatch is one request's events.
 type bulkBatch struct {
-	body  string
-	acked bool
+	body      string
+	committed bool // a majority has acknowledged it
+	keptBy    []keeper
+}
+
+// keeper is a disk that alone has acknowledged a batch.
+type keeper struct {
+	h          *host
+	lostBefore int32 // disks of the host
+}
+
+// mustSurvive reports whether a disk that has acknowledged the batch is left.
+func (b *bulkBatch) mustSurvive() bool {
+	return b.committed || slices.ContainsFunc(b.keptBy, func(k keeper) bool { return k.h.disksLost.Load() == k.lostBefore })
 }
 
 // sendBulk sends batches until the chaos is over. Only it writes w.bulk.
@@ -109,10 +122,15 @@ func (w *World) sendBulk() {
 			w.bulk = append(w.bulk, bulkBatch{body: bulkBody(n, d)})
 		}
 		if p := w.anyone(d); p != nil {
+			disk := keeper{p.h, p.h.disksLost.Load()}
 			a, r := p.post("/v1/ingest", rootToken, w.bulk[n].body), recorded{}
 			_ = a.into(&r) // a request that has failed acknowledges nothing
 			w.history.note(p.h.name, "bulk %d -> %d %+v %s", n, a.status, r, a.problem())
-			if w.bulk[n].acked = w.bulk[n].acked || r.Accepted+r.Duplicates == bulkEvents; len(r.Rejected) > 0 {
+			if b := &w.bulk[n]; r.Accepted+r.Duplicates == bulkEvents {
+				b.committed = b.committed || r.Durability == "quorum"
+				b.keptBy = append(b.keptBy, disk)
+			}
+			if len(r.Rejected) > 0 {
 				w.oracle.fail("%s rejects an event of batch %d: %s", p.h.name, n, a.body)
 			}
 		}
@@ -145,7 +163,7 @@ func (w *World) judgeBulk(p *process) {
 			count[lines[i].Event.ID]++
 		}
 		for n, b := range w.bulk {
-			for i := 0; b.acked && i < bulkEvents; i++ {
+			for i := 0; b.mustSurvive() && i < bulkEvents; i++ {
 				whole = whole && count[bulkID(n, i)] > 0
 			}
 		}

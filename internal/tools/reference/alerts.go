@@ -9,6 +9,7 @@ var alertEvents = map[string]string{
 	"budget.pace":                "At this rate the budget runs out before it resets. Not in the first tenth of a period.",
 	"spend.spike":                "A member, a shared key or the account [spends far more than usual](../alerts.md#spikes).",
 	"certificate.expiring":       "A node's [certificate](../runbook.md#bursarcertificateexpiring) expires within 30 days, or has expired. Once a week, in the operators' account.",
+	"node.lost":                  "A node was removed or replaced without having stopped in order. The ledger [may lack its calls](../runbook.md#bursarnodelost) between `from` and `to`. Once, in the operators' account.",
 	"capacity.low":               "One of Bursar's own limits is 80% reached, such as the subjects of a default. Once a week, in its account, or else in the operators'.",
 	"capacity.full":              "The same limit is reached, so what would exceed it is refused. Once a week.",
 	"token.expiring":             "An access token that was made for longer expires within 30 days. Once a week, in its account, or else in the operators'.",

@@ -182,6 +182,7 @@ func (r *recorder) fill() {
 	}
 	if strings.Contains(r.help("salvage"), "--before") {
 		r.fillZones()
+		r.fillRestart()
 	}
 	if r.has("account", "set") {
 		r.fillSubjects(north)

@@ -14,6 +14,7 @@ export const events: Record<string, string> = {
   "reconciliation.*": "Cost report differs or fails", "trust.unsafe": "Unsafe trust", "price.*": "Prices missing or changed",
   "cache.failing": "Prompt cache failing",
   "certificate.expiring": "Certificate expiring",
+  "node.lost": "Node lost",
   "token.expiring": "Access token expiring",
   "capacity.*": "All limits of Bursar",
   "capacity.low": "A limit of Bursar is near",
@@ -67,6 +68,10 @@ export function says(a: Alert, zone: string): string {
     const state = a.event === "capacity.low" ? "is near a limit" : "has reached a limit";
     return `${state}: ${summary}. To make room, ${fix.replaceAll("`", "")}`;
   }
+  if (a.event === "node.lost") {
+    const { node, from, to } = a.details as Schemas["LostNode"];
+    return `has lost ${node}: the ledger may lack its calls from ${from} to ${to}`;
+  }
   const spike = spikeOf(a);
   const why = spike?.driver ? `: ${reasonOf(spike.driver).toLowerCase()}` : "";
   if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} on a usual day${spike.model ? `, most of all on ${spike.model}` : ""}${why}`;
@@ -75,7 +80,7 @@ export function says(a: Alert, zone: string): string {
 
 export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; driver?: string; spent: Amount; usual: Amount }) : undefined);
 
-const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full"];
+const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capacity.full", "node.lost"];
 
 export function toneOf({ event }: Alert) {
   if (failures.includes(event) || event.startsWith("reconciliation.")) return "full";
