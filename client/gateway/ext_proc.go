@@ -32,7 +32,12 @@ const metadataProviderID = "Bursar-Provider"
 var errBrokenOff = errors.New("the response has broken off")
 
 // ExtProc returns the handler of Envoy's external processing protocol. It needs HTTP/2, and no timeout for reading.
-func (g *Gateway) ExtProc() http.Handler { return http.HandlerFunc(g.serveExtProc) }
+func (g *Gateway) ExtProc() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer g.running.Begin().End()
+		g.serveExtProc(w, r)
+	})
+}
 
 func (g *Gateway) serveExtProc(w http.ResponseWriter, grpc *http.Request) {
 	if grpc.URL.Path == "/readyz" && grpc.Method == http.MethodGet {

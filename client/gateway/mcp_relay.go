@@ -77,6 +77,7 @@ func (x *mcpExchange) forward() error {
 		check := x.check()
 		go func() { cancel(x.g.watchListener(ctx, check)) }()
 	} else {
+		defer x.g.running.Begin().End()
 		y.timer = time.AfterFunc(y.silence, func() { cancel(errSilent) })
 		defer y.timer.Stop()
 	}

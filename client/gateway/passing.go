@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/bursar-dev/bursar/client/internal/running"
 	"github.com/bursar-dev/bursar/client/internal/stack"
 	"github.com/bursar-dev/bursar/internal/takeover"
 )
@@ -14,11 +15,12 @@ type passing struct {
 	relaying
 	gateway *Gateway
 	attempt *providerAttempt
+	call    running.Call
 }
 
 // beginPassing writes the header of the response, and lets go of the request.
 func (g *Gateway) beginPassing(w http.ResponseWriter, a *providerAttempt) *passing {
-	p := &passing{beginRelay(w, a.response), g, a}
+	p := &passing{relaying: beginRelay(w, a.response), gateway: g, attempt: a}
 	p.finish, p.record = a.drains, a.record
 	a.response.Header, a.response.Request = nil, nil // the body refers to them
 	a.governed.Forget()
@@ -28,6 +30,7 @@ func (g *Gateway) beginPassing(w http.ResponseWriter, a *providerAttempt) *passi
 // end closes the body, which ends the call at the provider and settles it.
 func (p *passing) end() {
 	a := p.attempt
+	defer p.call.End()
 	defer a.close()
 	p.body.Close()
 	a.ClientLeft = p.left

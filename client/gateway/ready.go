@@ -95,6 +95,10 @@ func (n *nodes) clockError() error {
 	return nil
 }
 
+// AwaitCalls waits until the calls that are under way now have ended, or ctx has. The gateway stays ready, and takes new calls.
+// Idle WebSockets and MCP streams without an end do not count. Call it once, before a stop.
+func (g *Gateway) AwaitCalls(ctx context.Context) { g.running.Await(ctx) }
+
 // Stopping turns /readyz red, so that load balancers look away. Calls are still served.
 func (g *Gateway) Stopping() { g.stopping.Store(true) }
 

@@ -89,7 +89,7 @@ func (g *Gateway) serveRealtime(c *clientSocket, w http.ResponseWriter, r *http.
 	if s.conn, err = accept(w, r); err != nil {
 		return
 	}
-	s.activity = socket.Watch(g.sockets.draining, func(why error) { s.end(socket.GoingAway, why) })
+	s.activity = socket.Watch(g.sockets.draining, &g.running, func(why error) { s.end(socket.GoingAway, why) })
 	var parts sync.WaitGroup
 	parts.Go(s.writeClient)
 	parts.Go(s.readProvider)

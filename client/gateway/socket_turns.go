@@ -61,7 +61,7 @@ func (g *Gateway) serveTurns(client *clientSocket, w http.ResponseWriter, r *htt
 		return
 	}
 	s := &turns{clientSocket: client, lanes: map[string]*lane{}}
-	s.activity = socket.Watch(g.sockets.draining, func(why error) { s.close(socket.GoingAway, why) })
+	s.activity = socket.Watch(g.sockets.draining, &g.running, func(why error) { s.close(socket.GoingAway, why) })
 	defer s.running.Wait()
 	defer s.leave()
 	if err := s.read(s.take, s.refuse); err != nil {

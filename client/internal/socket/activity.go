@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/running"
 )
 
 // MaxIdle is how long a socket stays open without a message from its client, while it has no call.
@@ -22,18 +24,20 @@ var (
 type Activity struct {
 	end    func(why error)
 	forget func() bool
+	all    *running.Calls
 
 	mu       sync.Mutex
 	timer    *time.Timer
 	last     time.Time
 	calls    int
+	busy     running.Call // stands for its calls among all
 	draining bool
 	ended    bool
 }
 
 // Watch begins to follow a socket. It drains once that context ends. end runs in a goroutine of its own.
-func Watch(draining context.Context, end func(why error)) *Activity {
-	a := &Activity{end: end, last: time.Now()}
+func Watch(draining context.Context, all *running.Calls, end func(why error)) *Activity {
+	a := &Activity{end: end, all: all, last: time.Now()}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.timer = time.AfterFunc(MaxIdle, func() { a.change(func() { a.timer.Reset(max(time.Second, MaxIdle-time.Since(a.last))) }) })
@@ -69,16 +73,36 @@ func (a *Activity) Draining() bool {
 }
 
 // Begin notes a call. End must follow.
-func (a *Activity) Begin() { a.change(func() { a.calls++ }) }
+func (a *Activity) Begin() {
+	a.change(func() {
+		if a.calls++; a.calls == 1 {
+			a.busy = a.all.Begin()
+		}
+	})
+}
 
 // End notes the end of a call.
-func (a *Activity) End() { a.change(func() { a.calls, a.last = a.calls-1, time.Now() }) }
+func (a *Activity) End() {
+	a.change(func() {
+		a.last = time.Now()
+		if a.calls--; a.calls == 0 {
+			a.rest()
+		}
+	})
+}
+
+// rest notes that no call runs. mu is held.
+func (a *Activity) rest() {
+	a.busy.End()
+	a.busy = running.Call{}
+}
 
 // Stop ends the following.
 func (a *Activity) Stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended = true
+	a.rest()
 	a.timer.Stop()
 	a.forget()
 }

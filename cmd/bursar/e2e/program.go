@@ -21,9 +21,10 @@ const Package = "github.com/bursar-dev/bursar/cmd/bursar"
 
 // Exit codes of the program.
 const (
-	ExitDone   = 0
-	ExitFailed = 1
-	ExitUsage  = 2
+	ExitDone    = 0
+	ExitFailed  = 1
+	ExitUsage   = 2
+	ExitRemoved = 3
 )
 
 // What the program shows to the outside. To import these would link the whole server into each test program.

@@ -219,9 +219,6 @@ func (n *Node) fail(err error) {
 // repairs the state.
 func (n *Node) Failed() <-chan error { return n.failed }
 
-// RemovalAsked is closed when the node is to be removed from its cluster. The process must then stop.
-func (n *Node) RemovalAsked() <-chan struct{} { return n.cluster.RemovalAsked() }
-
 // Ready returns why the node may not decide now, or nil.
 func (n *Node) Ready() error {
 	if err := n.gate.reason(); err != nil {

@@ -32,8 +32,29 @@ const (
 	handOverWait = 30 * time.Second
 	// journalWait is what a gateway needs to take up the calls in its journal.
 	journalWait = time.Second
+	// removalWait is how long a node that starts during its removal waits to hear that this is over.
+	removalWait = 10 * time.Second
 	pathIngest  = "/v1/ingest"
 )
+
+// RemovalAsked is closed when the node is to be removed from its cluster. The process must then stop. Call it once, after Start.
+func (n *Node) RemovalAsked() <-chan struct{} {
+	asked := n.cluster.RemovalAsked()
+	select {
+	case <-asked: // before this start; to stop at once would leave the last run's events on the disk
+		later := make(chan struct{})
+		time.AfterFunc(removalWait, func() { close(later) })
+		return later
+	default:
+		return asked
+	}
+}
+
+// EventsLeft returns the error of a removed node that could not hand all its events over. It is never
+// cluster.ErrRemoved, at which a supervisor gives up.
+func EventsLeft(cause error) error {
+	return fmt.Errorf("this node was removed from the cluster, and has events that the ledger lacks: keep its data directory, and start it once more: %v", cause)
+}
 
 // HandOverIfRemoved ends the calls and the work of a node that was removed, and gives its events to the cluster. It does
 // nothing for a node that is still a member.
@@ -52,7 +73,7 @@ func (n *Node) HandOverIfRemoved() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
 	defer cancel()
 	if err := errors.Join(n.handOverOutbox(ctx), n.handOverJournal(ctx)); err != nil {
-		return fmt.Errorf("this node was removed from the cluster, and has events that the ledger lacks: keep its data directory, and start it once more: %w", err)
+		return EventsLeft(err)
 	}
 	return nil
 }

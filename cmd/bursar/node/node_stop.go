@@ -12,29 +12,47 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 )
 
-// stepBackWait bounds the handover of leadership and leases at the beginning of a stop.
-const stepBackWait = 5 * time.Second
+const (
+	// stepBackWait bounds the handover of leadership and leases at the beginning of a stop.
+	stepBackWait = 5 * time.Second
+	// lastDrain is how long a cluster's only node lets its last calls run. Nobody serves new ones meanwhile.
+	lastDrain = 5 * time.Second
+)
 
 // StopCalls is the first step of a graceful stop. /readyz turns red, leadership and unused leases are given back, and after
 // StopDelay the gateway takes no more calls. Those under way end while the node can still hold and record for them.
-func (n *Node) StopCalls() {
+// An error says that some are still in the gateway's journal.
+func (n *Node) StopCalls() error {
 	if n.heldUp() != nil {
-		return // every step of a stop would wait for the entry
+		return nil // every step of a stop would wait for the entry
 	}
+	drain := n.serveWhileAlone()
 	n.gate.set(causeStopping, &obstacle{errStopping, refuseNothing})
 	var steppingBack sync.WaitGroup
 	defer steppingBack.Wait()
 	steppingBack.Go(n.stepBack)
-	s := n.gateway.Swap(nil)
-	if s == nil {
-		if n.enforcer.Load() != nil {
-			time.Sleep(n.C.StopDelay)
-		}
-		return
+	if s := n.gateway.Swap(nil); s != nil {
+		return s.Stop(n.C.StopDelay, drain)
 	}
-	if err := s.Stop(n.C.StopDelay, n.C.Gateway.Drain); err != nil {
-		n.log.Warn("the gateway has not recorded all calls; it will at its next start", "error", err)
+	if n.enforcer.Load() != nil {
+		time.Sleep(n.C.StopDelay)
 	}
+	return nil
+}
+
+// serveWhileAlone keeps a cluster's only node in service until its running calls have ended, because no other can take new
+// ones. It returns how long the gateway may drain after that.
+func (n *Node) serveWhileAlone() (drain time.Duration) {
+	s := n.gateway.Load()
+	if s == nil || len(n.cluster.Status().Nodes) != 1 || n.cluster.Err() != nil {
+		return n.C.Gateway.Drain
+	}
+	n.log.Info("this is the only node: it takes new calls until the running ones have ended")
+	deadline := time.Now().Add(n.C.Gateway.Drain)
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	s.gateway.AwaitCalls(ctx)
+	return min(lastDrain, time.Until(deadline))
 }
 
 // stepBack gives up what the cluster would miss if the machine went before the calls have ended. Drain and Close do

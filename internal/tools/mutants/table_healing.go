@@ -61,12 +61,12 @@ var healingBugs = []bug{
 		in:     "cluster",
 	},
 	{
-		name:   "healing, free: also budgets that reset",
-		breaks: "more is overspent than Guarantees says",
+		name:   "healing, free: also budgets that reset, before cluster version 9",
+		breaks: "old entries are applied otherwise than their release did",
 		file:   "fsm/node_remove.go",
-		old:    "return b.end == Forever",
-		new:    "return b.end <= Forever",
-		test:   "TestARemovedNodesLeasesAreFreedOnlyWhereNoResetWould",
+		old:    "|| b.end == Forever",
+		new:    "|| b.end <= Forever",
+		test:   "TestLeasesOfBudgetsThatResetAreFreedFromVersion9On",
 	},
 	{
 		name:   "healing, long call: it stays on its lease",
