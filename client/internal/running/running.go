@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
-
-	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 const poll = 10 * time.Millisecond
@@ -48,6 +46,7 @@ func (c Call) End() {
 // Await waits until the calls from before the first Await have ended, or ctx has.
 func (c *Calls) Await(ctx context.Context) {
 	c.awaited.Store(true)
-	for c.count.Load() > 0 && pause.For(ctx, poll) {
+	for c.count.Load() > 0 && ctx.Err() == nil {
+		time.Sleep(poll)
 	}
 }

@@ -443,6 +443,7 @@ export type Cluster = {
   "drill"?: boolean;
   "id": string;
   "leader": string | null;
+  "lost"?: Array<LostNode> | null;
   "members": Array<ClusterNode>;
   "node": string;
   "paused_retentions"?: Array<string> | null;
@@ -1515,6 +1516,13 @@ export type LoginRequest = {
   "created_at": string;
   "expires_at": string;
   "ip": string;
+};
+
+export type LostNode = {
+  "from": string;
+  "node": string;
+  "removed_at": string;
+  "to": string;
 };
 
 export type MCPServer = {

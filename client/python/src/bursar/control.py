@@ -701,6 +701,13 @@ CheckResponse = TypedDict("CheckResponse", {
     "warnings": NotRequired[list[Warning] | None],
 })
 
+LostNode = TypedDict("LostNode", {
+    "from": str,
+    "node": str,
+    "removed_at": str,
+    "to": str,
+})
+
 ClusterNode = TypedDict("ClusterNode", {
     "address": str,
     "applied": int,
@@ -739,6 +746,7 @@ Cluster = TypedDict("Cluster", {
     "drill": NotRequired[bool],
     "id": str,
     "leader": str | None,
+    "lost": NotRequired[list[LostNode] | None],
     "members": list[ClusterNode],
     "node": str,
     "paused_retentions": NotRequired[list[str] | None],
