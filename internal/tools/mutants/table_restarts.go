@@ -8,8 +8,7 @@ var restartBugs = []bug{
 		file:   "cluster/duty/leases.go",
 		old:    "slices.Equal(seen, served) ||",
 		new:    "served != nil ||",
-		test:   "TestSeeds",
-		in:     "internal/test/simulation",
+		test:   "TestEachRestartInATermIsFollowedByOneTopUp",
 	},
 	{
 		name:   "restarts, top-up: not of periods that no entry has stored",
