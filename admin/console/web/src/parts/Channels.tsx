@@ -70,7 +70,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
       {c.failing && <Box color="red" variant="light" p="xs">It is failing: {c.failing}.</Box>}
       {c.dropped_at && (
         <Box color="orange" variant="light" p="xs">
-          Its backlog was full, so it dropped {count(Number(c.dropped), "alert")}, the latest on {shortDate(c.dropped_at, zone)}.
+          It has dropped {count(Number(c.dropped), "undelivered alert")}, the latest on {shortDate(c.dropped_at, zone)}.
         </Box>
       )}
       {may && (
