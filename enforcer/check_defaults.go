@@ -230,7 +230,7 @@ func (e *Enforcer) sendSpenders(account string, q *spenderQueue) {
 		q.queued = dropFront(q.queued, 1)
 		qs.mu.Unlock()
 		if err := e.Propose(context.Background(), fsm.ApplyDefaults{Account: account, Spenders: b.spenders, Called: true}); err != nil {
-			b.err = fmt.Errorf("%w: %v", errNoDefaults, err)
+			b.err = fmt.Errorf("%w: %v", e.unlessLeaderless(errNoDefaults), err)
 		}
 		qs.mu.Lock()
 		for _, sp := range b.spenders {

@@ -93,6 +93,14 @@ func (e *Enforcer) heardLately() bool {
 	return time.Since(e.peers.HeardLeader()) <= afar(e.peers, leaderSilence)
 }
 
+// unlessLeaderless returns the error of a wait in vain, or errLeaderless if that is the cause. Clients fail open only for that.
+func (e *Enforcer) unlessLeaderless(err error) error {
+	if !e.heardLately() {
+		return errLeaderless
+	}
+	return err
+}
+
 // WaitAtMost shortens the call's wait to d.
 func (e *Enforcer) WaitAtMost(c *Call, d time.Duration) {
 	if d >= e.wait(c) {

@@ -134,7 +134,7 @@ func (r *rates) take(ctx context.Context, call *Call, claims []rate.Claim, came,
 		select {
 		case <-over:
 		case <-timer.C:
-			err = errRateUnknown
+			err = r.e.unlessLeaderless(errRateUnknown)
 		case <-ctx.Done():
 			err = ctx.Err()
 		}

@@ -15,6 +15,9 @@ type bucket struct {
 	out      int64 // the sum of the accounts
 	accounts []account
 
+	waived      int64 // what was used beyond the debt that a cut may leave; a raise counts it again (R9)
+	waivedUntil int64
+
 	began     int64  // when this leader first heard of the bucket
 	first     int64  // its level then
 	copyTerm  uint64 // term of the copy that gave the level; 0: there was no copy, and the bucket was full
@@ -65,7 +68,15 @@ func (b *bucket) edit(l *Limit) {
 		return
 	}
 	growth := l.Burst - b.limit.Burst
-	b.level += growth
+	if b.at >= b.waivedUntil {
+		b.waived = 0
+	}
+	if growth < 0 {
+		b.waivedUntil = b.at + b.limit.Every
+	}
+	counted := max(0, min(growth, b.waived))
+	b.waived -= counted
+	b.level += growth - counted
 	b.first += growth
 	b.limit, b.part = *l, 0
 }
@@ -74,6 +85,7 @@ func (b *bucket) edit(l *Limit) {
 // of a limit that was cut below what was used (R9).
 func (b *bucket) trim() {
 	b.level = min(b.level, max(0, b.limit.Burst-b.out))
+	b.waived += max(0, -b.limit.Amount-b.out-b.level)
 	b.level = max(b.level, -b.limit.Amount-b.out)
 }
 

@@ -36,7 +36,7 @@
 //	R8  Before a bucket gets emptier, a process other than the leader's knows it. So the next
 //	    leader knows what was used. See copy.go.
 //	R9  An edit moves level by the change of B, so what was used stays used. After a cut below that,
-//	    the bucket owes A at most.
+//	    the bucket owes A at most. The same leader counts the rest again if B is raised within a period.
 //
 // Two things go beyond R2:
 //

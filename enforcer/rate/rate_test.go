@@ -150,6 +150,27 @@ func TestAnEditedLimitKeepsWhatWasUsed(t *testing.T) {
 	}
 }
 
+func TestUndoingACutKeepsWhatWasUsed(t *testing.T) {
+	dice := rand.New(rand.NewPCG(1, 1))
+	for range 30 {
+		limit := Limit{Amount: 100, Every: 86_400_000, Burst: 100, Version: 1}
+		used := 20 + dice.Int64N(81)
+		cut := 1 + dice.Int64N(used)
+		w := newWorld(t, 1, 3, limit)
+		w.run(300, nil)
+		w.take(1, 0, used)
+		w.run(2*copyEvery, nil)
+		w.limits[0] = Limit{Amount: cut, Every: limit.Every, Burst: cut, Version: 2}
+		used += w.drain(1, 0)
+		w.run(2*copyEvery, nil)
+		limit.Version = 3
+		w.limits[0] = limit
+		if got := w.drain(2, 0) + w.drain(1, 0); got != 100-used {
+			t.Errorf("%d of 100 were used; after a cut to %d and back, %d are admitted", used, cut, got)
+		}
+	}
+}
+
 func TestACutLeavesADebtOfOnePeriodAtMost(t *testing.T) {
 	w := newWorld(t, 1, 3, Limit{Amount: 6_000, Every: 5_000, Burst: 6_000, Version: 1})
 	w.run(300, nil)
