@@ -113,7 +113,8 @@ func (c *Customers) record(ctx context.Context, events, callers int) (EventRate,
 			c.user = cmp.Or(batch[i].Subjects[company.EndUser], c.user)
 		}
 		node := c.Cluster.Endpoints[sent/eventsAtOnce%len(c.Cluster.Endpoints)]
-		sending.Go(func() error { return company.Record(sendCtx, node, c.Cluster.Token, batch) })
+		send := func() error { return company.Record(sendCtx, node, c.Cluster.Token, batch) }
+		sending.Go(func() error { return patiently(sendCtx, send) }) // a node that is behind refuses events
 	}
 	c.recorded += int64(events)
 	err := sending.Wait()
