@@ -28,6 +28,9 @@ type CreditGrant struct {
 	EndsAt    *time.Time `json:"ends_at,omitempty" readOnly:"true" doc:"of a grant whose renewals were ended: the boundary at which it expires"`
 	RenewsAt  *time.Time `json:"renews_at,omitempty" readOnly:"true" doc:"the next renewal"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
+
+	OfPlan  bool   `json:"of_plan,omitempty" readOnly:"true" doc:"the customer's plan renews and ends it. amount is then that of the present period, with roll-over"`
+	Warning string `json:"warning,omitempty" readOnly:"true" doc:"in the response to a write: a policy's budget may keep the credits from being spent"`
 }
 
 // CreditDebit takes credits back, also spent ones, as after a chargeback. What the grants cannot pay is an overdraft.

@@ -48,6 +48,8 @@ type Policy struct {
 	Providers *ProviderLists `json:"providers,omitempty" since:"7" doc:"ids of the providers that calls may be sent to, or patterns (*-eu). Gateways skip the others"`
 
 	ModelsExcept []string `json:"models_except,omitempty" since:"8" label:"exempt teams" nullable:"false" maxItems:"1000" doc:"ids of the teams or projects to which models does not apply: their members' own keys, and their shared keys. With models.block, only they may call those models"`
+
+	Allowance *PlanAllowance `json:"allowance,omitempty" since:"9" doc:"credits for each customer that is put on this plan, for each seat. A binding gives none. An edit takes effect at each customer's next renewal"`
 }
 
 // NamedEntitiesOwn is the value of Policy.NamedEntities that keeps a key to its own part of the tree.
@@ -104,6 +106,8 @@ type Bindings struct {
 	Entities []string `json:"entities" merge:"add" required:"false" nullable:"false"`
 
 	Locked []string `json:"locked,omitempty" readOnly:"true" doc:"those that were bound from above, and that the caller may not unbind"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true"`
 }
 
 // Effective lists, for each part, what every policy contributes that a key's or an entity's calls
@@ -268,6 +272,8 @@ type HeldRole struct {
 // EntityPolicies are the policies that are bound to one entity, without those of the entities above it.
 type EntityPolicies struct {
 	Policies []string `json:"policies" merge:"add" nullable:"false" maxItems:"16" doc:"ids of policies; empty: none"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true"`
 }
 
 func entityPoliciesPath(account, entity string) string {

@@ -19,7 +19,7 @@ import (
 //	N15  By its own clock, a node gives out nothing of a budget whose credits have expired, and refuses nothing
 //	     because of one that is due to renew. It has the log bring that budget up to date first.
 //
-// A renewal never lowers a limit, so a call that fits the lease does not wait for one.
+// A call that fits the lease does not wait for a renewal. One that may lower the limit, as after a plan's downgrade, counts as an expiry.
 
 // ampleBeforeExpiry is how many milliseconds before an expiry a budget stops being ample, whatever it has left. A stream
 // that reserves ahead would go on with expired credits, and before cluster version 7 a settlement that waits would be paid

@@ -52,6 +52,8 @@ const (
 	EventCapacityFull = "capacity.full" // since Version9
 
 	EventNodeLost = "node.lost" // since Version9
+
+	EventPeriodClosed = "credit.period_closed" // since Version9
 )
 
 // AlertEvents has every event that an alert can have.
@@ -60,7 +62,7 @@ var AlertEvents = []string{
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
-	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull, EventNodeLost,
+	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull, EventNodeLost, EventPeriodClosed,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

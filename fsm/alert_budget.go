@@ -59,7 +59,10 @@ func (t *txn) tell(b *cachedBudget) {
 		return // its limit is still to be fixed
 	}
 	if b.Credits != nil {
-		t.tellLowCredits(b)
+		if r := t.s.records.get(b.Key.Assignment); r != nil {
+			t.tellLowCredits(r, b)
+			t.tellCreditThresholds(r, b)
+		}
 	}
 	if t.legacy || b.Used < b.quiet && b.Used >= b.peak {
 		b.peak = b.Used
@@ -138,7 +141,11 @@ func (b *Budget) news(terms *Terms, peak, end, now int64) news {
 		n.until(0) // the entry with which Used is above it again has to clear Peak
 	}
 	if !b.Unlimited {
-		for _, percent := range terms.Thresholds {
+		thresholds := terms.Thresholds
+		if b.Credits.hasThresholds() { // see credit_threshold.go
+			thresholds = nil
+		}
+		for _, percent := range thresholds {
 			if at := thresholdAmount(b.Limit, percent); at > b.Used {
 				n.until(max(at, peak+1)) // those up to peak were reached before
 				break

@@ -69,6 +69,7 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 		if sp.Subject != "" && tn.value(sp) == nil && !(c.Called && t.s.admits(tn, sp)) {
 			continue
 		}
+		t.followPlan(tn, sp)
 		t.follow(tn, sp)
 		t.followPolicies(tn, sp)
 		if v := tn.value(sp); v != nil && c.Called {
@@ -275,10 +276,13 @@ func (t *txn) returnToDefault(tn *tenant, a *Assignment) bool {
 	return found
 }
 
-// Behind reports whether a spender's assignments differ from what the defaults or its policies say.
+// Behind reports whether a spender's assignments differ from what the defaults, its policies or its plan say.
 func (v *View) Behind(account string, sp Spender) bool {
 	tn := v.s.accounts[account]
-	return tn != nil && (len(v.s.steps(tn, sp)) > 0 || len(v.s.policySteps(tn, sp)) > 0)
+	if tn == nil {
+		return false
+	}
+	return len(v.s.steps(tn, sp)) > 0 || len(v.s.policySteps(tn, sp)) > 0 || v.s.behindPlan(tn, sp) != nil
 }
 
 // BudgetsOf returns a spender's assignments as its next call would meet them. Those that are still to be

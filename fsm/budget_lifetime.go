@@ -74,10 +74,30 @@ func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
 }
 
 // DefaultBudgetsFor returns the budgets that an account's defaults give to a type, or to the values of a subject.
-func (v *View) DefaultBudgetsFor(account, entityType, subject string) (all []*Assignment) {
+// It leaves out those that are in the billing period of a customer to which an entity does not belong.
+func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (all []*Assignment) {
 	for _, d := range v.Defaults(account) {
-		if d.Type == entityType && d.Subject == subject {
-			all = append(all, Pointers(d.Budgets)...)
+		if d.Type != entityType || d.Subject != subject {
+			continue
+		}
+		billing, hasPeriod := v.BillingPeriod(account, d.Under, v.s.now)
+		isOfOtherCustomer := hasPeriod && !v.Within(account, entity, billing.Customer)
+		for _, b := range Pointers(d.Budgets) {
+			if !isOfOtherCustomer || !b.Cadence.Anchored {
+				all = append(all, b)
+			}
+		}
+	}
+	return all
+}
+
+// DefaultBudgetsAbove returns the budgets that defaults give to the children of an entity that have a type.
+func (v *View) DefaultBudgetsAbove(account, entity, entityType string) (all []*Assignment) {
+	for e := v.Entity(account, entity); e != nil && entityType != ""; e = v.Entity(account, e.Parent) {
+		for _, d := range v.s.accounts[account].defaults.under[e.ID] {
+			if d.Type == entityType {
+				all = append(all, Pointers(d.Budgets)...)
+			}
 		}
 	}
 	return all
@@ -105,7 +125,7 @@ func (v *View) DropDefaultZones(d *Default) {
 			credited = v.creditedIn(tn, d, b)
 		}
 		if len(credited) == 0 || credited[0].Cadence != given {
-			b.DropZone(own, credited, v.DefaultBudgetsFor(d.Account, d.Type, d.Subject))
+			b.DropZone(own, credited, v.DefaultBudgetsFor(d.Account, d.Under, d.Type, d.Subject))
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
 
 // A policy's budgets are ordinary assignments of the entities that it is bound to. Two things about them need the
 // core, from Version6 on.
@@ -16,6 +20,10 @@ type PolicySource interface {
 	// Deferred calls f for each policy of an entity whose last write has left its entities behind, with the budgets
 	// that it gives. The order is the same on every replica.
 	Deferred(account, entity string, f func(policy string, budgets []Assignment))
+	// Allowance returns a policy's allowance, or nil.
+	Allowance(account, policy string) *plan.Allowance
+	// Swap plans that one of an entity's policies replaces another. Either may be empty.
+	Swap(v ModuleView, entity EntityID, from, to string, borrowed []string) Plan
 }
 
 // Transfer passes the assignment with a number to another policy.
@@ -58,14 +66,14 @@ func (t *txn) transfer(tn *tenant, x Transfer) {
 	budget := tn.policyBudget(r.of.ID, x.Policy, x.Budget)
 	if t.countsLessThanLeft(r, budget) { // it was bound later than the plan that was left, so it must not stand in for it
 		t.deleteAssignment(tn, r)
-		t.createPolicyBudget(tn, budget)
+		t.createUnnamedBudget(tn, budget)
 		return
 	}
 	t.adoptPolicy(tn, r, budget)
 }
 
-// createPolicyBudget stores a budget that policyBudget has returned.
-func (t *txn) createPolicyBudget(tn *tenant, a *Assignment) {
+// createUnnamedBudget stores a budget to which no request has given an id.
+func (t *txn) createUnnamedBudget(tn *tenant, a *Assignment) {
 	a.ID = followerID(t.s.now, t.s.nextAssignment)
 	a.BirthFrom, a.CreatedAt, a.UpdatedAt = t.s.now, t.s.now, t.s.now
 	t.createAssignment(tn, a, 0)
@@ -127,7 +135,7 @@ func (t *txn) followPolicies(tn *tenant, sp Spender) {
 		case a == nil:
 			t.deleteAssignment(tn, step.r)
 		case step.r == nil:
-			t.createPolicyBudget(tn, a)
+			t.createUnnamedBudget(tn, a)
 		default:
 			t.adoptPolicy(tn, step.r, a)
 		}

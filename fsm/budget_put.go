@@ -254,6 +254,10 @@ func (p *assignmentPut) plan() *Error {
 			if (next.Mode == Allocated || next.Guarantee) && p.t.s.records.get(old.Num).credits() != nil {
 				return notDivisible(old)
 			}
+			changesLimit := next.Limit != old.Limit && next.Limit != 0
+			if changesLimit && p.t.s.records.get(old.Num).credits().plan().isLive() {
+				return conflict("budget %q holds the plan of %q, so its limit is 0; to permit an overdraft, give the plan an overage_limit", old.ID, old.Entity)
+			}
 			next.ID, next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = old.ID, old.Num, old.BirthFrom, old.CreatedAt, now
 			next.Backfill, next.Raises = old.Backfill, old.Raises
 			if !old.limitsAs(&next) || old.Mode != next.Mode || old.Guarantee != next.Guarantee || old.Default != "" && follows == "" {

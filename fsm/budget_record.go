@@ -325,6 +325,7 @@ func (s *state) removeAssignment(r *record) {
 		s.accounts[r.account()].carved.replace(s.assignment(r), nil)
 	}
 	delete(s.oddIDs, r.num)
+	delete(s.plansAhead, r.num)
 	if r.value != nil {
 		s.accounts[r.account()].unhangValue(r)
 	} else {

@@ -2,11 +2,13 @@ package fsm
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -50,6 +52,9 @@ type ModuleView interface {
 	PoolOf(a *Assignment) *Assignment
 	ApprovalLimit(a *Assignment) int64
 	AmountText(capability string, n int64) string
+
+	PlanOf(account, entity string) *CustomerPlan
+	Subscribers(account, policy string) iter.Seq2[string, plan.Choice]
 }
 
 // Plan is what a module's command does. The zero Plan does nothing.

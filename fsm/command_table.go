@@ -73,6 +73,7 @@ var commands = [...]entryKind{
 	kindGrantCredits:        on((*txn).applyGrantCredits),
 	kindVoidCredits:         on((*txn).applyVoidCredits),
 	kindEndCredits:          on((*txn).applyEndCredits),
+	kindPutPlans:            on((*txn).applyPutPlans),
 	kindDebitCredits:        on((*txn).applyDebitCredits),
 	kindRenewCredits:        on((*txn).applyRenewCredits),
 	kindModule:              on((*txn).applyModule),

@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A credit grant is an amount that a budget which never resets may spend once. The budget stays one number,
 // so checks, leases and ledger lines know nothing of grants:
 //
-//	Limit   = the assignment's limit + Raised + Net + Covered
+//	Limit   = the assignment's limit + Raised + Net + Covered + the overage that a plan permits
 //	Net     = granted − expired − voided − debited = Drawn + Σ Remaining of the live grants − Owed
 //	balance = Net − Used                   negative: an overdraft, which the next grant pays
 //
@@ -26,7 +27,7 @@ import (
 //
 // This file has the arithmetic, as pure functions. credit_command.go applies it.
 
-// CreditTerms are what the caller says of a grant. They never change.
+// CreditTerms are what the caller says of a grant. They never change, but for those of a plan's grant.
 type CreditTerms struct {
 	ID        string   `msgpack:"i"` // the caller's; unique within the assignment, for good
 	Amount    int64    `msgpack:"a"`
@@ -69,6 +70,11 @@ type CreditGrant struct {
 	Older    int64 `msgpack:"h,omitempty"` // what the rows hold that were admitted before Since, or more
 	VoidedAt int64 `msgpack:"w,omitempty"`
 	Stopped  bool  `msgpack:"z,omitempty"` // it was told to end at Until
+
+	// From Version9 on; see credit_plan.go.
+	OfPlan   bool  `msgpack:"op,omitempty"` // the plan renews or ends it. Amount is what it has had in the present period
+	Rolled   int64 `msgpack:"ro,omitempty"` // what calls of earlier periods may draw, because it has rolled over from those
+	PausedAt int64 `msgpack:"pa,omitempty"`
 }
 
 // Status returns the grant's status.
@@ -151,7 +157,7 @@ type Credits struct {
 	Unrefunded int64 `msgpack:"f,omitempty"`
 
 	Due     int64 `msgpack:"u"` // the next renewal or expiry; Forever: none
-	Expires int64 `msgpack:"x"` // the next of them that may lower the limit. A renewal never does
+	Expires int64 `msgpack:"x"` // the next of them that may lower the limit. No renewal does, but for a plan's
 
 	Timezone string      `msgpack:"z"`
 	Month    CreditMonth `msgpack:"m"` // the latest; the store has the others
@@ -172,6 +178,10 @@ type Credits struct {
 	Debits        uint64 `msgpack:"de,omitempty"` // the Seq of the latest debit
 	Owed          int64  `msgpack:"ow,omitempty"` // what no grant has paid of the debits yet
 	RefundDebited int64  `msgpack:"rd,omitempty"` // what a refund without a grant has paid of them. It has left Drawn
+
+	// From Version9 on.
+	Plan       *CustomerPlan    `msgpack:"pl,omitempty"`
+	Thresholds creditThresholds `msgpack:"th,omitempty"`
 }
 
 // lowReported is the LowBelow of a balance that was reported as low, and has had no grant since.
@@ -182,7 +192,7 @@ func (c *Credits) added() int64 {
 	if c == nil {
 		return 0
 	}
-	return c.Net + c.Covered
+	return c.Net + c.Covered + c.Plan.overage()
 }
 
 // net returns what grants add to a balance. c may be nil.
@@ -211,7 +221,12 @@ func (b *Budget) CreditBalance() (remaining, overdraft int64) {
 }
 
 // CreditsKept returns the part of the limit that ended credits keep for running calls.
-func (b *Budget) CreditsKept() int64 { return b.Credits.added() - b.Credits.net() }
+func (b *Budget) CreditsKept() int64 {
+	if b.Credits == nil {
+		return 0
+	}
+	return b.Credits.Covered
+}
 
 // WithCreditsAt returns the budget as an entry at a time would find it, with all usage drawn from its grants.
 func (b Budget) WithCreditsAt(zones period.Rules, at int64) Budget {
@@ -237,12 +252,20 @@ func (b *Budget) drawCredits(x *creditChange, zones period.Rules, at int64) {
 // NextExpiry returns when credits expire next, and how many do unless they are spent first. at is Forever if
 // none do. Usage must have been drawn: see WithCreditsAt.
 func (c *Credits) NextExpiry() (at, amount int64) {
-	return c.next(func(g *CreditGrant) int64 { return g.Remaining })
+	at = Forever
+	if c.Plan != nil && c.expiringOfPlan() > 0 {
+		at, amount = c.Plan.Period.End, c.expiringOfPlan()
+	}
+	return c.next(at, amount, func(g *CreditGrant) int64 { return g.Remaining })
 }
 
 // NextRenewal returns when credits are granted next, and how many. at is Forever if none are.
 func (c *Credits) NextRenewal() (at, amount int64) {
-	return c.next(func(g *CreditGrant) int64 {
+	at = Forever
+	if c.Plan != nil && c.Plan.Next.Grant > 0 {
+		at, amount = c.Plan.Next.GrantAt, c.Plan.Next.Grant
+	}
+	return c.next(at, amount, func(g *CreditGrant) int64 {
 		if g.WillRenew() {
 			return g.Amount
 		}
@@ -266,11 +289,11 @@ func (c *Credits) ZoneAt(at int64) string {
 }
 
 // next returns the first Until of the grants that have an amount, and the sum of the amounts at that time.
-func (c *Credits) next(amountOf func(*CreditGrant) int64) (at, amount int64) {
-	at = Forever
+// It begins with the time and the amount of the plan.
+func (c *Credits) next(at, amount int64, amountOf func(*CreditGrant) int64) (int64, int64) {
 	for i := range c.Grants {
 		switch g := &c.Grants[i]; {
-		case amountOf(g) == 0 || g.Until == Forever:
+		case g.OfPlan || amountOf(g) == 0 || g.Until == Forever:
 		case g.Until < at:
 			at, amount = g.Until, amountOf(g)
 		case g.Until == at:
@@ -292,6 +315,11 @@ type creditChange struct {
 	repaid []creditRepayment // of the overdraft
 
 	solePayer *creditPeriod // of the line that the change pays; nil: the next in order is stored as the payer
+
+	armsThresholds bool                                // the cluster is at Version9
+	termsOf        func(policy string) *plan.Allowance // nil for a reader, which goes by the plan's copy
+	made           []uint64                            // the Seq of each grant that the plan has made
+	periods        []ClosedPeriod                      // of the plan
 }
 
 // change returns a copy. A reader's copy tracks if an entry has named a payer.
@@ -327,7 +355,7 @@ func (x *creditChange) draw() {
 	}
 	x.payDebits()
 	for i := range x.Grants {
-		if g := &x.Grants[i]; g.Remaining == 0 && !g.WillRenew() {
+		if g := &x.Grants[i]; g.Remaining == 0 && !g.WillRenew() && !g.OfPlan {
 			g.Ended = cmp.Or(g.Ended, CreditDepleted)
 		}
 	}
@@ -346,6 +374,9 @@ func (x *creditChange) arrange() {
 		return false
 	})
 	slices.SortFunc(x.Grants, drawOrder)
+	if x.Plan != nil {
+		x.Due, x.Expires = min(x.Due, x.Plan.Due()), min(x.Expires, x.planExpires())
+	}
 }
 
 // book adds the usage so far to the latest month, and then turns to the month of a time.
@@ -379,6 +410,9 @@ func (x *creditChange) catchUp(to int64) {
 		}
 		x.book(at)
 		x.draw() // first, so that only what nobody has used expires
+		if x.Plan != nil && x.Plan.Due() <= at {
+			x.advancePlan(from)
+		}
 		for i := range x.Grants {
 			if g := &x.Grants[i]; g.Until <= at {
 				x.expire(g, from)
@@ -397,15 +431,22 @@ func (x *creditChange) expire(g *CreditGrant, at int64) {
 	x.endPeriod(g)
 	if g.WillRenew() {
 		x.fill(g, at)
+		x.rearmThresholds()
 	} else {
 		g.Ended = CreditExpired
+		x.rescaleThresholds()
 	}
+}
+
+// give books an amount as granted.
+func (x *creditChange) give(g *CreditGrant, amount int64) {
+	g.Granted, x.Month.Granted = g.Granted+amount, x.Month.Granted+amount
+	x.Net, g.Remaining = x.Net+amount, g.Remaining+amount
 }
 
 // fill grants the amount of a grant that has nothing left, for the period of a time.
 func (x *creditChange) fill(g *CreditGrant, at int64) {
-	g.Granted, x.Month.Granted = g.Granted+g.Amount, x.Month.Granted+g.Amount
-	x.Net, g.Remaining = x.Net+g.Amount, g.Amount
+	x.give(g, g.Amount)
 	if g.Until = g.untilFrom(x.zones, at); x.tracks {
 		g.Since, g.Older = at, x.held
 	}
@@ -419,6 +460,7 @@ func (x *creditChange) add(terms CreditTerms, at int64) CreditGrant {
 	g := CreditGrant{CreditTerms: terms, Seq: x.Made, CreatedAt: at}
 	x.fill(&g, at)
 	x.Grants = append(x.Grants, g)
+	x.rearmThresholds()
 	x.arrange()
 	x.draw()
 	return *x.find(terms.ID)
@@ -430,10 +472,12 @@ func (x *creditChange) void(g *CreditGrant, at int64) {
 		g.VoidedAt = at
 	}
 	x.endPeriod(g)
+	x.rescaleThresholds()
 }
 
 // voidAll takes away all that remains, a refund included. An overdraft stays in the books.
 func (x *creditChange) voidAll(at int64) {
+	x.Plan = nil
 	x.draw()
 	for i := range x.Grants {
 		x.void(&x.Grants[i], at)

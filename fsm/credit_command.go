@@ -72,6 +72,9 @@ func (t *txn) applyGrantCredits(c GrantCredits) *Error {
 	if known, ok := t.storedGrant(c.Account, c.Assignment, terms.ID); ok {
 		return terms.repeats(&known)
 	}
+	if r.credits().plan() != nil && isPlanGrantID(terms.ID) {
+		return invalid("id", "is %q, which is of the form that the plan gives its own grants; choose another", terms.ID)
+	}
 	if err := t.checkTakesCredits(r); err != nil {
 		return err
 	}
@@ -107,6 +110,9 @@ func (t *txn) applyVoidCredits(c VoidCredits) *Error {
 		x.ended = append(x.ended, stored)
 	}
 	g := x.find(c.Grant)
+	if g.OfPlan && g.Ended == "" {
+		return ownedByPlan(g.ID, r.of.ID)
+	}
 	if g.Ended == CreditVoided || g.Ended != "" && !x.tracks {
 		return nil
 	}
@@ -134,6 +140,9 @@ func (t *txn) applyEndCredits(c EndCredits) *Error {
 	g := x.find(c.Grant)
 	if g == nil || !g.WillRenew() {
 		return nil
+	}
+	if g.OfPlan {
+		return ownedByPlan(g.ID, r.of.ID)
 	}
 	was := g.document()
 	g.Stopped = true
@@ -275,6 +284,9 @@ func (r *record) holdsCredits(zones period.Rules, at int64) bool {
 
 // checkHoldsNoCredits refuses to delete a budget with credits that somebody may have paid for.
 func (t *txn) checkHoldsNoCredits(r *record) *Error {
+	if p := r.credits().plan(); p.isLive() || p.isAhead() {
+		return conflict("budget %q holds the plan of %q; cancel that with `bursar entity plan`, and let its period end", t.s.assignmentID(r), r.of.ID)
+	}
 	if r.holdsCredits(t.s.zoneRules(), t.s.now) {
 		return conflict("budget %q has credit grants that can still be spent; void them first (see `bursar credit list`)", t.s.assignment(r).ID)
 	}
@@ -296,6 +308,7 @@ func (t *txn) beginCredits(r *record, b *cachedBudget) *creditChange {
 func (t *txn) copyCredits(r *record, b *cachedBudget) *creditChange {
 	x := cmp.Or(b.Credits, &Credits{}).change(t.s.zoneRules(), b.Used, b.Held)
 	x.Timezone, x.tracks = t.s.accounts[r.account()].Zone(), t.s.version() >= Version7
+	x.armsThresholds, x.termsOf = t.s.version() >= Version9, t.s.allowances(r.account())
 	return x
 }
 
@@ -315,6 +328,10 @@ func (t *txn) keepCredits(r *record, b *cachedBudget, x *creditChange) {
 	b.setLimit(b.ownLimit(r.limit, false), t.roster)
 	t.touch(&b.Budget)
 	t.putCredits(a, x)
+	t.putClosedPeriods(r, b, x.periods)
+	if x.Plan != nil && t.s.notePlan(r.num, x.Plan) {
+		t.changes.tree(a.Account, a.Entity)
+	}
 }
 
 // putCredits writes the rows of a change.
@@ -322,6 +339,11 @@ func (t *txn) putCredits(a *Assignment, x *creditChange) {
 	t.put(creditsKey(a.Account, a.ID), &creditRow{
 		Num: a.Num, Assignment: a.ID, Entity: a.Entity, Subject: a.Subject, Capability: a.Capability, Credits: x.Credits,
 	})
+	for _, seq := range x.made {
+		g := x.grant(int64(seq))
+		t.put(creditIDKey(a.Account, a.ID, g.ID), seq)
+		t.put(creditGrantKey(a.Account, a.ID, seq), g)
+	}
 	for i := range x.ended {
 		t.put(creditGrantKey(a.Account, a.ID, x.ended[i].Seq), &x.ended[i])
 	}
@@ -338,6 +360,9 @@ func (t *txn) closeCredits(r *record) {
 	}
 	x, a := t.beginCredits(r, t.materialized(r, 0)), t.s.assignment(r)
 	live := slices.Clone(x.Grants)
+	if x.Plan != nil {
+		t.del(resumedUsageKey(a.Account, a.Num))
+	}
 	x.voidAll(t.s.now)
 	for _, was := range live {
 		t.audit(actionCreditVoid, a.Account, a.ID, was.document(), x.find(was.ID).document())

@@ -13,13 +13,13 @@ import (
 // So a budget that never resets has no time zone to differ by (budget_lifetime.go), and from Version7 on any other such
 // edit is refused.
 
-// hasCreditBalance reports whether r has credits that can be spent at a time or will renew, or owes some.
+// hasCreditBalance reports whether r has credits that can be spent at a time or will renew, owes some, or has had a plan.
 func (r *record) hasCreditBalance(zones period.Rules, at int64) bool {
 	if r.credits() == nil {
 		return false
 	}
 	b := r.budgets.WithCreditsAt(zones, at)
-	return len(b.Credits.Grants) > 0 || b.Credits.Net != b.Used
+	return len(b.Credits.Grants) > 0 || b.Credits.Net != b.Used || b.Credits.Plan != nil
 }
 
 // outlivesDefault reports whether r stays as its spender's own when no default gives it any more: its credits may have

@@ -45,7 +45,11 @@ type creditLeftover struct {
 	Amount   int64        `msgpack:"a"`
 	Held     int64        `msgpack:"h,omitempty"` // by the rows that were admitted in the period, or less
 	Voided   bool         `msgpack:"v,omitempty"` // otherwise it has expired
+	Withheld bool         `msgpack:"w,omitempty"` // by a plan's pause, whose end brings it back. It is never dropped
 }
+
+// isAwaited reports whether a row or a paused plan needs the leftover.
+func (l creditLeftover) isAwaited() bool { return l.Held != 0 || l.Withheld }
 
 // leftoverOrder is the order in which leftovers pay.
 func leftoverOrder(a, b creditLeftover) int {
@@ -57,6 +61,9 @@ func (g *CreditGrant) leftoverOf(p creditPeriod) creditLeftover {
 	l := creditLeftover{Period: p, Priority: g.Priority, Voided: g.Ended == CreditVoided && g.VoidedAt < p.Until}
 	if l.Voided {
 		l.Period.Until = g.VoidedAt + 1 // a call of the same millisecond may hold its credits already
+	}
+	if g.PausedAt != 0 && p.is(g.period()) {
+		l.Voided, l.Withheld, l.Period.Until = true, true, g.PausedAt+1
 	}
 	return l
 }
@@ -83,9 +90,14 @@ func (x *creditChange) lose(g *CreditGrant, l *creditLeftover, amount int64) {
 
 // addLeftover makes room, if it has to, by dropping the oldest leftover that no row waits for, or else the oldest.
 func (x *creditChange) addLeftover(l creditLeftover) {
-	if len(x.Leftovers) == maxLeftovers {
-		i := max(0, slices.IndexFunc(x.Leftovers, func(l creditLeftover) bool { return l.Held == 0 }))
-		x.Leftovers = slices.Delete(x.Leftovers, i, i+1)
+	if len(x.Leftovers) >= maxLeftovers {
+		i := slices.IndexFunc(x.Leftovers, func(l creditLeftover) bool { return !l.isAwaited() })
+		if i < 0 {
+			i = slices.IndexFunc(x.Leftovers, func(l creditLeftover) bool { return !l.Withheld })
+		}
+		if i >= 0 {
+			x.Leftovers = slices.Delete(x.Leftovers, i, i+1)
+		}
 	}
 	i, _ := slices.BinarySearchFunc(x.Leftovers, l, leftoverOrder)
 	x.Leftovers = slices.Insert(x.Leftovers, i, l)
@@ -93,7 +105,7 @@ func (x *creditChange) addLeftover(l creditLeftover) {
 
 // forgetLeftovers drops the leftovers that no call can need any more at a time.
 func (x *creditChange) forgetLeftovers(now int64) {
-	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool { return l.Held == 0 && l.Period.Until <= now-leftoverLife })
+	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool { return !l.isAwaited() && l.Period.Until <= now-leftoverLife })
 }
 
 // closeLeftovers works out what follows from the leftovers, once a change is complete.

@@ -82,8 +82,9 @@ func (c *Credits) paysAsBefore(used, amount, admitted int64) bool {
 	return admitted == 0 || p.Since <= admitted && !c.hasLeftoverFor(admitted)
 }
 
-// spend pays an amount as a line, in this order: the leftovers that first chooses, a refund that has found no grant, the
-// grants that first chooses, all other grants, the overdraft. Leftovers come before a lower priority, or INV11 would not hold.
+// spend pays an amount as a line, in this order: the leftovers that first chooses, a refund that has found no grant, what has
+// rolled over from the periods that first chooses, the grants that it chooses, all other grants, the overdraft.
+// Leftovers come before a lower priority, or INV11 would not hold.
 func (x *creditChange) spend(amount int64, line uint64, first func(creditPeriod) bool) (paid []creditPayment) {
 	pay := func(by creditPeriod, most int64) int64 {
 		part := max(0, min(amount, most))
@@ -101,6 +102,13 @@ func (x *creditChange) spend(amount int64, line uint64, first func(creditPeriod)
 		}
 	}
 	pay(creditPeriod{Grant: paidByRefund}, x.Drawn-x.used)
+	for g := range x.planGrants {
+		if earlier := (creditPeriod{Grant: int64(g.Seq), Since: g.CreatedAt, Until: g.Since}); first(earlier) {
+			part := pay(g.period(), min(g.Rolled, g.Remaining))
+			g.Remaining, g.Used, x.Drawn = g.Remaining-part, g.Used+part, x.Drawn+part
+			g.Rolled -= part
+		}
+	}
 	for _, chosen := range [...]bool{true, false} {
 		for i := range x.Grants {
 			if g := &x.Grants[i]; first(g.period()) == chosen {
@@ -321,7 +329,7 @@ func (f refund) toGrant(p creditPeriod, amount int64) {
 	amount = min(amount, g.Used)
 	onlySpent := g.Ended == CreditDepleted && g.Until > f.t.s.now
 	switch periodGoesOn := p.is(g.period()) && (g.Ended == "" || onlySpent); {
-	case !periodGoesOn:
+	case !periodGoesOn || g.PausedAt != 0:
 		g.Used, x.Drawn = g.Used-amount, x.Drawn-amount
 		x.loseRefund(g, p, amount)
 	case g.Ended == "" || len(x.Grants) < maxRevived:

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"container/heap"
 	"slices"
-
-	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Grants renew and expire by the log's time. A hundred thousand may fall due in the same millisecond, and no
@@ -72,9 +70,14 @@ func (t *txn) renewCredits(r *record, b *cachedBudget, by int64) {
 
 	actor, id := t.cmd.Actor, t.s.assignment(r).ID
 	t.cmd.Actor = creditActor
-	hasRenewed := false
+	hasRenewed := x.Plan != before.Plan
+	if hasRenewed {
+		t.auditPlan(r, before.Plan.document())
+	}
 	for _, was := range before.Grants {
 		switch g := x.find(was.ID); {
+		case g.Ended == CreditExpired && g.OfPlan: // the period's alert has the amount
+			t.audit(actionCreditExpire, r.account(), id, was.document(), g.document())
 		case g.Ended == CreditExpired:
 			t.audit(actionCreditExpire, r.account(), id, was.document(), g.document())
 			t.creditAlert(r, b, EventCreditExpired, creditDetails{Grant: g.ID, Expired: g.Expired - was.Expired})
@@ -125,19 +128,6 @@ func (t *txn) creditAlert(r *record, b *cachedBudget, event string, details cred
 	t.alert(a)
 }
 
-// tellLowCredits reports a balance that has fallen to the budget's LowBalance, once after each grant or renewal.
-func (t *txn) tellLowCredits(b *cachedBudget) {
-	r, balance := t.s.records.get(b.Key.Assignment), saturate.Sub(b.Credits.Net, b.Used)
-	if r == nil || r.terms.LowBalance == 0 || balance > r.terms.LowBalance || balance >= b.Credits.LowBelow {
-		return
-	}
-	reported := &creditChange{Credits: *b.Credits}
-	reported.LowBelow = lowReported
-	b.Credits = &reported.Credits
-	t.putCredits(t.s.assignment(r), reported)
-	t.creditAlert(r, b, EventCreditLow, creditDetails{LowBalance: r.terms.LowBalance})
-}
-
 // resetCredits undoes what a clock that was ahead has done to r's credits. Grants that it has expired come back,
 // allowances renew at their next real boundary, and what it has booked in later months counts in the present one.
 func (t *txn) resetCredits(r *record) {
@@ -154,9 +144,12 @@ func (t *txn) resetCredits(r *record) {
 			x.closed[i].Month, x.closed[i].End = x.Month.Month, x.Month.End
 		}
 	}
+	if x.Plan != nil {
+		x.release() // rewindPlan withholds it again
+	}
 	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool { return l.Period.Until > t.s.now })
 	for _, g := range scanAll[CreditGrant](t, creditPrefix(a.Account, a.ID, creditGrants)) {
-		if g.Ended == CreditExpired && g.endsAt() > t.s.now {
+		if g.Ended == CreditExpired && g.endsAt() > t.s.now && !g.OfPlan && !isPlanGrantID(g.ID) {
 			x.ended = slices.DeleteFunc(x.ended, func(retired CreditGrant) bool { return retired.Seq == g.Seq })
 			was, back := g.document(), min(g.Expired, g.Amount)
 			g.Ended, g.Expired, g.Remaining = "", g.Expired-back, back
@@ -170,6 +163,9 @@ func (t *txn) resetCredits(r *record) {
 		if g.Until = g.untilFrom(t.s.zoneRules(), t.s.now); g.Since > 0 {
 			g.Since, g.Older = min(g.Since, t.s.now), b.Held
 		}
+	}
+	if x.Plan != nil {
+		x.rewindPlan(t.s.now)
 	}
 	x.arrange()
 	x.draw()

@@ -24,9 +24,7 @@ func (r *TreeRow) Gauge() (used, of int64) {
 	if b.Credits == nil {
 		return b.Used, b.Limit
 	}
-	for i := range b.Credits.Grants {
-		of = saturate.Add(of, b.Credits.Grants[i].Amount)
-	}
+	of = b.Credits.liveAmount() - b.Credits.Withheld()
 	remaining, overdraft := b.CreditBalance()
 	return saturate.Add(of-remaining, overdraft), of
 }

@@ -33,6 +33,8 @@ type state struct {
 	raiseEnds  raiseEnds  // says when which raise ends
 	creditEnds creditEnds // says when which budget has a grant to renew or expire
 
+	plansAhead map[uint64]struct{} // by assignment; see plan_follow.go
+
 	tokens   map[[32]byte]*Token // by digest
 	tokenIDs map[string]*Token
 
@@ -114,6 +116,7 @@ func newState() *state {
 		oddIDs:         map[uint64]string{},
 		seeds:          seeds{},
 		tight:          map[BudgetKey]struct{}{},
+		plansAhead:     map[uint64]struct{}{},
 		reservations:   map[string]*Reservation{},
 		tokens:         map[[32]byte]*Token{},
 		tokenIDs:       map[string]*Token{},

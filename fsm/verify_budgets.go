@@ -127,9 +127,9 @@ func (c *budgetCheck) load() error {
 	})
 }
 
-// resume adds what a policy's budget began with; see budget_policy_usage.go.
+// resume adds what a policy's or a plan's budget began with; see budget_policy_usage.go and plan_adopt.go.
 func (c *budgetCheck) resume(a *Assignment) error {
-	if a.Policy == "" {
+	if a.Policy == "" && a.Cadence.Every != EveryNever {
 		return nil
 	}
 	var resumed resumedUsage

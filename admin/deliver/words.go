@@ -110,6 +110,11 @@ func creditWording(a *client.Alert, n Names) wording {
 	switch a.Event {
 	case fsm.EventCreditLow:
 		return say(is+" low on credits", ": %s.", balance)
+	case fsm.EventPeriodClosed:
+		var p client.PlanPeriod
+		_ = json.Unmarshal(a.Details, &p) // it is an object, as was seen above
+		return say(n.Entity+": a billing period has closed", ". Used: %s. Overage: %s. Rolled over: %s. Expired: %s.",
+			n.amount(&p.Used), n.amount(&p.Overage), n.amount(&p.RolledOver), n.amount(&p.Expired))
 	case fsm.EventCreditExpired:
 		return say(fmt.Sprintf("%s: %s of the grant %s expired unused", n.Entity, n.amount(&x.Expired), x.Grant), ". The balance: %s.", balance)
 	case fsm.EventExhausted:

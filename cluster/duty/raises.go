@@ -13,7 +13,7 @@ import (
 const raisesPoll = 100 * time.Millisecond
 
 // Raises ends raises, and renews or expires credit grants, whose time has come. Any log entry does that, so this
-// matters only while no other entry comes.
+// matters only while no other entry comes. It also binds the policies of plans that have changed by the clock.
 type Raises struct {
 	Machine *fsm.Machine
 	Wall    func(time.Time) int64 // this machine's clock, in Unix milliseconds; nil: the system's
@@ -30,17 +30,22 @@ func (r Raises) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 	for pause.ForTick(ctx, raisesPoll) {
 		index, _ := r.Machine.Applied()
 		due, soon := false, false
+		var next fsm.Body
 		r.Machine.View(func(v *fsm.View) {
 			now := r.Wall(time.Now())
 			due, soon = endsDue(v, now), endsDue(v, now+Horizon.Milliseconds())
+			next = v.PlanChanges()
 		})
-		if !soon {
-			AwaitEntry(ctx, r.Machine, index)
+		if next == nil && due {
+			next = fsm.Tick{}
 		}
-		if !due {
+		if next == nil {
+			if !soon {
+				AwaitEntry(ctx, r.Machine, index)
+			}
 			continue
 		}
-		if err := propose(ctx, fsm.Tick{}); err != nil && ctx.Err() == nil {
+		if err := propose(ctx, next); err != nil && ctx.Err() == nil {
 			r.Log.Warn("raises or credit grants that are over still count", "error", err)
 		}
 	}

@@ -37,8 +37,8 @@ func (a *Author) setAt(p *Policy, chain []string) string {
 	return ""
 }
 
-// IsPlan reports whether a policy gives budgets to what it is bound to.
-func (p *Policy) IsPlan() bool { return len(p.Budgets) > 0 }
+// IsPlan reports whether a policy gives budgets or an allowance.
+func (p *Policy) IsPlan() bool { return len(p.Budgets) > 0 || p.Allowance != nil }
 
 // OnlyLimits reports whether a policy restricts nothing but amounts and rates.
 func (p *Policy) OnlyLimits() bool {

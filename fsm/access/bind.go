@@ -8,7 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// BindPolicy replaces all bindings of a policy.
+// BindPolicy replaces all bindings of a policy, but for those of the customers whose plan it is.
 type BindPolicy struct {
 	Account  string   `msgpack:"a"`
 	ID       string   `msgpack:"i"`
@@ -59,7 +59,7 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	}
 	b := binder{s: s, v: v, borrowed: c.Borrowed, author: c.Author, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
 	for _, e := range s.Bindings(c.Account, c.ID) {
-		if !want[e] {
+		if !want[e] && !IsPlanOf(v, c.Account, c.ID, e) {
 			b.unbind(p, e)
 		}
 	}
@@ -162,9 +162,13 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 		return err
 	}
 	for _, x := range b.s.Bound(account, key) {
-		if !slices.Contains(policies, x.Policy) {
-			b.unbind(b.s.Policy(account, x.Policy), key)
+		if slices.Contains(policies, x.Policy) {
+			continue
 		}
+		if IsPlanOf(b.v, account, x.Policy, key) {
+			return conflict("policy %q is the plan of %q; list it too, or change the plan with `bursar entity plan`", x.Policy, key)
+		}
+		b.unbind(b.s.Policy(account, x.Policy), key)
 	}
 	for i, id := range policies {
 		if slices.Contains(policies[:i], id) {

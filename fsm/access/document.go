@@ -88,6 +88,8 @@ type policyDocument struct {
 	Tools      *listsDocument `json:"tools,omitempty"`
 	Providers  *listsDocument `json:"providers,omitempty"`
 	Guardrails []string       `json:"guardrails,omitempty"`
+
+	Allowance *fsm.AllowanceDocument `json:"allowance,omitempty"`
 }
 
 type listsDocument struct {
@@ -122,7 +124,7 @@ func (p *Policy) document() any {
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
 		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, WaitOwnKeysOnly: p.WaitOwnKeysOnly, Guardrails: p.Guardrails, Strict: p.Strict,
-		ModelsExcept: p.ModelsExcept,
+		ModelsExcept: p.ModelsExcept, Allowance: fsm.AllowanceDocumentOf(p.Allowance),
 	}
 	if p.OwnNames {
 		d.NamedEntities = "own"

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
 // Policy is a set of rules as stored. All parts are optional. A Policy is never changed in
@@ -50,6 +51,8 @@ type Policy struct {
 	RateLimits []RateLimit      `msgpack:"rate_limits,omitempty"`
 	Concurrent int64            `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap
 	Budgets    []fsm.Assignment `msgpack:"budgets,omitempty"`    // assignments for each entity that it is bound to; without entity and id
+
+	Allowance *plan.Allowance `msgpack:"allowance,omitempty"` // from cluster version 9 on; see plan_allowance.go
 
 	// Home has the entities at which its maker could write policies. Empty: the account. It never changes.
 	Home []string `msgpack:"home,omitempty"`

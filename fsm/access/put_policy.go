@@ -30,6 +30,9 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
+	if c.Policy.Allowance != nil {
+		return fsm.Version9
+	}
 	if fsm.AnyCarries(c.Policy.Budgets) || len(c.Policy.ModelsExcept) > 0 {
 		return fsm.Version8
 	}
@@ -67,6 +70,10 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 		e.Numbers = map[string]int64{"limit": MaxPolicies}
 		return plan, e
 	}
+	if err := checkSubscribers(v, old, p.Allowance); err != nil {
+		return plan, err
+	}
+	hasNewTerms := dateAllowance(old, p, v.Now())
 	p.Version, p.UpdatedAt = v.Index(), v.Now()
 	writes := spread{s: s, v: v, seed: c.Seed, plan: &plan}
 	var before *Policy // the default until now, which p replaces
@@ -85,6 +92,9 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 			s.storePolicy(t, before)
 		}
 		s.storePolicy(t, p)
+		if hasNewTerms {
+			t.Defer(p.Account)
+		}
 	}
 	return plan, nil
 }
@@ -113,6 +123,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		}
 	}
 	checkModelsExcept(&f, p, v)
+	checkAllowance(&f, p.Allowance, v)
 	checkFallbacks(&f, p.Fallbacks)
 	CheckTools(&f, p.ToolLists())
 	checkGuardrails(&f, p, v)
@@ -209,6 +220,9 @@ func (DeletePolicy) kind() kind { return kindDeletePolicy }
 func (c DeletePolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.findPolicy(c.Account, c.ID)
 	if err != nil {
+		return plan, err
+	}
+	if err := checkSubscribers(v, p, nil); err != nil {
 		return plan, err
 	}
 	writes := spread{s: s, v: v, plan: &plan}

@@ -96,6 +96,9 @@ func (a *API) screenRequest(who *Identity, rt *Route, body []byte) error {
 func (s *Screen) KeepHidden(p, stored *client.Policy) {
 	p.Budgets = append(p.Budgets, slices.DeleteFunc(stored.Budgets, func(b client.Budget) bool { return !s.Hides(b.Capability) })...)
 	p.RateLimits = append(p.RateLimits, slices.DeleteFunc(stored.RateLimits, func(l client.RateLimit) bool { return !s.Hides(l.Capability) })...)
+	if stored.Allowance != nil && s.Hides(stored.Allowance.Capability) {
+		p.Allowance = stored.Allowance
+	}
 }
 
 // capabilityOf returns the capability of a budget or of a request for more; of anything else, nothing.

@@ -2,10 +2,12 @@ package api
 
 import (
 	"cmp"
+	"encoding/json"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
 // This file converts between the types of the state machine and those of the wire.
@@ -65,4 +67,14 @@ func SetOf(items []string) map[string]bool {
 		}
 	}
 	return set
+}
+
+// DomainPrice converts a price for the state machine. field names it in the error.
+func DomainPrice(field string, text json.Number) (plan.Price, error) {
+	price, ok := plan.ParsePrice(text)
+	if !ok {
+		most := plan.Price{Millionths: plan.MaxPrice, Known: true}.Number()
+		return price, InvalidField(field, "is %s; use 0 to %s with at most %d decimals, such as 24.99", Shown(string(text)), most, plan.PriceDecimals)
+	}
+	return price, nil
 }

@@ -82,6 +82,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			stored := v.BudgetsMeantBy(a)
 			a.DropZone(stored...)
 			alignCadence(v.Account(in.Account), a, in.Body.Assignments[i].Cadence, stored)
+			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: a.Entity}, a, in.Body.Assignments[i].Cadence, slices.Concat(stored...))
 		}
 	})
 	if err := h.allocateFromPools(ctx, &put); err != nil {

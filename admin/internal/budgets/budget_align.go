@@ -1,6 +1,7 @@
 package budgets
 
 import (
+	"context"
 	"slices"
 
 	"github.com/bursar-dev/bursar/admin/change"
@@ -45,6 +46,23 @@ func InferCadence(account *fsm.Account, a *fsm.Assignment, given client.Cadence,
 		}
 	}
 	a.Cadence.Timezone = account.Zone()
+}
+
+// FollowBillingPeriod gives a new budget without an anchor the period of the customer to which a place belongs. That of a
+// renewing grant counts only in an embedded view. inForce are the budgets that the write may replace or allocate from:
+// one that is meant keeps its period.
+func FollowBillingPeriod(ctx context.Context, v *fsm.View, place fsm.EntityID, a *fsm.Assignment, given client.Cadence, inForce []*fsm.Assignment) {
+	if given.Anchor != nil || fsm.ValidateCadence("", a.Cadence) != nil || slices.ContainsFunc(inForce, a.Alike) {
+		return
+	}
+	billing, found := v.BillingPeriod(place.Account, place.ID, api.Now())
+	if !found {
+		return
+	}
+	isInView := api.Caller(ctx).Actor().Type == fsm.ActorEmbed
+	if billing.OfPlan || isInView {
+		a.Cadence = billing.Inherit(a.Cadence)
+	}
 }
 
 // backfillsByDefault reports whether a budget counts its period so far, if its write does not say.

@@ -3,13 +3,16 @@ package budgets
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
 func (h *Handlers) creditRoutes() {
@@ -55,7 +58,8 @@ func sameID(inBody, inPath string) error {
 }
 
 func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*api.Response[client.CreditGrant], error) {
-	if _, err := h.Assignment(in.Account, in.ID); err != nil {
+	budget, err := h.Assignment(in.Account, in.ID)
+	if err != nil {
 		return nil, err
 	}
 	g := &in.Body
@@ -72,7 +76,29 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 	if err := h.Propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
 		return nil, err
 	}
-	return h.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
+	out, err := h.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
+	if err == nil && budget.Subject == "" {
+		h.Machine().View(func(v *fsm.View) {
+			out.Body.Warning = strings.Join(CreditCapWarnings(v, in.Account, budget.Entity, budget.Capability), ". ")
+		})
+	}
+	return out, err
+}
+
+// CreditCapWarnings names the policies whose budgets may keep an entity from spending its credits. Beside a plan, a budget
+// with another length of period is meant as such a cap.
+func CreditCapWarnings(v *fsm.View, account, entity, capability string) (warnings []string) {
+	const caps = "policy %q limits %q to %s in each period, whatever credits it has; " +
+		"unbind it, or give the policy an allowance in place of that budget"
+	customer := v.PlanOf(account, entity)
+	for _, a := range v.Assignments(account, entity) {
+		limitsAll := a.Capability == capability && a.Leased() && len(a.Models) == 0
+		isMeant := customer != nil && !plan.SameLength(a.Cadence, customer.Cadence)
+		if a.Policy != "" && limitsAll && !isMeant {
+			warnings = append(warnings, fmt.Sprintf(caps, a.Policy, entity, v.AmountText(capability, a.Limit)))
+		}
+	}
+	return warnings
 }
 
 func (h *Handlers) getCreditGrant(_ context.Context, in *creditGrantInput) (*api.Response[client.CreditGrant], error) {
@@ -209,6 +235,7 @@ func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
 		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: api.MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: api.MomentOrNull(g.CreatedAt),
 		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited,
+		OfPlan: g.OfPlan,
 	}
 	if g.Stopped {
 		x.EndsAt = api.MomentOrNull(g.Until)

@@ -101,7 +101,11 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	h.Machine().View(func(v *fsm.View) {
 		v.DropDefaultZones(&d)
 		own := fsm.Pointers(cmp.Or(old, new(fsm.Default)).Budgets)
-		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Type, d.Subject))
+		Align(v, in.Account, d.Budgets, x.Budgets, own, v.DefaultBudgetsFor(in.Account, d.Under, d.Type, d.Subject))
+		inForce := slices.Concat(own, v.DefaultBudgetsAbove(in.Account, d.Under, d.Type))
+		for i := range d.Budgets {
+			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: d.Under}, &d.Budgets[i], x.Budgets[i].Cadence, inForce)
+		}
 	})
 	d.TeamLimits = domainTeamLimits(x.TeamLimits, d.Budgets)
 	if !listsTeams { // those that are kept for an older program go with their budget, and must not fail its write

@@ -95,7 +95,7 @@ func (h *Handlers) proposedDefault(ctx context.Context, in *simulateDefaultInput
 			return api.InvalidField("budget.cadence", "is in minutes, and usage is summed by the hour; choose an hour or more")
 		}
 		if x.Budget.Cadence.Timezone == "" {
-			budgets.InferCadence(v.Account(d.Account), b, x.Budget.Cadence, v.DefaultBudgetsFor(d.Account, d.Type, d.Subject))
+			budgets.InferCadence(v.Account(d.Account), b, x.Budget.Cadence, v.DefaultBudgetsFor(d.Account, d.Under, d.Type, d.Subject))
 		}
 		return checkProposedDefault(v, d)
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"github.com/oklog/ulid/v2"
 
@@ -58,7 +59,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		return nil, api.InvalidField("entity", "is required: the id of the entity that the key is for")
 	}
 	secret, digest := api.NewKeySecret()
-	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(in.Account, "", x.Budgets), Key: access.Key{
+	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(ctx, in.Account, "", x.Entity, x.Budgets), Key: access.Key{
 		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
 	}}
@@ -131,12 +132,16 @@ type putKeyInput struct {
 }
 
 // keyBudgets converts the budgets of a key, whose id is empty if it is new.
-func (h *Handlers) keyBudgets(account, id string, given []client.Budget) []fsm.Assignment {
+func (h *Handlers) keyBudgets(ctx context.Context, account, id, entity string, given []client.Budget) []fsm.Assignment {
 	all := budgets.DomainBudgets(given)
 	h.Machine().View(func(v *fsm.View) {
-		stored := [][]*fsm.Assignment{v.OwnBudgetsOf(account, fsm.Spender{Entity: id}), v.DefaultBudgetsFor(account, fsm.TypeKey, "")}
+		stored := [][]*fsm.Assignment{v.OwnBudgetsOf(account, fsm.Spender{Entity: id}), v.DefaultBudgetsFor(account, entity, fsm.TypeKey, "")}
 		fsm.DropZones(all, stored...)
 		budgets.Align(v, account, all, given, stored...)
+		inForce := slices.Concat(stored[0], v.DefaultBudgetsAbove(account, entity, fsm.TypeKey))
+		for i := range all {
+			budgets.FollowBillingPeriod(ctx, v, fsm.EntityID{Account: account, ID: entity}, &all[i], given[i].Cadence, inForce)
+		}
 	})
 	return all
 }
@@ -153,7 +158,7 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 	if x.Entity != "" && x.Entity != now.Body.Entity {
 		return nil, api.Conflict("the key is for %q, which a PUT does not change; to charge it to %q, use bursar key move", now.Body.Entity, x.Entity)
 	}
-	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(in.Account, in.ID, x.Budgets), Seed: api.NewKeySeed()}
+	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: h.keyBudgets(ctx, in.Account, in.ID, now.Body.Entity, x.Budgets), Seed: api.NewKeySeed()}
 	if x.Name != "" {
 		change.Name = &x.Name
 	}

@@ -47,7 +47,7 @@ func (h *Handlers) importKey(ctx context.Context, in *struct{ Body client.KeyImp
 	}); err != nil {
 		return nil, err
 	}
-	c := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(x.Account, "", x.Budgets), Policies: x.Policies, Key: access.Key{
+	c := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(ctx, x.Account, "", x.Entity, x.Budgets), Policies: x.Policies, Key: access.Key{
 		ID: access.IDPrefix + ulid.Make().String(), Account: x.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.ImportedHint(x.EndsWith), Secrets: []access.Secret{{Digest: digest}}, Disabled: x.Disabled,
 	}}

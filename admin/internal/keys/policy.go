@@ -112,6 +112,9 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 	if err := h.allowPolicy(ctx, in.Account, in.ID, concernsAccount(p)); err != nil {
 		return nil, err
 	}
+	if err := h.allowAllowance(ctx, p); err != nil {
+		return nil, err
+	}
 	var before *access.Policy
 	h.Machine().View(func(v *fsm.View) {
 		before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account)
@@ -130,6 +133,14 @@ func (h *Handlers) putPolicy(ctx context.Context, in *putPolicyInput) (*api.Resp
 			return nil, err
 		}
 		out.Body.Warnings = append(policy.Advise(p, book), api.PossiblyUnknown(ctx, stored.Body)...)
+		if p.Allowance != nil && stored.Body.Allowance == nil { // so none of its bindings is a plan's
+			var bound []string
+			h.Machine().View(func(v *fsm.View) { bound = access.Of(v).Bindings(in.Account, in.ID) })
+			out.Body.Warnings = append(out.Body.Warnings, h.bindingWarnings(in.Account, []string{in.ID}, bound)...)
+		}
+		if p.Default {
+			out.Body.Warnings = append(out.Body.Warnings, h.bindingWarnings(in.Account, []string{in.ID}, []string{in.Account})...)
+		}
 		if p.Default && before != nil && before.ID != p.ID {
 			out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("default: it replaces %q as the account's default policy", before.ID))
 		}
@@ -173,6 +184,7 @@ type putBindingsInput struct {
 func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.Response[client.Bindings], error) {
 	who := api.Caller(ctx)
 	var changed []bindingChange
+	var keptAsPlan string
 	h.Machine().View(func(v *fsm.View) {
 		before := access.Of(v).Bindings(in.Account, in.ID)
 		// A caller sends back the bindings that they can read. The others stay.
@@ -182,6 +194,9 @@ func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 		after := slices.Concat(in.Body.Keys, in.Body.Entities)
 		was, stays := api.SetOf(before), api.SetOf(after)
 		for _, id := range slices.Concat(before, after) {
+			if !stays[id] && access.IsPlanOf(v, in.Account, in.ID, id) {
+				keptAsPlan = id
+			}
 			if was[id] != stays[id] || id == "" {
 				changed = append(changed, bindingChange{policy: in.ID, entity: id})
 			}
@@ -199,7 +214,16 @@ func (h *Handlers) putBindings(ctx context.Context, in *putBindingsInput) (*api.
 		return nil, err
 	}
 	h.showDeferred(ctx, in.Account, in.ID)
-	return h.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
+	out, err := h.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
+	if err != nil {
+		return nil, err
+	}
+	out.Body.Warnings = h.bindingWarnings(in.Account, []string{in.ID}, slices.Concat(out.Body.Keys, out.Body.Entities))
+	if keptAsPlan != "" {
+		out.Body.Warnings = append(out.Body.Warnings,
+			fmt.Sprintf("entities: the plan stays bound to its customers, such as %q; move them with `bursar entity plan`", keptAsPlan))
+	}
+	return out, nil
 }
 
 func (h *Handlers) getBindings(ctx context.Context, in *policyInput) (*api.Response[client.Bindings], error) {
@@ -251,7 +275,7 @@ func wirePolicy(p *access.Policy) client.Policy {
 		Members:    client.MemberLists{Allow: api.OrNone(p.Members.Allow), Deny: api.OrNone(p.Members.Block)},
 		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval, WaitOwnKeysOnly: p.WaitOwnKeysOnly,
 		CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
-		ModelsExcept: p.ModelsExcept,
+		ModelsExcept: p.ModelsExcept, Allowance: wireAllowance(p.Allowance),
 	}
 	if p.Providers != nil {
 		x.Providers = &client.ProviderLists{Allow: api.OrNone(p.Providers.Allow), Block: api.OrNone(p.Providers.Block)}
@@ -303,6 +327,10 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 	}
 	if t := x.Tools; t != nil && len(t.Allow)+len(t.Block) > 0 {
 		p.Tools = &access.Lists{Allow: t.Allow, Block: t.Block}
+	}
+	var err error
+	if p.Allowance, err = domainAllowance(x.Allowance); err != nil {
+		return nil, err
 	}
 	if x.Concurrent != nil {
 		p.Concurrent = *x.Concurrent

@@ -14,7 +14,7 @@ import (
 func (h *Handlers) planRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}/policies"
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-policies", Tag: "policies",
-		Summary: "Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage",
+		Summary: "Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage",
 		Reach:   api.OfAccount, Needs: "policy:write", Or: []people.Permission{"assignment:write"}, At: "path.id"}, h.putEntityPolicies)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-entity-policies", Tag: "policies",
 		Summary: "List the policies that are bound to an entity itself", Reach: api.OfAccount, Needs: "policy:read", Or: []people.Permission{"assignment:write"}, At: "path.id"}, h.getEntityPolicies)
@@ -47,7 +47,9 @@ func (h *Handlers) putEntityPolicies(ctx context.Context, in *putEntityPoliciesI
 	if err := h.Propose(ctx, access.Body(access.SetPolicies{Account: in.Account, Entity: in.ID, Policies: in.Body.Policies, Borrowed: borrowed, Author: h.author(ctx, in.Account), Seed: api.NewKeySeed()})); err != nil {
 		return nil, err
 	}
-	return h.getEntityPolicies(ctx, entity)
+	out, err := h.getEntityPolicies(ctx, entity)
+	out.Body.Warnings = h.bindingWarnings(in.Account, added, []string{in.ID})
+	return out, err
 }
 
 func (h *Handlers) getEntityPolicies(_ context.Context, in *entityPoliciesInput) (*api.Response[client.EntityPolicies], error) {
@@ -72,6 +74,9 @@ func (h *Handlers) showDeferred(ctx context.Context, account, policy string) {
 	h.Machine().View(func(v *fsm.View) {
 		p := access.Of(v).Policy(account, policy)
 		deferred = p != nil && p.Deferred
+		if p != nil && p.Allowance != nil && p.Allowance.EditedAt == p.UpdatedAt && p.UpdatedAt != p.CreatedAt {
+			deferred = true
+		}
 	})
 	if deferred {
 		h.budgets.TidyDefaults(ctx, account)

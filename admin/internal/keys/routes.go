@@ -32,6 +32,7 @@ func (h *Handlers) Register() {
 	h.trustRoutes()
 	h.policyRoutes()
 	h.planRoutes()
+	h.customerPlanRoutes()
 	h.refusalRoutes()
 	h.askRoutes()
 	h.simulationRoutes()

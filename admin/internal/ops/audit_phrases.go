@@ -57,6 +57,7 @@ var auditPhrases = map[string]string{
 	"entity.policies":  "change the policies of {the entity}",
 	"entity.put":       "add {the entity}[ to {parent}]|change {the entity}[: {changes}]",
 	"entity.unarchive": "unarchive {the entity}",
+	"entity_plan.put":  "set the plan of {the entity}[ to {plan}]|change the plan of {the entity}[: {changes}]",
 	"entity_type.put":  "put {the entity type}",
 
 	"key.create":    "create {the key}",

@@ -20,7 +20,8 @@ var auditedSettings = sync.OnceValue(func() map[string]*change.Setting {
 	return map[string]*change.Setting{
 		"account": change.Of[client.Account](), "assignment": change.Of[client.Assignment](), "channel": change.Of[client.Channel](),
 		"cost_report": change.Of[client.CostReport](), "default": change.Of[client.Default](), "entity": change.Of[client.Entity](),
-		"guardrail": change.Of[client.Guardrail](), "invoice": change.Of[client.InvoiceSettings](), "key": change.Of[client.Key](),
+		"entity_plan": change.Of[client.EntityPlan](),
+		"guardrail":   change.Of[client.Guardrail](), "invoice": change.Of[client.InvoiceSettings](), "key": change.Of[client.Key](),
 		"mcp_server": change.Of[client.MCPServer](), "policy": change.Of[client.Policy](), "provider": change.Of[client.Provider](),
 		"sink": change.Of[client.Sink](), "trust": change.Of[client.Trust](), "": change.Of[auditedAmounts](),
 	}

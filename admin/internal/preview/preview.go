@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -184,12 +185,12 @@ func (p *run) try(ctx context.Context) error {
 		return err
 	}
 	p.scope = p.sandbox.ScopeOf(p.account) // the write may have given the account its zone
-	p.scope.Capability = p.capabilityInPath()
+	response := change.Decode(body)
+	p.scope.Capability = cmp.Or(p.capabilityInPath(), change.Text(response["capability"]))
 	after, err := p.observe(ctx, p.target)
 	if err != nil {
 		return err
 	}
-	response := change.Decode(body)
 	for _, w := range p.written(response) {
 		if before[w.id] != nil || after[w.id] != nil {
 			result, changed := p.compare(w.id, before[w.id], after[w.id])

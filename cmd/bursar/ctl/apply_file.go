@@ -104,6 +104,8 @@ func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, 
 		r.read(ctx, n, s, v.Elem(), at)
 	case v.Type() == reflect.TypeFor[time.Time]():
 		r.fail(n, at, usage(readTime(n, v.Addr().Interface().(*time.Time))))
+	case v.Type() == reflect.TypeFor[json.Number]() && n.Kind == yaml.ScalarNode:
+		r.fail(n, at, usage((*priceFlag)(v.Addr().Interface().(*json.Number)).UnmarshalText([]byte(n.Value))))
 	case v.Kind() == reflect.Struct && n.Kind == yaml.ScalarNode:
 		r.fail(n, at, r.shortForm(ctx, n, v.Addr().Interface()))
 	case v.Kind() == reflect.Struct:
@@ -235,6 +237,11 @@ func (r *fileReader) shortForm(ctx context.Context, n *yaml.Node, into any) (err
 		*x = client.ParseCadence(n.Value)
 	case *client.Budget:
 		*x, err = r.parseBudget(ctx, n.Value, r.lineOf(n))
+	case *client.PlanAllowance:
+		var read *client.PlanAllowance
+		if read, err = r.parseAllowance(ctx, n.Value, r.lineOf(n)); err == nil {
+			*x = *read
+		}
 	case *client.RateLimit:
 		*x, err = r.parseRate(ctx, n.Value)
 	default:
@@ -296,6 +303,9 @@ func (form fileForm) value(s *change.Setting, value any, capability string) any 
 		return entries
 	case json.Number: // which YAML would write as a text
 		n, err := value.Int64()
+		if err != nil && s.Type == reflect.TypeFor[json.Number]() { // a price must not pass through a float
+			return string(value)
+		}
 		if err != nil {
 			x, _ := value.Float64() // no amount: those are integers
 			return x

@@ -106,6 +106,7 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 				made, err = s.PutCreditGrant(ctx, c.Account, c.Assignment, g)
 			}
 		}
+		s.printWarnings(made.Warning)
 		return creditTable(s, capability).one(made, err)
 	})
 }

@@ -236,6 +236,15 @@ func (t *changeTransport) print(warnings []client.WriteWarning) {
 	}
 }
 
+// printWarnings writes the warnings of a write's response, unless its preview has had them.
+func (s *Conn) printWarnings(warnings ...string) {
+	for _, w := range warnings {
+		if w != "" && !s.changes.previewed() {
+			fmt.Fprintln(s.warnings, "warning:", w)
+		}
+	}
+}
+
 // refuse answers a request in the cluster's place, with an error that is not retried.
 func refuse(r *http.Request, detail string) *http.Response {
 	body, _ := json.Marshal(client.Problem{Status: http.StatusBadRequest, Code: "invalid_request", Detail: detail}) // it has only texts and numbers

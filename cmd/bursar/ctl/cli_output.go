@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -28,11 +29,16 @@ type column[T any] struct {
 	title  string
 	cell   func(T) string
 	number bool // aligned right
+
+	optional bool // left out if all its cells are empty
 }
 
 // writeTable writes rows under their titles, aligned with spaces. It escapes control characters, so
 // data cannot control the terminal.
 func writeTable[T any](w io.Writer, columns []column[T], rows []T) error {
+	columns = slices.DeleteFunc(slices.Clone(columns), func(c column[T]) bool {
+		return c.optional && !slices.ContainsFunc(rows, func(row T) bool { return c.cell(row) != "" })
+	})
 	cells := make([][]string, len(rows)+1)
 	for _, c := range columns {
 		cells[0] = append(cells[0], c.title)

@@ -14,7 +14,9 @@ type entityCmd struct {
 	Summary   entitySummaryCmd   `cmd:"" help:"List entities, such as customers, with this month's spend, balance and utilization; search and sort them."`
 	Get       entityGetCmd       `cmd:"" help:"Show an entity."`
 	Move      entityMoveCmd      `cmd:"" help:"Move an entity and its descendants to another parent."`
-	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step, as when a customer changes plans. Alike budgets keep their usage."`
+	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
+	Periods   entityPeriodsCmd   `cmd:"" help:"List a customer's closed billing periods, with their overage."`
+	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. Alike budgets keep their usage."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants: their checks are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }

@@ -28,6 +28,18 @@ type policyCmd struct {
 	Effective policyEffectiveCmd `cmd:"" help:"Show the effective policy of a key or an entity, and which limit is strictest."`
 }
 
+// policyTable prints policies. Allowances have a column only where there is one.
+func policyTable(ctx context.Context, s *Conn) printer[client.Policy, client.Policy] {
+	allowance := column[client.Policy]{title: "ALLOWANCE", optional: true, cell: func(p client.Policy) string {
+		a := p.Allowance
+		if a == nil {
+			return ""
+		}
+		return a.Capability + "=" + s.cellAmount(ctx, a.Capability, a.Amount) + "/" + a.Cadence.Period()
+	}}
+	return table(s, append(slices.Clone(policyColumns), allowance))
+}
+
 var policyColumns = []column[client.Policy]{
 	{title: "POLICY", cell: func(p client.Policy) string { return p.ID }},
 	{title: "NAME", cell: func(p client.Policy) string { return p.Name }},
@@ -118,6 +130,7 @@ type policySetCmd struct {
 	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"Have a gateway call that a budget refuses request more, and wait this long for the decision, such as 9m." placeholder:"DURATION"`
 	WaitOwnKeysOnly bool          `help:"Only members' own keys and logins wait for approval; shared keys are refused at once."`
 
+	allowanceFlags
 	budgetFlags
 	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
 	AdminFlags
@@ -150,7 +163,10 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		if p.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
 			return err
 		}
-		return table(s, policyColumns).one(s.putPolicy(ctx, c.Account, p))
+		if p.Allowance, err = c.allowanceFlags.read(ctx, s, c.policyRef); err != nil {
+			return err
+		}
+		return policyTable(ctx, s).one(s.putPolicy(ctx, c.Account, p))
 	})
 }
 
@@ -164,11 +180,7 @@ func (s *Conn) putPolicy(ctx context.Context, account string, p client.Policy) (
 		s.inheritCadences(ctx, account, p.Budgets, stored.Budgets)
 	}
 	stored, err := s.PutPolicy(ctx, account, p)
-	for _, w := range stored.Warnings {
-		if !s.changes.previewed() { // a preview has them, too
-			fmt.Fprintln(s.warnings, "warning:", w)
-		}
-	}
+	s.printWarnings(stored.Warnings...)
 	return stored, err
 }
 
@@ -200,7 +212,7 @@ type policyListCmd struct {
 }
 
 func (c *policyListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, policyColumns).all(s.Policies(ctx, c.Account)) })
+	return c.With(k, func(s *Conn) error { return policyTable(ctx, s).all(s.Policies(ctx, c.Account)) })
 }
 
 type policyGetCmd struct {
@@ -209,7 +221,7 @@ type policyGetCmd struct {
 }
 
 func (c *policyGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, policyColumns).one(s.Policy(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *Conn) error { return policyTable(ctx, s).one(s.Policy(ctx, c.Account, c.ID)) })
 }
 
 type policyDeleteCmd struct {

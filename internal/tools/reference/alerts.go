@@ -20,6 +20,7 @@ var alertEvents = map[string]string{
 	"key.exposed":                "The gateway [masks a key](../coding-agents.md#a-key-in-the-transcript) in a request.",
 	"key.owner_left":             "An upgrade finds [working keys of members who had left](upgrade-notes.md#data-from-before-cluster-version-5).",
 	"credit.low":                 "A [prepaid balance](credits.md#the-balance) falls to its `low_balance`.",
+	"credit.period_closed":       "A customer's [billing period](credits.md#closed-periods) has ended.",
 	"credit.expired":             "A credit grant ends with credits left.",
 	"trust.unsafe":               "An upgrade finds a [trust whose tokens strangers can get](trusted-tokens.md#public-issuers).",
 	"member.invited":             "A member is invited.",

@@ -1,0 +1,198 @@
+package keys
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+func (h *Handlers) customerPlanRoutes() {
+	const path = "/v1/accounts/{account}/entities/{id}/plan"
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entity-plan", Tag: "policies",
+		Summary: "Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat",
+		Reach:   api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.putEntityPlan)
+	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: "/v1/accounts/{account}/entity-plans", ID: "put-entity-plans", Tag: "policies",
+		Summary: "Set the plans of up to 1,000 customers, all or none",
+		Reach:   api.OfAccount, Needs: "assignment:write", At: "body.plans.entity"}, h.putEntityPlans)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "get-entity-plan", Tag: "policies",
+		Summary: "Get a customer's plan, balance, period and next change",
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.getEntityPlan)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/periods", ID: "list-plan-periods", Tag: "policies",
+		Summary: "List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage",
+		Reach:   api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listPlanPeriods)
+}
+
+type putEntityPlanInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Body    client.EntityPlan
+}
+
+func (h *Handlers) putEntityPlan(ctx context.Context, in *putEntityPlanInput) (*api.Response[client.EntityPlan], error) {
+	if in.Body.Entity != "" && in.Body.Entity != in.ID {
+		return nil, api.InvalidField("entity", "is %q, but the path has %q; leave it out", api.Shown(in.Body.Entity), api.Shown(in.ID))
+	}
+	if _, err := h.readPlan(in.Account, in.ID); err != nil {
+		return nil, err
+	}
+	in.Body.Entity = in.ID
+	plans, err := h.writePlans(ctx, in.Account, "", []client.EntityPlan{in.Body})
+	if err != nil {
+		return nil, err
+	}
+	return &api.Response[client.EntityPlan]{Index: h.Applied(), Body: plans[0]}, nil
+}
+
+type putEntityPlansInput struct {
+	Account string `path:"account"`
+	Body    client.EntityPlans
+}
+
+func (h *Handlers) putEntityPlans(ctx context.Context, in *putEntityPlansInput) (*api.Response[client.EntityPlans], error) {
+	plans, err := h.writePlans(ctx, in.Account, "plans", in.Body.Plans)
+	return &api.Response[client.EntityPlans]{Index: h.Applied(), Body: client.EntityPlans{Plans: plans}}, err
+}
+
+// writePlans writes plans in one entry, and returns them as they are then. list is as in fsm.PutPlans.
+func (h *Handlers) writePlans(ctx context.Context, account, list string, given []client.EntityPlan) (stored []client.EntityPlan, err error) {
+	put := fsm.PutPlans{Account: account, List: list, Items: make([]fsm.PlanPut, len(given))}
+	for i := range given {
+		field := ""
+		if list != "" {
+			field = fmt.Sprintf("%s[%d]", list, i)
+		}
+		if put.Items[i], err = domainPlan(field, &given[i]); err != nil {
+			return nil, err
+		}
+	}
+	if put.Borrowed, err = h.allowPlans(ctx, &put); err != nil {
+		return nil, err
+	}
+	ofFirstPlan := make([][]string, len(given))
+	h.Machine().View(func(v *fsm.View) {
+		for i := range given {
+			ofFirstPlan[i] = firstPlanWarnings(v, account, &given[i])
+		}
+	})
+	if err := h.Propose(ctx, put); err != nil {
+		return nil, err
+	}
+	for i := range given {
+		x, err := h.readPlan(account, given[i].Entity)
+		if err != nil {
+			return nil, err
+		}
+		x.Ignored = given[i].AsOf != nil && x.AsOf != nil && put.Items[i].AsOf < x.AsOf.UnixMilli()
+		if x.Ignored {
+			x.Warnings = []string{"as_of: it is older than that of an earlier write, so nothing has changed"}
+		} else {
+			h.Machine().View(func(v *fsm.View) { x.Warnings = append(ofFirstPlan[i], planWarnings(v, account, &given[i], &x)...) })
+		}
+		stored = append(stored, x)
+	}
+	return stored, nil
+}
+
+// allowPlans judges the bindings that some plans make and remove, now or later. It returns the plans that are borrowed.
+func (h *Handlers) allowPlans(ctx context.Context, put *fsm.PutPlans) (borrowed []string, err error) {
+	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
+		return nil, api.Forbidden("a plan grants credits, so an embedded view cannot set one; set it from your backend")
+	}
+	isBorrowed := map[string]bool{"": false}
+	var changes []bindingChange
+	for _, item := range put.Items {
+		var present string
+		h.Machine().View(func(v *fsm.View) {
+			if p := v.PlanOf(put.Account, item.Entity); p != nil {
+				present = p.Choice.Plan
+			}
+		})
+		plans := []string{item.Request.Choice.Plan}
+		if then := item.Request.Then; then != nil {
+			plans = append(plans, then.Choice.Plan)
+		}
+		for _, id := range plans {
+			if _, judged := isBorrowed[id]; !judged {
+				its, err := h.borrowed(ctx, put.Account, id)
+				if err != nil {
+					return nil, err
+				}
+				isBorrowed[id], borrowed = len(its) > 0, append(borrowed, its...)
+			}
+			if present != "" && present != id {
+				changes = append(changes, bindingChange{policy: present, entity: item.Entity, swapped: isBorrowed[id]})
+			}
+		}
+	}
+	return borrowed, h.allowBindings(ctx, put.Account, changes)
+}
+
+// allowAllowance judges a write of a policy: whoever edits its allowance gives credits to all of its customers.
+func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) error {
+	if api.Caller(ctx).Token() != nil {
+		return nil
+	}
+	var customers []string
+	h.Machine().View(func(v *fsm.View) {
+		if old := access.Of(v).Allowance(next.Account, next.ID); old != nil && !old.Equal(next.Allowance) {
+			for id := range v.Subscribers(next.Account, next.ID) {
+				customers = append(customers, id)
+			}
+		}
+	})
+	if h.Allow(ctx, next.Account, "assignment:write", customers...) != nil {
+		return api.Forbidden("editing the allowance of plan %q needs assignment:write above each of its customers; ask an owner", next.ID)
+	}
+	return nil
+}
+
+func (h *Handlers) getEntityPlan(_ context.Context, in *entityPoliciesInput) (*api.Response[client.EntityPlan], error) {
+	index := h.Applied()
+	x, err := h.readPlan(in.Account, in.ID)
+	return &api.Response[client.EntityPlan]{Index: index, Body: x}, err
+}
+
+func (h *Handlers) readPlan(account, entity string) (x client.EntityPlan, err error) {
+	_, err = h.View(func(v *fsm.View) error {
+		if err := api.MustHaveAccount(v, account); err != nil {
+			return err
+		}
+		if v.Entity(account, entity) == nil {
+			return api.NoEntity(account, entity)
+		}
+		x = wirePlan(v, account, entity)
+		return nil
+	})
+	if err != nil {
+		return x, err
+	}
+	asOf, err := h.Machine().PlanAsOf(account, entity)
+	x.AsOf = api.MomentOrNull(asOf)
+	return x, err
+}
+
+type listPlanPeriodsInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
+}
+
+func (h *Handlers) listPlanPeriods(_ context.Context, in *listPlanPeriodsInput) (*api.Response[client.List[client.PlanPeriod]], error) {
+	index := h.Applied()
+	after, err := api.SeqAfter(in.After)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := h.readPlan(in.Account, in.ID); err != nil {
+		return nil, err
+	}
+	rows, next, err := h.Machine().ListClosedPeriods(in.Account, in.ID, after, in.Limit)
+	page := api.ListOf(rows, api.SeqCursor(next), wirePeriod)
+	return &api.Response[client.List[client.PlanPeriod]]{Index: index, Body: page}, err
+}

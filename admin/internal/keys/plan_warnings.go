@@ -1,0 +1,90 @@
+package keys
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/admin/internal/budgets"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+// firstPlanWarnings names what a customer has had so far and its first plan does not carry on. v is from before the write.
+func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (warnings []string) {
+	terms := access.Of(v).Allowance(account, given.Plan)
+	if terms == nil || v.PlanOf(account, given.Entity) != nil {
+		return nil
+	}
+	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	start, end := v.Period(terms.Cadence, api.Now())
+	for _, a := range v.Assignments(account, given.Entity) {
+		countsAll := a.Capability == terms.Capability && len(a.Scope)+len(a.Models) == 0
+		if !countsAll || a.Cadence.Every != fsm.EveryNever || a.Policy != "" {
+			continue
+		}
+		if a.Limit > 0 && given.OverageLimit == 0 {
+			warn("overage_limit: the prepaid budget permitted an overdraft of %s, and now permits none", v.AmountText(a.Capability, a.Limit))
+		}
+		for _, g := range cmp.Or(v.Budget(a, 0).Credits, new(fsm.Credits)).Grants {
+			mayBeOfInvoice := g.Renews == nil && g.Until-api.Now() <= end-start
+			switch {
+			case g.WillRenew() && !plan.SameLength(*g.Renews, terms.Cadence):
+				warn("plan: grant %q renews at another interval, and goes on beside the plan; `bursar credit end` stops it", g.ID)
+			case mayBeOfInvoice && given.Anchor == nil:
+				warn("anchor: grant %q counts as this period's allowance only if the period ends with it, at %s",
+					g.ID, api.Moment(g.Until).Format(time.RFC3339))
+			}
+		}
+	}
+	return warnings
+}
+
+// planWarnings names what a write has done otherwise than its author may expect.
+func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan) (warnings []string) {
+	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	if given.Used != nil && *given.Used != *cmp.Or(stored.Used, new(int64)) {
+		warn("used: it was not counted, since only the write that opens a customer's first period takes it; record an event instead")
+	}
+	if then := given.Then; then != nil && then.Plan != "" && then.Quantity == 0 && given.Quantity > 1 {
+		warn("then.quantity: it is left out, so the change leaves 1 of %d seats", given.Quantity)
+	}
+	if given.Anchor != nil && stored.Cadence != nil {
+		zone, err := period.Location(cmp.Or(stored.Cadence.Timezone, "UTC"))
+		if err == nil && given.Anchor.In(zone).Day() != given.Anchor.Day() {
+			warn("anchor: the plan's periods follow %s, where that is %s; for local billing days, give the allowance a time zone",
+				zone, given.Anchor.In(zone).Format("2 January at 15:04"))
+		}
+	}
+	if stored.Plan == "" {
+		return warnings
+	}
+	for _, id := range access.Of(v).BoundPolicies(account, given.Entity) {
+		if id != stored.Plan && access.Of(v).Allowance(account, id) != nil {
+			warn("plan: the rules of plan %q still apply, because it is bound as a policy; unbind it with `bursar entity policies`", id)
+		}
+	}
+	return append(warnings, budgets.CreditCapWarnings(v, account, given.Entity, stored.Capability)...)
+}
+
+// bindingWarnings says which of some policies have an allowance that an ordinary binding does not give to the entities.
+func (h *Handlers) bindingWarnings(account string, policies, entities []string) (warnings []string) {
+	const noCredits = "allowance: a binding gives %q the rules of plan %q, but none of its credits; use `bursar entity plan`"
+	h.Machine().View(func(v *fsm.View) {
+		for _, policy := range policies {
+			if access.Of(v).Allowance(account, policy) == nil {
+				continue
+			}
+			isOrdinary := func(entity string) bool { return !access.IsPlanOf(v, account, policy, entity) }
+			if i := slices.IndexFunc(entities, isOrdinary); i >= 0 {
+				warnings = append(warnings, fmt.Sprintf(noCredits, entities[i], policy))
+			}
+		}
+	})
+	return warnings
+}

@@ -1,0 +1,100 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// PlanAllowance is the credits that a plan gives each of its customers, for each seat and period.
+type PlanAllowance struct {
+	Capability string      `json:"capability" alias:"metric"`
+	Amount     int64       `json:"amount" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit"`
+	Cadence    Cadence     `json:"cadence" doc:"without an anchor, which is each customer's own. Periods follow UTC unless it names a time zone"`
+	RollOver   int64       `json:"roll_over,omitempty" unit:"capability" label:"roll-over" minimum:"0" maximum:"1000000000000000000" doc:"the most unused credits that stay at the end of a period"`
+	Price      json.Number `json:"price,omitempty" doc:"in the account's invoice currency, such as 24.99. 0: free; absent: unknown"`
+}
+
+// EntityPlan is a customer's plan. A write states the wanted result: what it leaves out is undone, but for the anchor.
+type EntityPlan struct {
+	Entity       string      `json:"entity,omitempty" doc:"the customer; required in a list"`
+	Plan         string      `json:"plan" doc:"the id of a policy with an allowance. Empty cancels: no further allowance comes, and packs stay"`
+	Quantity     int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
+	Anchor       *time.Time  `json:"anchor,omitempty" omitted:"stays" doc:"any boundary of the customer's periods, past or future. A new one closes the period and opens a full one. Absent: the stored one, or when the plan begins"`
+	Then         *PlanChange `json:"then,omitempty" label:"next change" merge:"whole" doc:"one pending change. One in the past counts as applied"`
+	Paused       bool        `json:"paused,omitempty" doc:"withholds the allowance's rest, renewals and overage. Packs can still be spent"`
+	OverageLimit int64       `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"how far the balance may go below zero in each period, in the capability's smallest unit"`
+	Price        json.Number `json:"price,omitempty" doc:"of one seat and period, in place of the plan's"`
+	Used         *int64      `json:"used,omitempty" unit:"capability" label:"opening usage" omitted:"stays" minimum:"0" maximum:"1000000000000000000" doc:"what the customer had used in its period before it got its first plan. It counts once. The present usage is period.used"`
+	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing"`
+
+	Status      string       `json:"status,omitempty" readOnly:"true" enum:"none,scheduled,active,paused,ending,ended" doc:"scheduled: it begins later. ending: cancelled, and the period's credits last until its end"`
+	PlanName    string       `json:"plan_name,omitempty" readOnly:"true"`
+	Capability  string       `json:"capability,omitempty" readOnly:"true"`
+	Assignment  string       `json:"assignment,omitempty" readOnly:"true" doc:"the id of the customer's prepaid budget, which also takes packs and debits"`
+	Balance     int64        `json:"balance" required:"false" readOnly:"true" doc:"of the allowance and packs, before reservations; negative: overage or debt"`
+	Withheld    int64        `json:"withheld,omitempty" readOnly:"true" doc:"the credits that come back when the pause ends"`
+	Cadence     *Cadence     `json:"cadence,omitempty" readOnly:"true"`
+	Period      *PlanPeriod  `json:"period,omitempty" readOnly:"true" doc:"the present one"`
+	NextRenewal *CreditEvent `json:"next_renewal,omitempty" readOnly:"true" doc:"the allowance that is granted next"`
+	Ignored     bool         `json:"ignored,omitempty" readOnly:"true" doc:"the write has changed nothing, because its as_of is older than the latest"`
+	Warnings    []string     `json:"warnings,omitempty" readOnly:"true"`
+}
+
+// PlanChange is a change of plans at a time: a trial's end, a downgrade, a cancellation or a contract's start.
+type PlanChange struct {
+	At       time.Time   `json:"at"`
+	Plan     string      `json:"plan" doc:"empty cancels"`
+	Quantity int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
+	Price    json.Number `json:"price,omitempty" doc:"the customer's own price from then on. Default: the request's, unless that is for another plan"`
+}
+
+// EntityPlans are the plans of several customers.
+type EntityPlans struct {
+	Plans []EntityPlan `json:"plans" nullable:"false" minItems:"1" maxItems:"1000"`
+}
+
+// PlanPeriod is a customer's billing period. A closed one never changes, and is the Details of credit.period_closed.
+type PlanPeriod struct {
+	ID         string      `json:"id" doc:"names the period for good, so it can be an invoice's idempotency key"`
+	Capability string      `json:"capability"`
+	Start      time.Time   `json:"start"`
+	End        time.Time   `json:"end"`
+	Plan       string      `json:"plan" doc:"the one with the highest allowance in the period"`
+	Quantity   int64       `json:"quantity"`
+	Price      json.Number `json:"price,omitempty" doc:"of one seat; absent: unknown"`
+	Granted    int64       `json:"granted" doc:"the allowance; 0 if the plan was paused all along"`
+	RolledIn   int64       `json:"rolled_in" doc:"from the period before"`
+	Used       int64       `json:"used" doc:"settled in the period, less refunds; it includes packs and overage"`
+	RolledOver int64       `json:"rolled_over" doc:"to the next period; 0 until it closes"`
+	Expired    int64       `json:"expired" doc:"of the allowance; 0 until it closes"`
+	Overage    int64       `json:"overage" doc:"used beyond all credits, and to be invoiced"`
+}
+
+func entityPlanPath(account, entity string) string {
+	return accountPath(account) + "/entities/" + url.PathEscape(entity) + "/plan"
+}
+
+// PutEntityPlan puts a customer on a plan, or changes or cancels it. It is atomic, and safe to repeat.
+func (a *Admin) PutEntityPlan(ctx context.Context, account, entity string, p EntityPlan) (EntityPlan, error) {
+	return write[EntityPlan](ctx, a, http.MethodPut, entityPlanPath(account, entity), repeatable, p)
+}
+
+// PutEntityPlans is PutEntityPlan for up to 1,000 customers, all or none.
+func (a *Admin) PutEntityPlans(ctx context.Context, account string, plans ...EntityPlan) ([]EntityPlan, error) {
+	out, err := write[EntityPlans](ctx, a, http.MethodPut, accountPath(account)+"/entity-plans", repeatable, EntityPlans{plans})
+	return out.Plans, err
+}
+
+// EntityPlan returns a customer's plan with its balance, its period and its next change.
+func (a *Admin) EntityPlan(ctx context.Context, account, entity string) (EntityPlan, error) {
+	return get[EntityPlan](ctx, a, entityPlanPath(account, entity))
+}
+
+// PlanPeriods lists a customer's closed periods, newest first.
+func (a *Admin) PlanPeriods(ctx context.Context, account, entity string) iter.Seq2[PlanPeriod, error] {
+	return pages[PlanPeriod](ctx, a, entityPlanPath(account, entity)+"/periods", nil)
+}

@@ -1,0 +1,263 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+// priceFlag is an amount of the invoice currency. Empty: it is not known.
+type priceFlag json.Number
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (p *priceFlag) UnmarshalText(text []byte) error {
+	price, ok := plan.ParsePrice(json.Number(text))
+	if !ok {
+		return fmt.Errorf("%q is no price; write it without a currency and with at most %d decimals, such as 24.99", text, plan.PriceDecimals)
+	}
+	*p = priceFlag(price.Number())
+	return nil
+}
+
+// allowanceFlags make a policy a plan.
+type allowanceFlags struct {
+	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Make it a plan that gives each seat these credits, such as credits=1000/month. See bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
+	RollOver          string    `names:"allowance.roll_over" help:"The most unused credits that a seat keeps for the next period." placeholder:"AMOUNT"`
+	Price             priceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
+	AllowanceTimezone string    `names:"allowance.cadence.timezone" help:"The IANA time zone of the customers' billing days. Default: UTC." placeholder:"ZONE"`
+}
+
+// read returns the allowance that the flags describe, or nil.
+func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *client.PlanAllowance, err error) {
+	switch {
+	case *f == allowanceFlags{}:
+		return nil, nil
+	case f.Allowance != "":
+		a, err = s.parseAllowance(ctx, f.Allowance, "--allowance")
+	case s.changes.keeps():
+		var stored client.Policy
+		stored, err = s.Policy(ctx, of.Account, of.ID)
+		a = stored.Allowance
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--allowance %w", err)
+	}
+	if a == nil {
+		return nil, UsageError{errors.New("--roll-over, --price and --allowance-timezone describe an allowance; add --allowance")}
+	}
+	a.Price, a.Cadence.Timezone = json.Number(f.Price), f.AllowanceTimezone
+	a.RollOver, err = s.flagAmount(ctx, a.Capability, "--roll-over", f.RollOver)
+	return a, err
+}
+
+// parseAllowance is parseBudget for an allowance.
+func (s *Conn) parseAllowance(ctx context.Context, text, where string) (*client.PlanAllowance, error) {
+	b, err := s.parseBudget(ctx, text, where)
+	if err != nil {
+		return nil, err
+	}
+	if b.Limit == nil || len(b.Models) > 0 {
+		return nil, UsageError{fmt.Errorf("%s: an allowance is an amount for all models, such as credits=1000/month", text)}
+	}
+	return &client.PlanAllowance{Capability: b.Capability, Amount: *b.Limit, Cadence: b.Cadence}, nil
+}
+
+// periodEnd is the value of --at that stands for the end of the present period.
+const periodEnd = "period-end"
+
+type entityPlanCmd struct {
+	Account      string    `arg:"" help:"ID of the account."`
+	Entity       string    `arg:"" help:"ID of the customer."`
+	Plan         *string   `arg:"" optional:"" help:"ID of a policy with an allowance. Without it and without flags, the plan is shown."`
+	Cancel       bool      `names:"plan" help:"Have no plan: no further allowance comes. What remains lasts until the period ends, and packs stay."`
+	Quantity     *int64    `names:"quantity" help:"Seats. Default: 1." placeholder:"N"`
+	Anchor       string    `names:"anchor" help:"Any boundary of the customer's periods. A new one starts a full period. Default: the stored one, or now." placeholder:"TIME"`
+	Then         *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
+	ThenCancel   bool      `names:"then" xor:"then" help:"Cancel at --at."`
+	NoThen       bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
+	ThenQuantity int64     `names:"then" help:"Seats from --at on. Default: as before." placeholder:"N"`
+	At           string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
+	Paused       bool      `negatable:"" help:"Withhold the allowance, renewals and overage. Packs can still be spent."`
+	OverageLimit string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
+	Price        priceFlag `help:"This customer's price of a seat, in place of the plan's." placeholder:"PRICE"`
+	Used         string    `names:"used" help:"What the customer has used so far in its period. It counts once, with the first plan." placeholder:"AMOUNT"`
+	AsOf         moment    `names:"as_of" help:"The time of your event. An older one than the latest changes nothing." placeholder:"TIME"`
+	AdminFlags
+	keepFlag
+}
+
+// Help is shown below the flags' summary.
+func (*entityPlanCmd) Help() string {
+	return "The command states the wanted result: seats, a pause, overage and a pending change that it leaves out are undone, unless you add --keep."
+}
+
+func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
+	namesPlan := c.Plan != nil || c.Cancel
+	onlyShows := !namesPlan && len(namedFields(k)) == 0
+	switch {
+	case c.Plan != nil && c.Cancel:
+		return UsageError{errors.New("--cancel leaves no plan; leave the plan out, or use --then-cancel to keep it until the period ends")}
+	case !namesPlan && !onlyShows && !bool(c.Keep):
+		return UsageError{errors.New("name the plan, or add --keep to change only what the flags name")}
+	}
+	return c.With(k, func(s *Conn) error {
+		stored, err := s.EntityPlan(ctx, c.Account, c.Entity)
+		if err != nil || onlyShows {
+			return table(s, s.planColumns(ctx)).one(stored, err)
+		}
+		if namesPlan && !slices.Contains(s.changes.named, "plan") {
+			s.changes.named = append(s.changes.named, "plan")
+		}
+		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil()})
+		if c.Keep {
+			want.Quantity = stored.Quantity
+		}
+		if !namesPlan {
+			want.Plan = stored.Plan
+		}
+		if err := c.complete(ctx, s, &want, &stored); err != nil {
+			return err
+		}
+		stored, err = s.PutEntityPlan(ctx, c.Account, c.Entity, want)
+		s.printWarnings(stored.Warnings...)
+		return table(s, s.planColumns(ctx)).one(stored, err)
+	})
+}
+
+// complete reads the flags that depend on the plan: amounts are in its metric, and dates in its time zone.
+func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *client.EntityPlan) (err error) {
+	terms := client.PlanAllowance{Capability: stored.Capability, Cadence: *cmp.Or(stored.Cadence, &client.Cadence{})}
+	if id := cmp.Or(want.Plan, text(c.Then)); id != "" {
+		if p, err := s.Policy(ctx, c.Account, id); err == nil && p.Allowance != nil { // otherwise the write says what is wrong
+			terms = *p.Allowance
+		}
+	}
+	if terms.Capability == "" && c.OverageLimit+c.Used != "" {
+		return UsageError{errors.New("--overage-limit and --used need a plan with an allowance that you may read; see `bursar policy list`")}
+	}
+	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
+		return err
+	}
+	if c.Used != "" {
+		want.Used = new(int64)
+		if *want.Used, err = s.flagAmount(ctx, terms.Capability, "--used", c.Used); err != nil {
+			return err
+		}
+	}
+	if c.Quantity != nil {
+		if want.Quantity = *c.Quantity; want.Quantity < 1 {
+			return UsageError{fmt.Errorf("--quantity is %d; use 1 or more, or --cancel", want.Quantity)}
+		}
+	}
+	readTime := func(flag, text string) (*time.Time, error) {
+		t, err := parseTime(text)
+		if err != nil {
+			return nil, UsageError{fmt.Errorf("%s: %w", flag, err)}
+		}
+		return new(s.readAnchor(ctx, c.Account, t, terms.Cadence.Timezone, nil)), nil
+	}
+	if c.Anchor != "" {
+		if want.Anchor, err = readTime("--anchor", c.Anchor); err != nil {
+			return err
+		}
+	}
+	var changesAt *time.Time
+	switch hasChange := c.Then != nil || c.ThenCancel || c.ThenQuantity != 0; {
+	case !hasChange && c.At == "":
+		return nil
+	case !hasChange:
+		return UsageError{errors.New("--at needs the change that happens then; add --then, --then-quantity or --then-cancel")}
+	case cmp.Or(c.At, periodEnd) != periodEnd:
+		if changesAt, err = readTime("--at", c.At); err != nil {
+			return err
+		}
+	case stored.Period == nil || want.Anchor != nil:
+		return UsageError{errors.New("the period is not known before a first plan or a new anchor is set; give --at a time")}
+	default:
+		changesAt = &stored.Period.End
+	}
+	want.Then = &client.PlanChange{At: *changesAt}
+	if !c.ThenCancel {
+		want.Then.Plan, want.Then.Quantity = *cmp.Or(c.Then, &want.Plan), cmp.Or(c.ThenQuantity, want.Quantity)
+	}
+	return nil
+}
+
+// cellAmount writes an amount of a capability for a table. It is empty without a capability.
+func (s *Conn) cellAmount(ctx context.Context, of string, n int64) string {
+	capability, err := s.capability(ctx, of)
+	if err != nil {
+		return ""
+	}
+	return formatAmount(n, capability.Decimals)
+}
+
+func (s *Conn) planColumns(ctx context.Context) []column[client.EntityPlan] {
+	type row = client.EntityPlan
+	ofPeriod := func(cell func(*client.PlanPeriod) string) func(row) string {
+		return func(p row) string {
+			if p.Period == nil {
+				return ""
+			}
+			return cell(p.Period)
+		}
+	}
+	return []column[row]{
+		{title: "ENTITY", cell: func(p row) string { return p.Entity }},
+		{title: "PLAN", cell: func(p row) string { return withSeats(p.Plan, p.Quantity) }},
+		{title: "STATUS", cell: func(p row) string { return p.Status }},
+		{title: "BALANCE", number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, p.Balance) }},
+		{title: "USED", number: true, cell: ofPeriod(func(p *client.PlanPeriod) string { return s.cellAmount(ctx, p.Capability, p.Used) })},
+		{title: "OVERAGE LIMIT", number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, p.OverageLimit) }},
+		{title: "PERIOD ENDS", cell: ofPeriod(func(p *client.PlanPeriod) string { return at(&p.End) })},
+		{title: "THEN", cell: func(p row) string {
+			if p.Then == nil {
+				return ""
+			}
+			return cmp.Or(withSeats(p.Then.Plan, p.Then.Quantity), "cancelled") + " at " + at(&p.Then.At)
+		}},
+	}
+}
+
+func withSeats(plan string, quantity int64) string {
+	if quantity <= 1 {
+		return plan
+	}
+	return plan + " (" + strconv.FormatInt(quantity, 10) + " seats)"
+}
+
+type entityPeriodsCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `arg:"" help:"ID of the customer."`
+	AdminFlags
+}
+
+func (c *entityPeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
+	type row = client.PlanPeriod
+	return c.With(k, func(s *Conn) error {
+		amount := func(title string, of func(row) int64) column[row] {
+			return column[row]{title: title, number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, of(p)) }}
+		}
+		return table(s, []column[row]{
+			{title: "START", cell: func(p row) string { return at(&p.Start) }},
+			{title: "END", cell: func(p row) string { return at(&p.End) }},
+			{title: "PLAN", cell: func(p row) string { return withSeats(p.Plan, p.Quantity) }},
+			amount("GRANTED", func(p row) int64 { return p.Granted }),
+			amount("USED", func(p row) int64 { return p.Used }),
+			amount("ROLLED OVER", func(p row) int64 { return p.RolledOver }),
+			amount("EXPIRED", func(p row) int64 { return p.Expired }),
+			amount("OVERAGE", func(p row) int64 { return p.Overage }),
+			{title: "PERIOD", cell: func(p row) string { return p.ID }},
+		}).all(s.PlanPeriods(ctx, c.Account, c.Entity))
+	})
+}

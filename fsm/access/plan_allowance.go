@@ -1,0 +1,93 @@
+package access
+
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+// A policy's allowance reaches a customer only through fsm.PutPlans, which also binds the policy. That binding is the
+// plan's: no other command removes it, and the policy keeps an allowance while it has such customers.
+
+// Allowance implements fsm.PolicySource.
+func (s *State) Allowance(account, policy string) *plan.Allowance {
+	if p := s.Policy(account, policy); p != nil {
+		return p.Allowance
+	}
+	return nil
+}
+
+// Swap implements fsm.PolicySource. It cannot be refused, so a plan may be one policy more than MaxBound.
+func (s *State) Swap(v fsm.ModuleView, entity fsm.EntityID, from, to string, borrowed []string) (swap fsm.Plan) {
+	b := binder{s: s, v: v, borrowed: borrowed, spread: spread{s: s, v: v, plan: &swap}}
+	if _, isBound := s.Binding(entity.Account, from, entity.ID); isBound {
+		b.unbind(s.Policy(entity.Account, from), entity.ID)
+	}
+	if p := s.Policy(entity.Account, to); p != nil && b.bind(p, entity.ID) {
+		b.spread.set(p, entity.ID)
+	}
+	b.spread.keepUsage()
+	swap.Do = b.do
+	return swap
+}
+
+// IsPlanOf reports whether a policy is bound to an entity as its plan.
+func IsPlanOf(v fsm.ModuleView, account, policy, entity string) bool {
+	customer := v.PlanOf(account, entity)
+	return customer != nil && customer.Bound == policy
+}
+
+func checkAllowance(f *fsm.Faults, a *plan.Allowance, v fsm.ModuleView) {
+	if a == nil {
+		return
+	}
+	if v.Capability(a.Capability) == nil {
+		f.Add("allowance.capability", "is %q, which is not a capability; define it with PUT /v1/capabilities", a.Capability)
+	}
+	if a.Amount < 0 {
+		f.Add("allowance.amount", "is %d; use 0 or more", a.Amount)
+	}
+	if a.RollOver < 0 {
+		f.Add("allowance.roll_over", "is %d; use 0 or more", a.RollOver)
+	}
+	f.Cadence("allowance.cadence", a.Cadence)
+	switch {
+	case a.Cadence.Every == fsm.EveryNever:
+		f.Add("allowance.cadence", "is never, and an allowance renews; choose a period such as month, or make a credit grant")
+	case a.Cadence.Anchored:
+		f.Add("allowance.cadence.anchor", "is each customer's own; leave it out here, and give it with the customer's plan")
+	case f.Err() == nil && fsm.MostSeats(&plan.Choice{Terms: *a}) == 0:
+		f.Add("allowance", "is too large: ten years of its amount, or of its price in millionths, may add up to %d", fsm.MaxAmount)
+	}
+}
+
+// checkSubscribers refuses an allowance that some of a plan's customers cannot have. next is nil if it is removed.
+func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.Error {
+	if old == nil || old.Allowance == nil || old.Allowance.Equal(next) {
+		return nil
+	}
+	keepsMetric := next != nil && next.Capability == old.Allowance.Capability
+	for _, choice := range v.Subscribers(old.Account, old.ID) {
+		if !keepsMetric {
+			return conflict("customers are on plan %q or will move to it, so it must keep an allowance of %s; "+
+				"edit it with --keep, or move them first with `bursar entity plan`", old.ID, old.Allowance.Capability)
+		}
+		choice.Terms = *next
+		if choice.Quantity > fsm.MostSeats(&choice) {
+			return conflict("a customer of plan %q has too many seats for so large an allowance or price; make a second plan", old.ID)
+		}
+	}
+	return nil
+}
+
+// dateAllowance notes when a policy's allowance was last edited, and reports whether customers have other terms now.
+func dateAllowance(old, next *Policy, now int64) (isEdited bool) {
+	switch {
+	case next.Allowance == nil:
+		return false
+	case old != nil && old.Allowance.Equal(next.Allowance):
+		next.Allowance = old.Allowance
+		return false
+	}
+	next.Allowance.EditedAt = now
+	return old != nil && old.Allowance != nil
+}

@@ -1,0 +1,289 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+// A customer's plan is one renewing grant on its prepaid budget. Package plan decides the periods and their amounts, and
+// this file moves the credits, as pure functions. plan_command.go applies them.
+//
+//	roll-over   stays in the grant, and only the rest expires. A call that was running draws on that rest first, and then
+//	            on what has rolled over. So the balance ends as if the call had settled in its own period
+//	a pause     turns what remains into a leftover, which pays for running calls and takes refunds. Resuming brings it back
+//	overage     raises the limit. When the period closes, a grant of the same amount pays the overdraft, and ends
+//
+//	INV12  Credits.Expires is no later than the first change of the plan that may lower the limit (rule N15 of the enforcer).
+
+// The ids of a plan's grants are one of these and the grant's Seq.
+const (
+	planGrantPrefix    = "plan~"
+	overageGrantPrefix = "overage~"
+)
+
+// planPriority has the allowance spent before packs, and leaves room for promotions before it.
+const planPriority = 10
+
+func isPlanGrantID(id string) bool {
+	return strings.HasPrefix(id, planGrantPrefix) || strings.HasPrefix(id, overageGrantPrefix)
+}
+
+// CustomerPlan is the plan of a budget's entity. It is never changed in place.
+type CustomerPlan struct {
+	plan.Subscription
+	Next  plan.Outlook `msgpack:"nx"`
+	Grant uint64       `msgpack:"gr,omitempty"` // the Seq of the grant that holds the allowance; 0: no period is open
+
+	UsedBefore int64 `msgpack:"ub,omitempty"` // the budget's Used that is not of the present period
+	RolledIn   int64 `msgpack:"ri,omitempty"`
+	Opening    int64 `msgpack:"op,omitempty"` // PlanPut.Used, once it has counted
+
+	PreviousStart int64 `msgpack:"ps,omitempty"` // with PreviousEnd, the period that closed last
+	PreviousEnd   int64 `msgpack:"pe,omitempty"`
+
+	// How far the rest of the state has followed; see plan_follow.go.
+	Bound    string   `msgpack:"bo,omitempty"` // the policy
+	Borrowed []string `msgpack:"bw,omitempty"` // the plans that the writer could bind but not change
+	Followed Cadence  `msgpack:"fo"`           // by the budgets below
+}
+
+// ClosedPeriod is the stored record of a customer's period. It never changes.
+type ClosedPeriod struct {
+	plan.Period
+	Assignment string `msgpack:"as"`
+	Num        uint64 `msgpack:"nu"` // of the assignment
+	Capability string `msgpack:"ca"`
+
+	RolledIn   int64 `msgpack:"ri,omitempty"`
+	Used       int64 `msgpack:"us,omitempty"` // of all grants and as overage, less refunds
+	RolledOver int64 `msgpack:"ro,omitempty"`
+	Expired    int64 `msgpack:"ex,omitempty"`
+	Overage    int64 `msgpack:"ov,omitempty"`
+}
+
+// ID names the period for good.
+func (p *ClosedPeriod) ID() string {
+	return "per_" + strings.TrimPrefix(p.Assignment, assignmentIDPrefix) + "_" + strconv.FormatUint(p.Seq, 10)
+}
+
+// plan returns the customer's plan, or nil. c may be nil.
+func (c *Credits) plan() *CustomerPlan {
+	if c == nil {
+		return nil
+	}
+	return c.Plan
+}
+
+// isLive reports whether a period is open or a change is pending. p may be nil.
+func (p *CustomerPlan) isLive() bool { return p != nil && p.Due() != Forever }
+
+// overage returns what a plan adds to the limit. p may be nil.
+func (p *CustomerPlan) overage() int64 {
+	if p == nil {
+		return 0
+	}
+	return p.Overage()
+}
+
+// Withheld returns the credits that a pause keeps back.
+func (c *Credits) Withheld() (sum int64) {
+	for i := range c.Leftovers {
+		if c.Leftovers[i].Withheld {
+			sum += c.Leftovers[i].Amount
+		}
+	}
+	return sum
+}
+
+// planGrants yields the grant that holds the allowance and, in the first period, those that it replaces.
+func (c *Credits) planGrants(yield func(*CreditGrant) bool) {
+	for i := range c.Grants {
+		if c.Grants[i].OfPlan && !yield(&c.Grants[i]) {
+			return
+		}
+	}
+}
+
+// expiringOfPlan returns the credits that expire at the end of the period, unless they are spent first.
+func (c *Credits) expiringOfPlan() int64 {
+	var rest int64
+	for g := range c.planGrants {
+		rest += g.Remaining
+	}
+	return max(0, rest-c.Plan.Next.RollOver)
+}
+
+// planExpires keeps INV12. Usage that is not drawn yet only lessens what expires.
+func (c *Credits) planExpires() int64 {
+	p := c.Plan
+	changesFirst := p.Then != nil && p.Then.At == p.Due()
+	switch {
+	case changesFirst || c.expiringOfPlan() > p.Next.Grant:
+		return p.Due()
+	case p.Then != nil:
+		return p.Then.At
+	}
+	return Forever
+}
+
+// editPlan makes the plan the change's own, and returns it.
+func (x *creditChange) editPlan() *CustomerPlan {
+	x.Plan = new(*cmp.Or(x.Plan, &CustomerPlan{}))
+	return x.Plan
+}
+
+// advancePlan makes the plan's change that is due. Usage must have been drawn.
+func (x *creditChange) advancePlan(at int64) {
+	p := x.editPlan()
+	if x.termsOf != nil {
+		p.FollowEdits(x.termsOf, at)
+	}
+	x.followStep(p.Advance(x.zones, at))
+}
+
+// followStep brings the credits in line with the plan, after editPlan and a change. Usage must have been drawn.
+func (x *creditChange) followStep(step plan.Step) {
+	p := x.Plan
+	if step.Closed != nil || !p.Paused {
+		x.release()
+	}
+	if step.Closed != nil {
+		x.closePeriod(step)
+	}
+	if step.Opened {
+		x.openPeriod()
+	}
+	if amount := p.Take(); amount > 0 {
+		x.addToPlan(amount)
+		x.LowBelow = x.Net - x.used
+		x.rearmThresholds()
+	}
+	if p.Paused {
+		x.withhold()
+	}
+	p.Next = p.Outlook(x.zones)
+	if p.Period.Open {
+		x.planGrant().Stopped = p.Next.Ends
+	}
+	x.arrange()
+	x.draw()
+}
+
+func (x *creditChange) planGrant() *CreditGrant { return x.grant(int64(x.Plan.Grant)) }
+
+// addToPlan grants an amount for the rest of the period.
+func (x *creditChange) addToPlan(amount int64) {
+	g := x.planGrant()
+	g.Amount += amount
+	x.give(g, amount)
+}
+
+// newPlanGrant adds an empty grant. It is valid until the grants are arranged.
+func (x *creditChange) newPlanGrant(prefix, reason string) *CreditGrant {
+	x.Made++
+	terms := CreditTerms{ID: prefix + strconv.FormatUint(x.Made, 10), Priority: planPriority, Reason: reason}
+	x.Grants = append(x.Grants, CreditGrant{CreditTerms: terms, Seq: x.Made, CreatedAt: x.Plan.At, Since: x.Plan.At, Older: x.held})
+	x.made = append(x.made, x.Made)
+	return &x.Grants[len(x.Grants)-1]
+}
+
+func (x *creditChange) openPeriod() {
+	p := x.Plan
+	p.UsedBefore = x.used
+	if p.Period.Seq == 1 {
+		x.adoptGrants()
+	}
+	if p.Grant == 0 {
+		p.Grant = x.newPlanGrant(planGrantPrefix, "Plan allowance").Seq
+	}
+	g := x.planGrant()
+	g.OfPlan, g.Renews, g.Until = true, new(p.Cadence), p.Period.End
+	g.Amount, g.Rolled, p.RolledIn = g.Remaining, g.Remaining, g.Remaining
+	x.Thresholds.Reached = 0
+	x.rearmThresholds()
+}
+
+// PeriodSoFar returns the amounts of the plan's period at a budget's Used. Usage must have been drawn.
+func (c *Credits) PeriodSoFar(p plan.Period, used int64) ClosedPeriod {
+	row := ClosedPeriod{Period: p, RolledIn: c.Plan.RolledIn, Used: used - c.Plan.UsedBefore}
+	if p.HadOverage {
+		row.Overage = max(0, used-c.Drawn) // what debits owe is no part of it
+	}
+	return row
+}
+
+func (x *creditChange) closePeriod(step plan.Step) {
+	p := x.Plan
+	row := x.PeriodSoFar(*step.Closed, x.used)
+	if row.Overage > 0 {
+		g := x.newPlanGrant(overageGrantPrefix, "Overage")
+		g.Amount, g.Until = row.Overage, row.End
+		x.give(g, row.Overage)
+		x.draw()
+	}
+	var passedOn int64 // by the grants that the plan replaces
+	for g := range x.planGrants {
+		rolled := min(g.Remaining, step.RollOver-row.RolledOver)
+		row.RolledOver, row.Expired = row.RolledOver+rolled, row.Expired+g.Remaining-rolled
+		if row.End < g.Until { // cut short: a call of the same millisecond may hold its credits already
+			g.Until = max(row.End, g.Since) + 1
+		}
+		g.Remaining -= rolled
+		x.endPeriod(g)
+		if g.Seq == p.Grant && step.Opened {
+			g.Remaining, g.Since, g.Older = rolled, g.Until, x.held
+			continue
+		}
+		x.lose(g, &creditLeftover{}, rolled)
+		g.Ended, passedOn = CreditExpired, passedOn+rolled
+	}
+	if step.Opened {
+		x.addToPlan(passedOn)
+	} else {
+		p.Grant = 0
+	}
+	p.PreviousStart, p.PreviousEnd = row.Start, row.End
+	x.periods = append(x.periods, row)
+	x.arrange()
+	x.rescaleThresholds()
+}
+
+// withhold takes the plan's credits out of the balance. The books have them as voided meanwhile.
+func (x *creditChange) withhold() {
+	for g := range x.planGrants {
+		if g.PausedAt == 0 {
+			g.PausedAt = max(x.Plan.At, g.Since)
+			x.endPeriod(g)
+		}
+	}
+}
+
+// release undoes withhold.
+func (x *creditChange) release() {
+	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool {
+		if l.Withheld {
+			g := x.grant(l.Period.Grant)
+			g.Remaining += l.Amount
+			x.lose(g, &l, -l.Amount)
+		}
+		return l.Withheld
+	})
+	for g := range x.planGrants {
+		g.PausedAt = 0
+	}
+	x.draw()
+}
+
+// rewindPlan follows a clock that was set back.
+func (x *creditChange) rewindPlan(now int64) {
+	p := x.editPlan()
+	p.Rewind(x.zones, now)
+	for g := range x.planGrants {
+		g.Until = p.Period.End
+	}
+	x.followStep(plan.Step{})
+}

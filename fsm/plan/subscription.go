@@ -1,0 +1,215 @@
+package plan
+
+import "github.com/bursar-dev/bursar/fsm/period"
+
+// Request states the result that a vendor wants for one customer.
+type Request struct {
+	Choice       Choice  `msgpack:"c"`
+	Anchor       *int64  `msgpack:"n,omitempty"` // any boundary of the periods; nil: the stored one
+	Then         *Change `msgpack:"x,omitempty"`
+	Paused       bool    `msgpack:"z,omitempty"`
+	OverageLimit int64   `msgpack:"o,omitempty"`
+}
+
+// Period is a customer's billing period, [Start, End).
+type Period struct {
+	Seq   uint64 `msgpack:"n,omitempty"` // counts the subscription's periods
+	Start int64  `msgpack:"s,omitempty"`
+	End   int64  `msgpack:"e,omitempty"`
+	Open  bool   `msgpack:"o,omitempty"`
+
+	// The choice that has given the period its allowance.
+	Plan      string `msgpack:"i,omitempty"`
+	Quantity  int64  `msgpack:"q,omitempty"`
+	Price     Price  `msgpack:"p,omitempty"` // of one seat
+	Allowance int64  `msgpack:"a,omitempty"`
+
+	Granted    int64 `msgpack:"g,omitempty"` // less than Allowance only during a pause
+	HadOverage bool  `msgpack:"v,omitempty"` // overage was permitted at some time, so the close clears the overdraft
+}
+
+// Subscription is a customer's plan. The zero value has never had one. A copy may be changed freely.
+type Subscription struct {
+	Request                // the latest, with Then applied once it is due. Anchor is the latest that was given
+	Cadence period.Cadence `msgpack:"e"`
+	Period  Period         `msgpack:"p"` // the latest
+	At      int64          `msgpack:"t"` // of the latest change, which a node may have asked for just ahead of the log's time
+}
+
+// Step says what a change has done to the periods. Take says what is to be granted.
+type Step struct {
+	Closed   *Period // nil: none
+	RollOver int64   // the most of its credits that stay
+	Opened   bool
+}
+
+// Set makes a request the subscription's state. The caller has made the changes that are Due by now.
+func (s *Subscription) Set(r Request, zones period.Rules, now int64) Step {
+	s.At = max(s.At, now)
+	if r.Then != nil && r.Then.At <= s.At { // so a repeated request starts no second trial
+		r.Choice, r.Then = r.Then.Choice, nil
+	}
+	s.Then, s.Paused, s.OverageLimit = r.Then, r.Paused, r.OverageLimit
+	return s.choose(r.Choice, r.Anchor, zones)
+}
+
+// Due returns the time of the next change that needs no request, or period.Forever.
+func (s *Subscription) Due() int64 {
+	due := period.Forever
+	if s.Period.Open {
+		due = s.Period.End
+	}
+	if s.Then != nil {
+		due = min(due, s.Then.At)
+	}
+	return due
+}
+
+// Advance makes the change that is Due. If at is later than that, the periods in between are passed over.
+func (s *Subscription) Advance(zones period.Rules, at int64) Step {
+	s.At = max(s.At, at)
+	next := s.Choice
+	if s.Then != nil && s.Then.At <= s.At {
+		next, s.Then = s.Then.Choice, nil
+	}
+	return s.choose(next, nil, zones)
+}
+
+// choose makes next the plan. anchor is nil unless a request names one.
+func (s *Subscription) choose(next Choice, anchor *int64, zones period.Rules) (step Step) {
+	before := s.Choice
+	s.Choice = next
+
+	isOver := s.Period.End <= s.At
+	hasNewAnchor := anchor != nil && !s.hasBoundary(*anchor, zones)
+	// A larger allowance of another length, such as a year's, cannot be added to the running period.
+	isUpgrade := next.Amount() > max(before.Amount(), s.Period.Allowance)
+	outgrowsPeriod := isUpgrade && !SameLength(next.Terms.Cadence, s.Cadence)
+	closes := isOver || hasNewAnchor || outgrowsPeriod
+
+	if s.Period.Open && closes {
+		s.Period.Open, s.Period.End = false, min(s.Period.End, s.At)
+		step.Closed = new(s.Period)
+		step.RollOver = min(before.RollOver(), next.RollOver()) // so a trial's credits do not roll into a plan
+	}
+	if s.Period.Open {
+		s.Period.change(&before, &next)
+	} else {
+		s.schedule(anchor, hasNewAnchor, zones)
+		step.Opened = s.open(zones)
+	}
+	if anchor != nil {
+		s.Anchor = anchor
+	}
+	if s.Overage() > 0 {
+		s.Period.HadOverage = true
+	}
+	return step
+}
+
+// open begins the period that contains At, unless there is no plan.
+func (s *Subscription) open(zones period.Rules) (opened bool) {
+	if s.Choice.Plan == "" {
+		return false
+	}
+	start, end := zones.Period(s.Cadence, s.At)
+	s.Period = Period{Seq: s.Period.Seq + 1, Start: max(start, s.Period.End), End: end, Open: true}
+	s.Period.adopt(&s.Choice)
+	return true
+}
+
+// change follows a choice within the period. Both choices have their plans' present terms, so an edit is no upgrade.
+func (p *Period) change(before, next *Choice) {
+	switch {
+	case next.is(p.Plan, p.Quantity) && p.Allowance > 0:
+		if next.Price != before.Price {
+			p.Price = next.SeatPrice()
+		}
+	case next.is(before.Plan, before.Quantity): // a repeated request
+	case next.Amount() >= max(p.Allowance, before.Amount()):
+		p.adopt(next)
+	case p.Granted < p.Allowance: // what a pause has kept back is not the customer's yet
+		p.adopt(next)
+	}
+}
+
+func (p *Period) adopt(c *Choice) {
+	p.Allowance = c.Amount()
+	if c.Plan != "" { // a period that is cancelled keeps the name of its plan
+		p.Plan, p.Quantity, p.Price = c.Plan, c.Quantity, c.SeatPrice()
+	}
+}
+
+// Take returns the credits that are to be granted now, and counts them as granted.
+func (s *Subscription) Take() int64 {
+	if s.Paused || !s.Period.Open {
+		return 0
+	}
+	amount := max(0, s.Period.Allowance-s.Period.Granted)
+	s.Period.Granted += amount
+	return amount
+}
+
+// Overage returns how far the balance may go below zero.
+func (s *Subscription) Overage() int64 {
+	if s.Paused || s.Choice.Plan == "" {
+		return 0
+	}
+	return s.OverageLimit
+}
+
+// Status returns the subscription's state in the words of the API.
+func (s *Subscription) Status() string {
+	switch hasPlan := s.Choice.Plan != ""; {
+	case hasPlan && s.Paused:
+		return "paused"
+	case hasPlan:
+		return "active"
+	case s.Then != nil && s.Then.Choice.Plan != "":
+		return "scheduled"
+	case s.Period.Open:
+		return "ending"
+	}
+	return "ended"
+}
+
+// FollowEdits takes the plans' terms, if they were edited before a time. termsOf may return nil.
+func (s *Subscription) FollowEdits(termsOf func(plan string) *Allowance, before int64) (changed bool) {
+	follow := func(c Choice) Choice {
+		if terms := termsOf(c.Plan); terms != nil && terms.EditedAt < before && *terms != c.Terms {
+			c.Terms, changed = *terms, true
+		}
+		return c
+	}
+	s.Choice = follow(s.Choice)
+	if s.Then != nil {
+		s.Then = &Change{At: s.Then.At, Choice: follow(s.Then.Choice)}
+	}
+	return changed
+}
+
+// Outlook is what happens to a subscription that gets no further request.
+type Outlook struct {
+	GrantAt  int64 `msgpack:"t,omitempty"`
+	Grant    int64 `msgpack:"a,omitempty"` // the next credits; 0: none come
+	RollOver int64 `msgpack:"r,omitempty"` // the most that stays when the period closes
+	Ends     bool  `msgpack:"x,omitempty"` // no period follows on the present one
+}
+
+// Outlook plays the next changes on a copy.
+func (s Subscription) Outlook(zones period.Rules) (o Outlook) {
+	present := s.Period.Seq
+	for range 2 { // the end of the period and the pending change, in either order
+		if s.Due() >= period.MaxTime {
+			break
+		}
+		step := s.Advance(zones, s.Due())
+		if step.Closed != nil && step.Closed.Seq == present {
+			o.RollOver, o.Ends = step.RollOver, !step.Opened
+		}
+		if amount := s.Take(); o.Grant == 0 {
+			o.GrantAt, o.Grant = s.At, amount
+		}
+	}
+	return o
+}

@@ -1,0 +1,273 @@
+package fsm
+
+import (
+	"cmp"
+	"reflect"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+const actionPlanPut = "entity_plan.put"
+
+// maxAsOfAhead bounds PlanPut.AsOf, because a wrong one would have all later writes ignored.
+const maxAsOfAhead = dayMS
+
+// PutPlans sets the plans of some customers, all or none. It may be repeated.
+type PutPlans struct {
+	Account  string    `msgpack:"a"`
+	Items    []PlanPut `msgpack:"i"`
+	List     string    `msgpack:"l,omitempty"` // the name of Items in the request, for errors; empty: the request is one item
+	Borrowed []string  `msgpack:"w,omitempty"` // the plans that the writer may bind but not change
+}
+
+// PlanPut is the plan that one customer is to have.
+type PlanPut struct {
+	Entity  string       `msgpack:"e"`
+	Request plan.Request `msgpack:"r"`           // without the plans' terms
+	Used    *int64       `msgpack:"u,omitempty"` // so far; it counts only with the customer's first period
+	AsOf    int64        `msgpack:"t,omitempty"` // the item is ignored if an earlier write had a later time; 0: it never is
+}
+
+func (PutPlans) kind() kind { return kindPutPlans }
+
+// Needs implements Versioned.
+func (PutPlans) Needs() Version { return Version9 }
+
+// terms returns the allowance of the first plan that the item names, or nil. checkPlanPut has filled it in.
+func (p *PlanPut) terms() *plan.Allowance {
+	switch r := &p.Request; {
+	case r.Choice.Plan != "":
+		return &r.Choice.Terms
+	case r.Then != nil && r.Then.Choice.Plan != "":
+		return &r.Then.Choice.Terms
+	}
+	return nil
+}
+
+func (t *txn) applyPutPlans(c PutPlans) *Error {
+	tn, err := t.account(c.Account)
+	if err != nil {
+		return err
+	}
+	var f faults
+	if f.size(c.List, len(c.Items)); f.err() != nil {
+		return f.err()
+	}
+	var writes []*PlanPut
+	listed := map[string]bool{}
+	for i := range c.Items {
+		put, field := &c.Items[i], ""
+		if c.List != "" {
+			field = item(c.List, i)
+		}
+		switch {
+		case tn.entities[put.Entity] == nil:
+			f.add(below(field, "entity"), "is %q, which is not an entity of account %q; create it first", put.Entity, tn.ID)
+		case listed[put.Entity]:
+			f.add(below(field, "entity"), "is %q, which an earlier item has too; list each customer once", put.Entity)
+		case !t.isOutdated(tn, put):
+			t.checkPlanPut(&f, field, tn, put)
+			writes = append(writes, put)
+		}
+		listed[put.Entity] = true
+	}
+	if err := f.err(); err != nil {
+		return err
+	}
+	for _, put := range writes {
+		if err := t.checkTakesPlan(tn, put); err != nil {
+			return err
+		}
+	}
+	for _, put := range writes {
+		t.putPlan(tn, put, c.Borrowed)
+	}
+	return nil
+}
+
+func (t *txn) isOutdated(tn *tenant, put *PlanPut) bool {
+	var latest int64
+	_, _ = t.get(planAsOfKey(tn.ID, put.Entity), &latest) // a read that fails, fails the entry
+	return put.AsOf != 0 && put.AsOf < latest
+}
+
+// checkPlanPut checks an item's fields, and gives its choices their terms.
+func (t *txn) checkPlanPut(f *faults, field string, tn *tenant, put *PlanPut) {
+	r := &put.Request
+	checkTime := func(name string, at int64) {
+		if at <= 0 || at >= period.MaxTime {
+			f.add(below(field, name), "lies outside the years 1970 to 9998; move it")
+		}
+	}
+	checkAmount := func(name string, n int64) {
+		if n < 0 || n > MaxAmount {
+			f.add(below(field, name), "is %d; use 0 to %d", n, MaxAmount)
+		}
+	}
+	t.checkChoice(f, field, tn, &r.Choice)
+	if r.Then != nil {
+		checkTime("then.at", r.Then.At)
+		t.checkChoice(f, below(field, "then"), tn, &r.Then.Choice)
+		if first, later := r.Choice.Terms.Capability, r.Then.Choice.Terms.Capability; first != "" && later != "" && first != later {
+			f.add(below(field, "then.plan"), "has an allowance of %s, and plan has one of %s; a customer's plans need one metric", later, first)
+		}
+	}
+	if r.Anchor != nil {
+		checkTime("anchor", *r.Anchor)
+	}
+	if put.Used != nil {
+		checkAmount("used", *put.Used)
+	}
+	checkAmount("overage_limit", r.OverageLimit)
+	if put.AsOf > t.s.now+maxAsOfAhead {
+		f.add(below(field, "as_of"), "is %s, more than a day ahead; give the time at which the event happened", timestamp(put.AsOf))
+	}
+}
+
+func (t *txn) checkChoice(f *faults, field string, tn *tenant, c *plan.Choice) {
+	if c.Plan == "" {
+		*c = plan.Choice{}
+		return
+	}
+	terms := t.s.allowances(tn.ID)(c.Plan)
+	if terms == nil {
+		f.add(below(field, "plan"), "is %q, which is not a policy with an allowance; see `bursar policy set --allowance`", c.Plan)
+		return
+	}
+	c.Terms = *terms
+	if most := MostSeats(c); c.Quantity < 1 || c.Quantity > most {
+		f.add(below(field, "quantity"), "is %d; use 1 to %d", c.Quantity, most)
+	}
+}
+
+// MostSeats returns the highest quantity of a choice with which the sums of ten years cannot overflow.
+func MostSeats(c *plan.Choice) int64 {
+	start, end := period.Rules("").Period(Cadence{Every: c.Terms.Cadence.Every, Count: c.Terms.Cadence.Count}.Normal(), 0)
+	periods := max(1, 10*366*dayMS/(end-start))
+	credits := saturate.Add(saturate.Mul(c.Terms.Amount, periods), c.Terms.RollOver)
+	money := saturate.Mul(c.SeatPrice().Millionths, periods)
+	return min(plan.MaxQuantity, MaxAmount/max(1, credits, money))
+}
+
+// checkTakesPlan refuses an entity that cannot have an item's plan. A cancellation is always possible.
+func (t *txn) checkTakesPlan(tn *tenant, put *PlanPut) *Error {
+	m, terms := tn.entities[put.Entity], put.terms()
+	if terms == nil {
+		return nil
+	}
+	r := m.planRecord()
+	switch {
+	case t.isKey(m.Type):
+		return conflict("%q is an API key; give the plan to its entity, %q", m.ID, m.Parent)
+	case m.Archived && !r.credits().plan().isLive():
+		return conflict("entity %q is archived and takes no plan; unarchive %q first", m.ID, m.ArchivedBy)
+	case r != nil && r.terms.Capability != terms.Capability:
+		return conflict("the plans of %q count %s, and this one counts %s; cancel the plan, and delete budget %q once its period has ended",
+			m.ID, r.terms.Capability, terms.Capability, t.s.assignmentID(r))
+	case r != nil:
+		return nil
+	}
+	if r := m.prepaidRecord(terms.Capability); r != nil {
+		return t.checkTakesCredits(r)
+	}
+	// A new budget would become the pool of what is allocated below it.
+	for _, a := range tn.carved[newPrepaid(m, terms.Capability).meter()] {
+		if tn.within(a.Entity, m.ID) {
+			return conflict("budget %q of %q is an allocation that never resets, so %q cannot hold credits; use mode cap", a.ID, a.Entity, m.ID)
+		}
+	}
+	return nil
+}
+
+func newPrepaid(m *treeNode, capability string) *Assignment {
+	never := Cadence{Every: EveryNever}.Normal()
+	return &Assignment{Account: m.Account, Entity: m.ID, Capability: capability, Cadence: never, Enforcement: Hard, Mode: Cap}
+}
+
+// planBudget returns the budget that is to hold an entity's first plan. Its limit is 0, since overage is the plan's to permit.
+func (t *txn) planBudget(tn *tenant, m *treeNode, capability string) *record {
+	t.follow(tn, Spender{Entity: m.ID}) // a default may give it, with its alerts
+	r := m.prepaidRecord(capability)
+	if r == nil {
+		t.createUnnamedBudget(tn, newPrepaid(m, capability))
+		return m.prepaidRecord(capability)
+	}
+	if old := t.s.assignment(r); old.Limit != 0 || old.Unlimited {
+		next := old.detached(t.s.now)
+		next.Limit, next.Unlimited = 0, false
+		t.changeAssignment(tn, old, next)
+	}
+	return r
+}
+
+// putPlan writes an item that has passed its checks.
+func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
+	if put.AsOf != 0 { // also for a cancellation that has overtaken its subscription
+		t.put(planAsOfKey(tn.ID, put.Entity), put.AsOf)
+	}
+	m, terms := tn.entities[put.Entity], put.terms()
+	r := m.planRecord()
+	if r == nil && terms == nil {
+		return
+	}
+	if r == nil {
+		r = t.planBudget(tn, m, terms.Capability)
+	}
+	b := t.materialized(r, 0)
+	was := b.Credits.plan().document()
+
+	x := t.beginCredits(r, b)
+	p := x.editPlan()
+	p.Borrowed = borrowed
+	p.FollowEdits(x.termsOf, Forever)
+	var opening int64
+	if p.Period.Seq == 0 && terms != nil {
+		found := t.prepareFirstPeriod(r, x, terms)
+		opening = *cmp.Or(put.Used, &found)
+	}
+	if opening > 0 { // the allowance pays it, so a pause comes afterwards
+		unpaused := put.Request
+		unpaused.Paused = false
+		x.followStep(p.Set(unpaused, x.zones, t.s.now))
+		if t.keepCredits(r, b, x); p.Period.Open {
+			t.countOpening(r, opening)
+		}
+		x = t.beginCredits(r, b)
+		p = x.editPlan()
+	}
+	x.followStep(p.Set(put.Request, x.zones, t.s.now))
+	t.keepCredits(r, b, x)
+	b.topUp(t.roster, t.s.sliceCap(r, b))
+	t.followPlan(tn, Spender{Entity: m.ID})
+	t.auditPlan(r, was)
+}
+
+// auditPlan records a change of a customer's plan, if there is one.
+func (t *txn) auditPlan(r *record, was any) {
+	if is := r.credits().plan().document(); !reflect.DeepEqual(was, is) {
+		t.audit(actionPlanPut, r.account(), r.of.ID, was, is)
+	}
+}
+
+// putClosedPeriods stores and announces the periods that a change has closed.
+func (t *txn) putClosedPeriods(r *record, b *cachedBudget, closed []ClosedPeriod) {
+	for i := range closed {
+		row := &closed[i]
+		row.Assignment, row.Num, row.Capability = t.s.assignmentID(r), r.num, r.terms.Capability
+		t.put(closedPeriodKey(r.account(), r.of.ID, row.Position()), row)
+
+		a := t.alertOfBudget(r, b, EventPeriodClosed)
+		a.Budget.Start, a.Budget.End = row.Start, row.End
+		a.Budget.Limit, a.Budget.Used = row.RolledIn+row.Granted, row.Used
+		a.Target, a.Details = row.ID(), t.document(row.document())
+		t.alert(a)
+	}
+}
+
+// ownedByPlan refuses a write that would leave a plan without its grant.
+func ownedByPlan(grant, entity string) *Error {
+	return conflict("credit grant %q belongs to the plan of %q; cancel or pause that with `bursar entity plan`, or take credits back with a debit",
+		grant, entity)
+}

@@ -1,0 +1,97 @@
+package fsm
+
+import (
+	"encoding/json"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+// This file has plans in the form of the API, for the audit trail and for alerts.
+
+type choiceDocument struct {
+	At       string      `json:"at,omitempty"`
+	Plan     string      `json:"plan"`
+	Quantity int64       `json:"quantity,omitempty"`
+	Price    json.Number `json:"price,omitempty"`
+}
+
+func choiceDocumentOf(c *plan.Choice) choiceDocument {
+	return choiceDocument{Plan: c.Plan, Quantity: c.Quantity, Price: c.Price.Number()}
+}
+
+type planDocument struct {
+	choiceDocument
+	Capability   string          `json:"capability,omitempty"`
+	Anchor       string          `json:"anchor"`
+	Then         *choiceDocument `json:"then,omitempty"`
+	Paused       bool            `json:"paused,omitempty"`
+	OverageLimit int64           `json:"overage_limit,omitempty"`
+	Used         int64           `json:"used,omitempty"`
+}
+
+// document returns nil if p is nil.
+func (p *CustomerPlan) document() any {
+	if p == nil {
+		return nil
+	}
+	d := planDocument{
+		choiceDocument: choiceDocumentOf(&p.Choice),
+		Capability:     p.Choice.Terms.Capability,
+		Anchor:         timestamp(p.Cadence.Anchor),
+		Paused:         p.Paused,
+		OverageLimit:   p.OverageLimit,
+		Used:           p.Opening,
+	}
+	if p.Then != nil {
+		d.Then = new(choiceDocumentOf(&p.Then.Choice))
+		d.Then.At = timestamp(p.Then.At)
+	}
+	return d
+}
+
+type closedPeriodDocument struct {
+	ID         string `json:"id"`
+	Capability string `json:"capability"`
+	Start      string `json:"start"`
+	End        string `json:"end"`
+	choiceDocument
+	Granted    int64 `json:"granted"`
+	RolledIn   int64 `json:"rolled_in"`
+	Used       int64 `json:"used"`
+	RolledOver int64 `json:"rolled_over"`
+	Expired    int64 `json:"expired"`
+	Overage    int64 `json:"overage"`
+}
+
+func (p *ClosedPeriod) document() closedPeriodDocument {
+	return closedPeriodDocument{
+		ID:             p.ID(),
+		Capability:     p.Capability,
+		Start:          timestamp(p.Start),
+		End:            timestamp(p.End),
+		choiceDocument: choiceDocument{Plan: p.Plan, Quantity: p.Quantity, Price: p.Price.Number()},
+		Granted:        p.Granted,
+		RolledIn:       p.RolledIn,
+		Used:           p.Used,
+		RolledOver:     p.RolledOver,
+		Expired:        p.Expired,
+		Overage:        p.Overage,
+	}
+}
+
+// AllowanceDocument is a plan's allowance in the audit trail.
+type AllowanceDocument struct {
+	Capability string          `json:"capability"`
+	Amount     int64           `json:"amount"`
+	Cadence    cadenceDocument `json:"cadence"`
+	RollOver   int64           `json:"roll_over,omitempty"`
+	Price      json.Number     `json:"price,omitempty"`
+}
+
+// AllowanceDocumentOf returns nil if a is nil.
+func AllowanceDocumentOf(a *plan.Allowance) *AllowanceDocument {
+	if a == nil {
+		return nil
+	}
+	return &AllowanceDocument{a.Capability, a.Amount, cadenceDocumentOf(a.Cadence), a.RollOver, a.Price.Number()}
+}

@@ -1,0 +1,193 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/invariants"
+)
+
+// Only a plan's credits change at the exact millisecond, in whichever entry comes then. Three things follow later:
+//
+//	the policy's binding      after a pending change
+//	the budgets below         after a new anchor
+//	the copy of the terms     after an edit of the allowance, which may have too many customers for one entry
+//
+// Until then the customer is behind, as after the write of a default. So by INV5 no node decides its calls, and in
+// particular none spends a lease that a smaller allowance will not cover.
+
+// allowances returns a function that finds the allowance of one of an account's policies, or nil.
+func (s *state) allowances(account string) func(policy string) *plan.Allowance {
+	return func(policy string) *plan.Allowance {
+		if source := s.policySource(); source != nil {
+			return source.Allowance(account, policy)
+		}
+		return nil
+	}
+}
+
+// isAhead reports whether the binding or the budgets below have yet to follow the plan. p may be nil.
+func (p *CustomerPlan) isAhead() bool {
+	if p == nil {
+		return false
+	}
+	return p.Bound != p.Choice.Plan || p.Followed != p.Cadence
+}
+
+// behindPlan returns the budget of a spender that is behind its plan, or nil.
+func (s *state) behindPlan(tn *tenant, sp Spender) *record {
+	r := tn.entities[sp.Entity].planRecord()
+	if r == nil || sp.Subject != "" {
+		return nil
+	}
+	p := *r.credits().Plan
+	if p.isAhead() || p.FollowEdits(s.allowances(tn.ID), Forever) {
+		return r
+	}
+	return nil
+}
+
+// notePlan keeps the set of plans that are ahead, and reports whether that of an assignment is.
+func (s *state) notePlan(num uint64, p *CustomerPlan) (isAhead bool) {
+	if p.isAhead() {
+		s.plansAhead[num] = struct{}{}
+		return true
+	}
+	delete(s.plansAhead, num)
+	return false
+}
+
+// PlanChanges returns a command that has some customers follow their plans, or nil if all have.
+func (v *View) PlanChanges() Body {
+	var c ApplyDefaults
+	for num := range v.s.plansAhead {
+		r := v.s.records.get(num)
+		if c.Account == "" && v.s.liveAccount(r.account()) != nil {
+			c.Account = r.account()
+		}
+		if r.account() == c.Account {
+			c.Spenders = append(c.Spenders, Spender{Entity: r.of.ID})
+		}
+		if len(c.Spenders) == MaxSpenders {
+			break
+		}
+	}
+	if c.Account == "" {
+		return nil
+	}
+	return c
+}
+
+// followPlan brings a spender in line with its plan.
+func (t *txn) followPlan(tn *tenant, sp Spender) {
+	r := t.s.behindPlan(tn, sp)
+	if r == nil {
+		return
+	}
+	b := t.materialized(r, 0)
+	x := t.beginCredits(r, b)
+	p := x.editPlan()
+	p.FollowEdits(x.termsOf, Forever)
+	x.followStep(plan.Step{})
+	bound, followed := p.Bound, p.Followed
+	p.Bound, p.Followed = p.Choice.Plan, p.Cadence
+	t.keepCredits(r, b, x)
+
+	if bound != p.Bound {
+		t.swapBinding(r.of, bound, p.Bound, p.Borrowed)
+	}
+	if followed.Anchored && !sharesAnchor(followed, p.Cadence) {
+		t.moveAnchor(tn, r.of, followed, p.Cadence)
+	}
+}
+
+// swapBinding replaces one of an entity's policies. Either may be empty.
+func (t *txn) swapBinding(m *treeNode, from, to string, borrowed []string) {
+	swap := t.s.policySource().Swap(&View{s: t.s}, EntityID{Account: m.Account, ID: m.ID}, from, to, borrowed)
+	for i := range swap.Assignments {
+		swap.Assignments[i].Assignment.ID = followerID(t.s.now, t.s.nextAssignment+uint64(i))
+	}
+	err := t.carryOut(&swap)
+	invariants.Check(err == nil, "the budgets of plan %q are refused: %v", to, err) // they were checked with the policy
+	swap.Do(&Txn{t, policyModule})
+}
+
+func sharesAnchor(a, b Cadence) bool { return a == withAnchorOf(a, b) }
+
+func withAnchorOf(c, other Cadence) Cadence {
+	c.Anchor, c.Anchored, c.Timezone = other.Anchor, other.Anchored, other.Timezone
+	return c
+}
+
+// moveAnchor restarts the budgets and defaults that have a customer's former anchor, on its new one.
+func (t *txn) moveAnchor(tn *tenant, customer *treeNode, from, to Cadence) {
+	var moving []*Assignment // pools before their allocations
+	moves := map[uint64]bool{}
+	collect := func(sp Spender) {
+		for r := range tn.records(sp) {
+			if r.terms.Default != "" || r.terms.Policy != "" || !sharesAnchor(r.terms.Cadence, from) {
+				continue
+			}
+			a := t.s.assignment(r)
+			if pool := (&View{s: t.s}).PoolOf(a); pool == nil || moves[pool.Num] { // one above the customer keeps its parts
+				moving, moves[a.Num] = append(moving, a), true
+			}
+		}
+	}
+	var places []string
+	tn.walk(customer.ID, func(e *Entity, _ int) bool {
+		if tn.nearestPlan(e.ID).of == customer {
+			places = append(places, e.ID)
+		}
+		return true
+	})
+	for _, id := range places {
+		collect(Spender{Entity: id})
+		for _, name := range slices.Sorted(slices.Values(tn.poolNames[id])) {
+			values := tn.pools[Spender{Entity: id, Subject: name + ":"}.pool()]
+			for _, key := range slices.Sorted(maps.Keys(values)) {
+				collect(Spender{Entity: id, Subject: values[key].subject})
+			}
+		}
+		for _, d := range slices.Clone(tn.defaults.under[id]) {
+			t.moveDefaultAnchor(*d, from, to)
+		}
+	}
+	t.restartBudgets(tn, moving, to)
+}
+
+// restartBudgets replaces budgets by ones with another anchor, under the same ids. If the new ones would be refused, as
+// beside a pool that is full, the old ones stay.
+func (t *txn) restartBudgets(tn *tenant, budgets []*Assignment, anchor Cadence) {
+	would := assignmentPut{t: t, tn: tn}
+	for i, old := range budgets {
+		next := new(*old)
+		next.Num, next.Cadence = t.s.nextAssignment+uint64(i), withAnchorOf(old.Cadence, anchor)
+		next.BirthFrom, next.CreatedAt, next.UpdatedAt = t.s.now, t.s.now, t.s.now
+		next.Backfill, next.Raises = false, nil
+		if would.existing(next) == nil { // otherwise the vendor has made its successor already
+			would.changes = append(would.changes, assignmentChange{next: next})
+		}
+	}
+	if _, err := would.checkAllocated(would.prospect()); err != nil {
+		return
+	}
+	for _, old := range slices.Backward(budgets) {
+		t.deleteAssignment(tn, t.s.records.get(old.Num))
+	}
+	for _, change := range would.changes {
+		t.createAssignment(tn, change.next, 0)
+	}
+	tn.forgetGiven()
+}
+
+func (t *txn) moveDefaultAnchor(d Default, from, to Cadence) {
+	d.Budgets, d.TeamLimits = slices.Clone(d.Budgets), slices.Clone(d.TeamLimits)
+	for i := range d.Budgets {
+		if b := &d.Budgets[i]; sharesAnchor(b.Cadence, from) {
+			b.Cadence = withAnchorOf(b.Cadence, to)
+		}
+	}
+	_ = t.applyPutDefault(PutDefault{Default: d}) // it is refused only beside its successor, and then stays as it is
+}

@@ -1,0 +1,179 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"iter"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+func planAsOfKey(account, entity string) []byte {
+	return append(accountPrefix(tablePlanUsage, account), "t"+entity...)
+}
+
+func closedPeriodPrefix(account, entity string) []byte {
+	return append(accountPrefix(tablePlanUsage, account), "p"+entity+"\x00"...)
+}
+
+func closedPeriodKey(account, entity string, position uint64) []byte {
+	return binary.BigEndian.AppendUint64(closedPeriodPrefix(account, entity), position)
+}
+
+// periodSeqBits have room for a period in every minute of a hundred years.
+const periodSeqBits = 26
+
+// Position orders a customer's periods, also across a budget that was deleted and made again.
+func (p *ClosedPeriod) Position() uint64 { return p.Num<<periodSeqBits + p.Seq }
+
+// planRecord returns the budget that holds an entity's plan, or has held one; or nil. m may be nil.
+func (m *treeNode) planRecord() *record {
+	if m == nil {
+		return nil
+	}
+	for r := m.first; r != nil; r = r.next {
+		if r.credits().plan() != nil {
+			return r
+		}
+	}
+	return nil
+}
+
+// prepaidRecord returns an entity's own budget that never resets and counts all of a capability, or nil. Of twins in
+// different time zones it returns the one with credits.
+func (m *treeNode) prepaidRecord(capability string) (found *record) {
+	for r := range m.records() {
+		countsAll := r.terms.Capability == capability && len(r.terms.Scope)+len(r.terms.Models) == 0
+		if countsAll && r.terms.Cadence.Every == EveryNever && r.terms.Policy == "" && found.credits() == nil {
+			found = r
+		}
+	}
+	return found
+}
+
+// nearestPlan returns the planRecord of an entity, or of the nearest above it that has one; or nil.
+func (tn *tenant) nearestPlan(entity string) *record {
+	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
+		if r := m.planRecord(); r != nil {
+			return r
+		}
+	}
+	return nil
+}
+
+// PlanOf returns an entity's plan as it is stored, or nil if it has never had one.
+func (v *View) PlanOf(account, entity string) *CustomerPlan {
+	if tn := v.s.accounts[account]; tn != nil {
+		return tn.entities[entity].planRecord().credits().plan()
+	}
+	return nil
+}
+
+// PlanBudget returns the budget whose Credits have an entity's plan, as of a time. a is nil if it has never had a plan.
+func (v *View) PlanBudget(account, entity string, now int64) (a *Assignment, b Budget) {
+	if v.PlanOf(account, entity) == nil {
+		return nil, b
+	}
+	r := v.s.accounts[account].entities[entity].planRecord()
+	return v.s.assignment(r), r.budgets.WithCreditsAt(v.s.zoneRules(), now)
+}
+
+// Subscribers yields the entities that are on a plan or will move to it, in no order. It reads all entities of the account.
+func (v *View) Subscribers(account, policy string) iter.Seq2[string, plan.Choice] {
+	return func(yield func(string, plan.Choice) bool) {
+		for id, m := range v.s.accounts[account].entities {
+			p := m.planRecord().credits().plan()
+			if p == nil {
+				continue
+			}
+			if p.Choice.Plan == policy && !yield(id, p.Choice) {
+				return
+			}
+			if p.Then != nil && p.Then.Choice.Plan == policy && !yield(id, p.Then.Choice) {
+				return
+			}
+		}
+	}
+}
+
+// BillingPeriod is the period that an entity follows.
+type BillingPeriod struct {
+	Customer   string // the entity itself, or one above it
+	Capability string
+	Cadence    Cadence
+	OfPlan     bool // otherwise it is of the customer's sole renewing grant
+
+	Start, End                 int64
+	PreviousStart, PreviousEnd int64
+}
+
+// BillingPeriod returns the period of the nearest plan at or above an entity, or else of the nearest sole renewing grant.
+func (v *View) BillingPeriod(account, entity string, now int64) (p BillingPeriod, found bool) {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return p, false
+	}
+	if r := tn.nearestPlan(entity); r != nil {
+		return v.periodOfPlan(r, now), true
+	}
+	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
+		renewing := 0
+		for r := range m.records() {
+			for i := 0; r.credits() != nil && i < len(r.credits().Grants); i++ {
+				if g := &r.credits().Grants[i]; g.WillRenew() {
+					renewing++
+					p = v.periodOfCadence(r, *g.Renews, now)
+				}
+			}
+		}
+		if renewing > 0 {
+			return p, renewing == 1
+		}
+	}
+	return p, false
+}
+
+func (v *View) periodOfCadence(r *record, c Cadence, now int64) BillingPeriod {
+	p := BillingPeriod{Customer: r.of.ID, Capability: r.terms.Capability, Cadence: c}
+	p.Start, p.End = v.s.period(c, now)
+	p.PreviousStart, p.PreviousEnd = v.s.period(c, p.Start-1)
+	return p
+}
+
+// periodOfPlan goes by the schedule, but for the periods that a new anchor has cut short.
+func (v *View) periodOfPlan(r *record, now int64) BillingPeriod {
+	customer := r.credits().Plan
+	if customer.Due() <= now {
+		customer = r.budgets.WithCreditsAt(v.s.zoneRules(), now).Credits.Plan
+	}
+	p := v.periodOfCadence(r, customer.Cadence, now)
+	p.OfPlan = true
+	if customer.Period.Open {
+		p.Start, p.End = customer.Period.Start, customer.Period.End
+	}
+	if customer.PreviousEnd == p.Start {
+		p.PreviousStart, p.PreviousEnd = customer.PreviousStart, customer.PreviousEnd
+	}
+	return p
+}
+
+// Inherit returns the cadence that a new budget without an anchor gets below the customer. A month follows any plan, so
+// that a limit which is set during a trial of 14 days moves on to the billing day.
+func (p *BillingPeriod) Inherit(c Cadence) Cadence {
+	isMonthOfPlan := p.OfPlan && c.Every == EveryMonth
+	if !isMonthOfPlan && !plan.SameLength(c, p.Cadence) {
+		return c
+	}
+	return withAnchorOf(c, p.Cadence)
+}
+
+// PlanAsOf returns the latest PlanPut.AsOf of an entity, or 0.
+func (m *Machine) PlanAsOf(account, entity string) (asOf int64, err error) {
+	_, err = m.get(planAsOfKey(account, entity), &asOf)
+	return asOf, err
+}
+
+// ListClosedPeriods lists a customer's closed periods, newest first. It continues below the Position after; 0 is the
+// start. next is 0 at the end.
+func (m *Machine) ListClosedPeriods(account, entity string, after uint64, limit int) (items []ClosedPeriod, next uint64, err error) {
+	return listNewestFirst(m, closedPeriodPrefix(account, entity), after, limit, (*ClosedPeriod).Position)
+}
