@@ -264,6 +264,7 @@ export type Bindings = {
   "entities"?: Array<string>;
   "keys"?: Array<string>;
   "locked"?: Array<string> | null;
+  "warnings"?: Array<string> | null;
 };
 
 export type Budget = {
@@ -534,6 +535,7 @@ export type CreditGrant = {
   "expires_at"?: string;
   "granted"?: Integer;
   "id"?: string;
+  "of_plan"?: boolean;
   "priority"?: Integer;
   "reason"?: string;
   "remaining"?: Integer;
@@ -542,6 +544,7 @@ export type CreditGrant = {
   "status"?: "active" | "depleted" | "expired" | "voided";
   "used"?: Integer;
   "voided"?: Integer;
+  "warning"?: string;
 };
 
 export type CreditStatement = {
@@ -701,8 +704,37 @@ export type Entity = {
   "updated_at"?: string;
 };
 
+export type EntityPlan = {
+  "anchor"?: string;
+  "as_of"?: string;
+  "assignment"?: string;
+  "balance"?: Integer;
+  "cadence"?: Cadence;
+  "capability"?: string;
+  "entity"?: string;
+  "ignored"?: boolean;
+  "next_renewal"?: CreditEvent;
+  "overage_limit"?: Integer;
+  "paused"?: boolean;
+  "period"?: PlanPeriod;
+  "plan": string;
+  "plan_name"?: string;
+  "price"?: number;
+  "quantity"?: Integer;
+  "status"?: "none" | "scheduled" | "active" | "paused" | "ending" | "ended";
+  "then"?: PlanChange;
+  "used"?: Integer;
+  "warnings"?: Array<string> | null;
+  "withheld"?: Integer;
+};
+
+export type EntityPlans = {
+  "plans": Array<EntityPlan>;
+};
+
 export type EntityPolicies = {
   "policies": Array<string>;
+  "warnings"?: Array<string> | null;
 };
 
 export type EntityType = {
@@ -1380,6 +1412,11 @@ export type ListPersonalToken = {
   "next": string | null;
 };
 
+export type ListPlanPeriod = {
+  "items": Array<PlanPeriod>;
+  "next": string | null;
+};
+
 export type ListPolicy = {
   "items": Array<Policy>;
   "next": string | null;
@@ -1794,8 +1831,40 @@ export type PlaceSaid = {
   "path": Array<string>;
 };
 
+export type PlanAllowance = {
+  "amount": Integer;
+  "cadence": Cadence;
+  "capability": string;
+  "price"?: number;
+  "roll_over"?: Integer;
+};
+
+export type PlanChange = {
+  "at": string;
+  "plan": string;
+  "price"?: number;
+  "quantity"?: Integer;
+};
+
+export type PlanPeriod = {
+  "capability": string;
+  "end": string;
+  "expired": Integer;
+  "granted": Integer;
+  "id": string;
+  "overage": Integer;
+  "plan": string;
+  "price"?: number;
+  "quantity": Integer;
+  "rolled_in": Integer;
+  "rolled_over": Integer;
+  "start": string;
+  "used": Integer;
+};
+
 export type Policy = {
   "allow_unpriced"?: boolean;
+  "allowance"?: PlanAllowance;
   "budgets"?: Array<Budget>;
   "concurrent"?: Integer | null;
   "confine_objects"?: boolean;

@@ -455,6 +455,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}", ids: { "account": account, "id": id }, query });
   }
 
+  /** Get a customer's plan, balance, period and next change. */
+  getEntityPlan(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.EntityPlan> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan", ids: { "account": account, "id": id }, query });
+  }
+
   /** List the policies that are bound to an entity itself. */
   getEntityPolicies(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.EntityPolicies> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/policies", ids: { "account": account, "id": id }, query });
@@ -870,6 +875,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/me/tokens", query });
   }
 
+  /** Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage. */
+  iterPlanPeriods(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.PlanPeriod, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/periods", ids: { "account": account, "id": id }, query });
+  }
+
   /** Iterates over the items of all pages. List an account's policies by id. */
   iterPolicies(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Policy, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/policies", ids: { "account": account }, query });
@@ -1195,6 +1205,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/names", ids: { "account": account }, body, query });
   }
 
+  /** List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage. */
+  listPlanPeriods(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListPlanPeriod> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/periods", ids: { "account": account, "id": id }, query });
+  }
+
   /** List an account's policies by id. */
   listPolicies(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListPolicy> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/policies", ids: { "account": account }, query });
@@ -1395,7 +1410,17 @@ export class Operations extends ControlPlane {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities", ids: { "account": account }, body });
   }
 
-  /** Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage. */
+  /** Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat. */
+  putEntityPlan(account: string, id: string, body: c.EntityPlan): Promise<c.EntityPlan> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/plan", ids: { "account": account, "id": id }, body });
+  }
+
+  /** Set the plans of up to 1,000 customers, all or none. */
+  putEntityPlans(account: string, body: c.EntityPlans): Promise<c.EntityPlans> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entity-plans", ids: { "account": account }, body });
+  }
+
+  /** Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage. */
   putEntityPolicies(account: string, id: string, body: c.EntityPolicies): Promise<c.EntityPolicies> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/policies", ids: { "account": account, "id": id }, body });
   }

@@ -373,6 +373,10 @@ class Operations(ControlPlane):
         """Get an entity."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    def get_entity_plan(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.EntityPlan:
+        """Get a customer's plan, balance, period and next change."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     def get_entity_policies(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.EntityPolicies:
         """List the policies that are bound to an entity itself."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -705,6 +709,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List your personal tokens, without their secrets."""
         return self._iterate(Operation("GET", "/v1/me/tokens", query={"consistency": consistency}))
 
+    def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.PlanPeriod]:
+        """Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/periods", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def iter_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Policy]:
         """Iterates over the items of all pages. List an account's policies by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
@@ -965,6 +973,10 @@ class Operations(ControlPlane):
         """The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out."""
         return self._json(Operation("POST", "/v1/accounts/{account}/names", ids={"account": account}, query={"consistency": consistency}, body=body))
 
+    def list_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPlanPeriod:
+        """List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/periods", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def list_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPolicy:
         """List an account's policies by id."""
         return self._json(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
@@ -1125,8 +1137,16 @@ class Operations(ControlPlane):
         """Create or change entities, all or none."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body))
 
+    def put_entity_plan(self, account: str, id: str, body: c.EntityPlan) -> c.EntityPlan:
+        """Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, body=body))
+
+    def put_entity_plans(self, account: str, body: c.EntityPlans) -> c.EntityPlans:
+        """Set the plans of up to 1,000 customers, all or none."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entity-plans", ids={"account": account}, body=body))
+
     def put_entity_policies(self, account: str, id: str, body: c.EntityPolicies) -> c.EntityPolicies:
-        """Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage."""
+        """Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, body=body))
 
     def put_entity_types(self, body: c.EntityTypes) -> c.EntityTypes:
@@ -1771,6 +1791,10 @@ class AsyncOperations(AsyncControlPlane):
         """Get an entity."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    async def get_entity_plan(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.EntityPlan:
+        """Get a customer's plan, balance, period and next change."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     async def get_entity_policies(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.EntityPolicies:
         """List the policies that are bound to an entity itself."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -2103,6 +2127,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List your personal tokens, without their secrets."""
         return self._iterate(Operation("GET", "/v1/me/tokens", query={"consistency": consistency}))
 
+    def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.PlanPeriod]:
+        """Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/periods", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def iter_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Policy]:
         """Iterates over the items of all pages. List an account's policies by id."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
@@ -2363,6 +2391,10 @@ class AsyncOperations(AsyncControlPlane):
         """The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/names", ids={"account": account}, query={"consistency": consistency}, body=body))
 
+    async def list_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPlanPeriod:
+        """List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/periods", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     async def list_policies(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPolicy:
         """List an account's policies by id."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/policies", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
@@ -2523,8 +2555,16 @@ class AsyncOperations(AsyncControlPlane):
         """Create or change entities, all or none."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body))
 
+    async def put_entity_plan(self, account: str, id: str, body: c.EntityPlan) -> c.EntityPlan:
+        """Put a customer on a plan, or change, pause or cancel it; the body is the wanted result, and safe to repeat."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan", ids={"account": account, "id": id}, body=body))
+
+    async def put_entity_plans(self, account: str, body: c.EntityPlans) -> c.EntityPlans:
+        """Set the plans of up to 1,000 customers, all or none."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entity-plans", ids={"account": account}, body=body))
+
     async def put_entity_policies(self, account: str, id: str, body: c.EntityPolicies) -> c.EntityPolicies:
-        """Replace an entity's policies in one step, as when a customer changes plans; budgets with the same capability, cadence and models keep their usage."""
+        """Replace an entity's policies in one step; budgets with the same capability, cadence and models keep their usage."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, body=body))
 
     async def put_entity_types(self, body: c.EntityTypes) -> c.EntityTypes:

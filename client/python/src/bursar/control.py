@@ -52,6 +52,7 @@ CreditGrant = TypedDict("CreditGrant", {
     "expires_at": NotRequired[str],
     "granted": NotRequired[int],
     "id": NotRequired[str],
+    "of_plan": NotRequired[bool],
     "priority": NotRequired[int],
     "reason": NotRequired[str],
     "remaining": NotRequired[int],
@@ -60,6 +61,7 @@ CreditGrant = TypedDict("CreditGrant", {
     "status": NotRequired[Literal["active", "depleted", "expired", "voided"]],
     "used": NotRequired[int],
     "voided": NotRequired[int],
+    "warning": NotRequired[str],
 })
 
 CreditEvent = TypedDict("CreditEvent", {
@@ -508,6 +510,7 @@ Bindings = TypedDict("Bindings", {
     "entities": NotRequired[list[str]],
     "keys": NotRequired[list[str]],
     "locked": NotRequired[list[str] | None],
+    "warnings": NotRequired[list[str] | None],
 })
 
 CacheGroup = TypedDict("CacheGroup", {
@@ -943,8 +946,60 @@ Entities = TypedDict("Entities", {
     "entities": list[Entity],
 })
 
+PlanPeriod = TypedDict("PlanPeriod", {
+    "capability": str,
+    "end": str,
+    "expired": int,
+    "granted": int,
+    "id": str,
+    "overage": int,
+    "plan": str,
+    "price": NotRequired[float],
+    "quantity": int,
+    "rolled_in": int,
+    "rolled_over": int,
+    "start": str,
+    "used": int,
+})
+
+PlanChange = TypedDict("PlanChange", {
+    "at": str,
+    "plan": str,
+    "price": NotRequired[float],
+    "quantity": NotRequired[int],
+})
+
+EntityPlan = TypedDict("EntityPlan", {
+    "anchor": NotRequired[str],
+    "as_of": NotRequired[str],
+    "assignment": NotRequired[str],
+    "balance": NotRequired[int],
+    "cadence": NotRequired[Cadence],
+    "capability": NotRequired[str],
+    "entity": NotRequired[str],
+    "ignored": NotRequired[bool],
+    "next_renewal": NotRequired[CreditEvent],
+    "overage_limit": NotRequired[int],
+    "paused": NotRequired[bool],
+    "period": NotRequired[PlanPeriod],
+    "plan": str,
+    "plan_name": NotRequired[str],
+    "price": NotRequired[float],
+    "quantity": NotRequired[int],
+    "status": NotRequired[Literal["none", "scheduled", "active", "paused", "ending", "ended"]],
+    "then": NotRequired[PlanChange],
+    "used": NotRequired[int],
+    "warnings": NotRequired[list[str] | None],
+    "withheld": NotRequired[int],
+})
+
+EntityPlans = TypedDict("EntityPlans", {
+    "plans": list[EntityPlan],
+})
+
 EntityPolicies = TypedDict("EntityPolicies", {
     "policies": list[str],
+    "warnings": NotRequired[list[str] | None],
 })
 
 EntityType = TypedDict("EntityType", {
@@ -1753,6 +1808,19 @@ ListPersonalToken = TypedDict("ListPersonalToken", {
     "next": str | None,
 })
 
+ListPlanPeriod = TypedDict("ListPlanPeriod", {
+    "items": list[PlanPeriod],
+    "next": str | None,
+})
+
+PlanAllowance = TypedDict("PlanAllowance", {
+    "amount": int,
+    "cadence": Cadence,
+    "capability": str,
+    "price": NotRequired[float],
+    "roll_over": NotRequired[int],
+})
+
 MemberLists = TypedDict("MemberLists", {
     "allow": NotRequired[list[str]],
     "deny": NotRequired[list[str]],
@@ -1773,6 +1841,7 @@ RateLimit = TypedDict("RateLimit", {
 
 Policy = TypedDict("Policy", {
     "allow_unpriced": NotRequired[bool],
+    "allowance": NotRequired[PlanAllowance],
     "budgets": NotRequired[list[Budget]],
     "concurrent": NotRequired[int | None],
     "confine_objects": NotRequired[bool],
