@@ -59,7 +59,7 @@ type EntityPlans struct {
 
 // PlanPeriod is a customer's billing period. A closed one never changes, and is the Details of credit.period_closed.
 type PlanPeriod struct {
-	ID         string      `json:"id" doc:"names the period for good, so it can be an invoice's idempotency key"`
+	ID         string      `json:"id" doc:"names the period permanently, so it can be an invoice's idempotency key"`
 	Capability string      `json:"capability"`
 	Start      time.Time   `json:"start"`
 	End        time.Time   `json:"end"`

@@ -166,6 +166,8 @@ func (s *state) steps(tn *tenant, sp Spender) (steps []step) {
 	for r := range tn.records(sp) {
 		i := slices.IndexFunc(dues, func(x due) bool { return r.measures(x.Assignment) })
 		switch {
+		case i >= 0 && s.awaitsDefault(r, dues[i]):
+			steps = append(steps, step{r, dues[i]})
 		case r.terms.Default == "":
 		case i < 0:
 			steps = append(steps, step{r: r})

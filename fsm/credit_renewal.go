@@ -88,7 +88,17 @@ func (t *txn) renewCredits(r *record, b *cachedBudget, by int64) {
 	}
 	t.cmd.Actor = actor
 	if hasRenewed && t.s.version() >= Version9 {
-		b.topUp(t.roster, t.s.sliceCap(r, b))
+		t.renewed = append(t.renewed, r.num)
+	}
+}
+
+// leaseRenewed gives the nodes slices of the credits that the entry has renewed. It follows the entry's command, which
+// may have taken those credits away again.
+func (t *txn) leaseRenewed() {
+	for _, num := range t.renewed {
+		if r := t.s.records.get(num); r.credits() != nil {
+			r.budgets.topUp(t.roster, t.s.sliceCap(r, r.budgets))
+		}
 	}
 }
 

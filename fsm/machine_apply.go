@@ -168,6 +168,7 @@ func (s *state) apply(e Entry, tail *tail, p *pending) (Outcome, error) {
 		o.Grants, o.Err = t.dispatch()
 		t.welcomeAll()
 	}
+	t.leaseRenewed()
 	t.recountRests()
 	t.finish(o)
 	s.sum = t.sum.h.Sum64()

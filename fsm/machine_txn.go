@@ -21,6 +21,7 @@ type txn struct {
 	sum     sumWrites
 	err     error // the store has failed, and so has the whole Apply call
 
+	renewed      []uint64        // assignments whose credits the entry has renewed
 	newcomers    []newcomer      // see welcome
 	changedPools map[uint64]bool // by number; see recountRests
 

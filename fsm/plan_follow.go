@@ -48,6 +48,14 @@ func (s *state) behindPlan(tn *tenant, sp Spender) *record {
 	return nil
 }
 
+// awaitsDefault reports whether r is to follow a later default. A budget that a plan has made is nobody's exception.
+func (s *state) awaitsDefault(r *record, x due) bool {
+	if r.credits().plan() == nil || r.terms.Default != "" || r.later != nil {
+		return false
+	}
+	return x.Limit == 0 && !x.Unlimited && s.assignmentID(r) == followerID(r.created, r.num)
+}
+
 // notePlan keeps the set of plans that are ahead, and reports whether that of an assignment is.
 func (s *state) notePlan(num uint64, p *CustomerPlan) (isAhead bool) {
 	if p.isAhead() {

@@ -124,7 +124,8 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	switch a.Event { // a time is forgotten ReportEvery after it
 	case fsm.EventWeeklySummary:
 		at += summaryQuiet.Milliseconds()
-	case fsm.EventCertificateExpiring, fsm.EventTokenExpiring, fsm.EventCapacityLow, fsm.EventCapacityFull, fsm.EventNodeLost:
+	case fsm.EventCertificateExpiring, fsm.EventTokenExpiring, fsm.EventCapacityLow, fsm.EventCapacityFull, fsm.EventNodeLost,
+		fsm.EventPeriodClosed:
 		at += (expiryReminder - ReportEvery).Milliseconds()
 	case fsm.EventCacheFailing:
 		_, midnight := fsm.BucketDay.Period(v.Zone(a.Account), at)

@@ -1,6 +1,5 @@
 // Package plan has the rules of a customer's plan: when its periods begin and end, and how many credits each gets.
-// It is pure: requests and times go in, and decisions come out. Package fsm carries those out on a credit grant
-// (credit_plan.go).
+// It is pure: requests and times go in, and decisions come out. Package fsm carries those out on a credit grant.
 //
 // Invariants of a Subscription:
 //

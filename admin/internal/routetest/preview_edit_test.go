@@ -322,6 +322,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"exchange_rate", "7", "invoice", `{"currency":"AUD"%s}`, `,"exchange_rate":"1.52"`},
 		{"named_entities", "6", "policies/a", `{"name":"A"%s}`, `,"named_entities":"own"`},
 		{"wait_own_keys_only", "6", "policies/b", `{"wait_for_approval_ms":1000%s}`, `,"wait_own_keys_only":true`},
+		{"allowance", "8", "policies/d", `{"name":"D"%s}`, `,"allowance":{"capability":"usd","amount":1,"cadence":"month"}`},
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
 	}
 	p := newPlane(t)
@@ -329,7 +330,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 	for _, c := range cases {
 		tested[c.field] = true
 		// Without the header a program is of 0.6.0, which clears what it knows by leaving it out.
-		for knows, kept := range map[string]bool{c.knows: true, "": c.knows == "7", "8": false} {
+		for knows, kept := range map[string]bool{c.knows: true, "": c.knows >= "7", max("8", string(c.knows[0]+1)): false} {
 			path := p.ids.Replace("/v1/accounts/acme/" + c.path)
 			p.Must("PUT", path, fmt.Sprintf(c.body, c.value))
 			r := p.CallWith(p.Root, "PUT", path, fmt.Sprintf(c.body, ""), map[string]string{api.HeaderKnownVersion: knows})

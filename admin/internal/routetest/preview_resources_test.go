@@ -80,7 +80,11 @@ var samples = map[string]sample{
 	"put-policy": {path: "accounts/acme/policies/x", only: "models.block", one: `{"models":{"block":["o3*"]}}`, except: "allow_unpriced",
 		full: `{"name":"X","budgets":` + budgets + `,"concurrent":3,"fallbacks":[{"from":"a","to":"b"}],"guardrails":["pii"],"ips":{"allow":["10.0.0.0/8"],"block":["10.1.0.0/16"]},
 			"members":{"allow":["*@acme.test"],"deny":["a@acme.test"]},"models":{"allow":["gpt-*"],"block":["o1*"]},"tools":{"allow":["a/*"],"block":["a/b"]},"providers":{"allow":["x*"],"block":["xy"]},
-			"rate_limits":[{"capability":"requests","limit":60,"every":"minute","burst":9,"per":"member"}],"wait_for_approval_ms":60000,"models_except":["team-a"]}`},
+			"rate_limits":[{"capability":"requests","limit":60,"every":"minute","burst":9,"per":"member"}],"wait_for_approval_ms":60000,"models_except":["team-a"],
+			"allowance":{"capability":"usd","amount":5000000000,"cadence":{"every":"month","count":2,"timezone":"Europe/Berlin"},"roll_over":400,"price":24.99}}`},
+	"put-entity-plan": {path: "accounts/acme/entities/team-b/plan", only: "quantity", one: `{"plan":"paid","quantity":5,"entity":"team-b","anchor":"2026-01-17T09:00:00Z"}`,
+		full: `{"entity":"team-b","plan":"paid","quantity":3,"anchor":"2026-01-17T09:00:00Z","overage_limit":9,"price":20,"used":1,"as_of":"2026-01-01T00:00:00Z",
+			"then":{"at":"2999-01-01T00:00:00Z","plan":"paid","quantity":2,"price":19}}`},
 	"put-policy-bindings":  {path: "accounts/acme/policies/careful/bindings", full: `{"entities":["team-a"],"keys":["$key"]}`, only: "entities", one: `{"entities":["team-b"]}`},
 	"put-provider":         {path: "providers/x", full: provider, only: "priority", one: `{"kind":"openai","base_url":"https://llm.example/v1","priority":5}`, except: "region project aliases_only"},
 	"put-account-provider": {path: "accounts/acme/providers/x", full: provider, only: "priority", one: `{"kind":"openai","base_url":"https://llm.example/v1","priority":5}`, except: "region project aliases_only"},
@@ -98,6 +102,7 @@ var samples = map[string]sample{
 
 // withoutSample has the PUTs that replace no fields, and why.
 var withoutSample = map[string]string{
+	"put-entity-plans":   "it is put-entity-plan for many, and has no list to read back",
 	"put-my-password":    "it is no setting",
 	"put-credit-grant":   "a grant never changes",
 	"put-credit-debit":   "a debit never changes",
@@ -141,6 +146,7 @@ func newPlane(t testing.TB) plane {
 	p.Company()
 	p.Must("PUT", "/v1/accounts/acme/policies/careful", `{}`)
 	p.Must("PUT", "/v1/accounts/acme/policies/other", `{}`)
+	p.Must("PUT", "/v1/accounts/acme/policies/paid", allowanceOf(1000))
 	p.Must("PUT", "/v1/accounts/acme/guardrails/pii", `{"type":"http","url":"https://scan.example/"}`)
 	p.Must("PUT", "/v1/accounts/acme/guardrails/toxicity", `{"type":"http","url":"https://scan.example/"}`)
 	other := admintest.Decoded[client.Key](t, p.Must("POST", "/v1/accounts/acme/keys", `{"name":"second","entity":"team-a"}`).Body)

@@ -42,20 +42,24 @@ func (t *tenant) grantCredits(s step) {
 	if g.Written, made = t.decided(http.MethodPut, path, body); !made {
 		return
 	}
-	if next := t.Setup().Clone(); !slices.Contains(next.Prepaid, b) {
-		next.Prepaid = append(next.Prepaid, b)
-		t.Account.Write(next, g.Written)
+	if t.Wallets[b] == nil {
+		t.keepWallet(b, &oracle.Wallet{ID: balance.Assignment, Number: t.budgetNumber(balance.Assignment)}, g.Written)
 	}
 	if _, again := t.decided(http.MethodPut, path, body); !again {
 		t.fail(oracle.WrongAnswer, "account %s: the repetition of credit grant %s was refused", t.name, g.ID)
 	}
+	t.Wallets[b].Grants = append(t.Wallets[b].Grants, g)
+}
+
+// keepWallet notes a budget's first grant.
+func (t *tenant) keepWallet(b oracle.Budget, w *oracle.Wallet, written oracle.Span) {
+	next := t.Setup().Clone()
+	next.Prepaid = append(next.Prepaid, b)
+	t.Account.Write(next, written)
 	if t.Wallets == nil {
 		t.Wallets = map[oracle.Budget]*oracle.Wallet{}
 	}
-	if t.Wallets[b] == nil {
-		t.Wallets[b] = &oracle.Wallet{ID: balance.Assignment, Number: t.budgetNumber(balance.Assignment)}
-	}
-	t.Wallets[b].Grants = append(t.Wallets[b].Grants, g)
+	t.Wallets[b] = w
 }
 
 // grantNamed returns a grant that was made, with its wallet; or nil.
@@ -149,11 +153,12 @@ func (t *tenant) readCreditSteps() (count int) {
 		Action, Target string
 		Index          uint64
 		At             time.Time
-		To             struct{ ID string }
+		To             struct{ ID, Plan string }
 	}
-	var trail, debits struct{ Items []entry }
+	var trail, debits, plans struct{ Items []entry }
 	t.insist(http.MethodGet, t.path("/audit?action=credit_grant.&outcome=ok&order=asc&limit=1000"), nil, &trail)
 	t.insist(http.MethodGet, t.path("/audit?action=credit_debit.&outcome=ok&order=asc&limit=1000"), nil, &debits)
+	t.insist(http.MethodGet, t.path("/audit?action=entity_plan.&outcome=ok&order=asc&limit=1000"), nil, &plans)
 	lines := list[struct {
 		ledgerLine
 		Index uint64
@@ -164,6 +169,9 @@ func (t *tenant) readCreditSteps() (count int) {
 			if e.Target == w.ID {
 				steps = append(steps, oracle.CreditStep{Index: e.Index, At: e.At.Sub(t.midnight), Action: e.Action, ID: e.To.ID})
 			}
+		}
+		for _, e := range plans.Items { // a wallet without a plan passes over them
+			steps = append(steps, oracle.CreditStep{Index: e.Index, At: e.At.Sub(t.midnight), Action: e.Action, ID: e.To.Plan})
 		}
 		for _, l := range lines {
 			for _, charge := range l.Charges {

@@ -19,6 +19,7 @@
 //	socket.go    calls as turns on a WebSocket
 //	guardrail.go a guardrail, and its service
 //	erase.go     pseudonyms, erasures, and the names in lines
+//	allowance.go a plan with an allowance
 //	credits.go   credit grants, debits and refunds, and their books
 //	plan.go      changes of plan
 //	gateways.go  gateways, and their crashes      books.go     reading ledgers and balances

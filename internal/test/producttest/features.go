@@ -229,6 +229,7 @@ var features = []feature{
 		g.add(s)
 	}},
 	{name: "credit grants", percent: 30, setUp: (*generator).prepay, weight: 3, act: (*generator).actOnCredits},
+	{name: "a plan with an allowance", percent: 15, setUp: (*generator).subscribe, weight: 4, act: (*generator).actOnPlan},
 	{name: "calls that outlive their credits", percent: 15, setUp: (*generator).prepayBriefly, weight: 6, act: (*generator).actAcrossCredits},
 
 	// Rights.

@@ -40,6 +40,9 @@ var verbs = map[string]verb{
 	// plan.go
 	"plan": {"ENTITY METRIC LIMIT", "edit soft as", acting((*tenant).changePlan)},
 
+	// allowance.go
+	"subscribe": {"METRIC AMOUNT", "renews", (*tenant).subscribe},
+
 	// credits.go
 	"credit": {"ENTITY METRIC ID AMOUNT", budgetOptions + "for renews priority", (*tenant).grantCredits},
 	"void":   {"ID", "", (*tenant).voidCredits},

@@ -1,6 +1,7 @@
 package producttest
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -19,6 +20,7 @@ type customerLife struct {
 	id, budget string
 	plan       schedule
 	joined     time.Time
+	moved      time.Time       // from its grant onto a plan; zero: not yet
 	planUsed   map[int64]int64 // by period
 	packs      []creditPack    // the first to expire first
 }
@@ -60,9 +62,38 @@ func (c *customerLife) spend(amount int64) {
 	}
 }
 
+// moveOntoPlan must not change the balance or the billing day, however often it is done.
+func (v *vendorLife) moveOntoPlan(c *customerLife) {
+	cadence := c.plan.cadence()
+	delete(cadence, "anchor")
+	v.do("PUT /v1/accounts/vendor/policies/"+c.id, object{"allowance": object{"capability": "credits", "amount": planCredits, "cadence": cadence}})
+	v.do("PUT /v1/accounts/vendor/entities/"+c.id+"/plan", object{"plan": c.id})
+	if c.moved.IsZero() {
+		c.moved = time.Now()
+	}
+}
+
+// checkPeriods compares the latest closed periods with what was spent in them.
+func (v *vendorLife) checkPeriods(c *customerLife) {
+	const most = 5
+	rows := decoded[client.List[client.PlanPeriod]](v.do(fmt.Sprint("GET /v1/accounts/vendor/entities/", c.id, "/plan/periods?limit=", most), nil)).Items
+	present := c.plan.number(time.Now())
+	if want := min(most, present-c.plan.number(c.moved)); int64(len(rows)) != want {
+		v.fail("the plan %v lists %d closed periods, want %d", c.plan.cadence(), len(rows), want)
+	}
+	for i, row := range rows {
+		if period := present - 1 - int64(i); c.plan.number(row.Start) != period || row.Expired != planCredits-c.planUsed[period] {
+			v.fail("the plan %v has closed %+v, and %d were used of it", c.plan.cadence(), row, c.planUsed[period])
+		}
+	}
+}
+
 func (v *vendorLife) visit() {
 	v.closeMonths()
 	for _, c := range v.customers {
+		if isOld := time.Since(c.joined) > 400*oneDay; isOld && v.rand.IntN(8) == 0 {
+			v.moveOntoPlan(c)
+		}
 		if v.rand.IntN(5) == 0 {
 			p := creditPack{500, time.Now().Add(time.Duration(1+v.rand.IntN(365)) * oneDay).Truncate(time.Minute)}
 			v.do("PUT "+c.budget+"/credit-grants/"+v.newID(), object{"amount": p.left, "expires_at": p.expires})
@@ -79,6 +110,10 @@ func (v *vendorLife) visit() {
 		b := balances[c.budget]
 		if *b.CreditRemaining != c.balance() || !c.plan.endsAt(now, b.NextRenewal.At) {
 			v.fail("the plan %v renews at %v, and has %d, want %d", c.plan.cadence(), b.NextRenewal.At, *b.CreditRemaining, c.balance())
+		}
+		if !c.moved.IsZero() {
+			v.checkPeriods(c)
+			continue
 		}
 		periods := 1 + c.plan.number(now) - c.plan.number(c.joined)
 		if g := decoded[client.CreditGrant](v.do("GET "+c.budget+"/credit-grants/plan", nil)); g.Granted != periods*planCredits {

@@ -375,6 +375,9 @@ func (r *recorder) fillAccess(north string) {
 	if r.has("credit", "grant") {
 		r.fillCreditGrants(north)
 	}
+	if strings.Contains(r.help("entity"), "periods") {
+		r.fillPlan(north)
+	}
 	r.run("raise", "create", "north", sales, "20.00", "--until", "2100-01-01T00:00:00Z", "--reason", "launch")
 	r.run("request", "withdraw", "north", r.field(r.run("request", "create", "north", sales, "5.00", "--for", "72h", "--reason", "more", "-o", "json"), "id"))
 	r.run("role", "set", "north", "reader", "--tier", "account", "--allow", "ledger:read")
@@ -440,6 +443,15 @@ func (r *recorder) fillCreditGrants(north string) {
 	for _, grant := range []string{"pack", "refunded"} {
 		r.paths = append(r.paths, north+"assignments/"+budget+"/credit-grants/"+grant)
 	}
+}
+
+// fillPlan records a period that has closed with overage, and a plan that starts in 2100, so that time changes neither.
+func (r *recorder) fillPlan(north string) {
+	r.run("entity", "set", "north", "subscriber", "team")
+	r.run("policy", "set", "north", "paid", "--allowance", "requests=100/month", "--roll-over", "40", "--price", "24.99")
+	r.run("entity", "plan", "north", "subscriber", "paid", "--quantity", "2", "--used", "230", "--overage-limit", "50", "--as-of", "2026-01-01")
+	r.run("entity", "plan", "north", "subscriber", "--cancel", "--anchor", "2100-01-01", "--then", "paid", "--at", "2100-01-01")
+	r.paths = append(r.paths, north+"entities/subscriber/plan", north+"entities/subscriber/plan/periods")
 }
 
 const recordedTree = `

@@ -22,6 +22,16 @@ type CreditGrant struct {
 	Written, Voided, Ended Span // the last two are zero if it was not
 }
 
+// PlanGrant is the id of the grant that holds a plan's allowance, if that is a wallet's first.
+const PlanGrant = "plan~1"
+
+// PlanMove is a write that has put a customer on a plan.
+type PlanMove struct {
+	ID      string // of the plan
+	Amount  int64
+	Written Span
+}
+
 // CreditDebit is a debit as an administrator wrote it.
 type CreditDebit struct {
 	ID, Grant string // Grant may be empty
@@ -50,6 +60,7 @@ type Wallet struct {
 	Number uint64 // by which ledger lines name it, also after it is deleted
 	Grants []*CreditGrant
 	Debits []*CreditDebit
+	Moves  []*PlanMove
 
 	// As the product reports them at the end:
 	Steps   []CreditStep
@@ -175,7 +186,13 @@ func (j *judge) checkWrites(b Budget, w *Wallet) {
 			j.report(WrongBalance, "%v has %d audit entries %s of %s", b, len(found), action, id)
 		}
 	}
+	for _, m := range w.Moves {
+		once(moved, m.ID)
+	}
 	for _, g := range w.Grants {
+		if g.ID == PlanGrant {
+			continue
+		}
 		if once(granted, g.ID); g.Voided != (Span{}) && w.Figures != nil {
 			once(voided, g.ID)
 		}

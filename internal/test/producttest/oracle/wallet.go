@@ -13,6 +13,7 @@ const (
 	voided  = "credit_grant.void"
 	ended   = "credit_grant.end"
 	debited = "credit_debit.put"
+	moved   = "entity_plan.put"
 )
 
 // creditChange is a change of a limit at some instant of a span.
@@ -51,7 +52,8 @@ type replay struct {
 	debt      int64      // of debits
 	paid      map[string][]*payment
 	changes   []creditChange
-	passed    Time // the latest boundary
+	passed    Time  // the latest boundary
+	allowance int64 // of the present plan
 
 	choices, options []int // for each line whose payers depend on its admission: which of how many
 }
@@ -176,7 +178,7 @@ func (r *replay) debitLapsed(d *CreditDebit) {
 
 // fill adds a grant's pot for the period of a time.
 func (r *replay) fill(g *CreditGrant, order int, t Time) {
-	p := &pot{grant: g, order: order, since: t, until: g.Expires, left: g.Amount}
+	p := &pot{grant: g, order: order, since: t, until: g.Expires, left: cmp.Or(g.Amount, r.allowance)}
 	if g.Renews {
 		p.until = min(g.Expires, (t+time.Minute-g.Anchor).Truncate(time.Minute)+g.Anchor)
 	}
@@ -200,7 +202,7 @@ func (r *replay) pass(to Time) {
 			}
 			if p.over, p.endedFrom, amount = true, at, amount-p.left; !p.last {
 				r.fill(p.grant, p.order, at)
-				amount += p.grant.Amount
+				amount += r.livePot(p.grant.ID).left
 			}
 		}
 		r.changes, r.passed = append(r.changes, creditChange{Span{at, at}, amount}), at
@@ -216,8 +218,24 @@ func (r *replay) livePot(grant string) *pot {
 	return nil
 }
 
-// write makes a grant, a void, an end or a debit.
+// move changes the plan. The present period gets the difference to the most that it has had.
+func (r *replay) move(w *Wallet, m *PlanMove, at Time) {
+	if r.livePot(PlanGrant) == nil {
+		r.fill(w.Grants[0], len(r.pots), at)
+	}
+	p := r.livePot(PlanGrant)
+	more := max(0, m.Amount-p.left-p.used-p.debited)
+	p.left, r.allowance = p.left+more, m.Amount
+	r.changes = append(r.changes, creditChange{m.Written, more})
+}
+
+// write makes a grant, a void, an end, a debit or a change of plans.
 func (r *replay) write(w *Wallet, step CreditStep) {
+	for _, m := range w.Moves {
+		if step.Action == moved && m.ID == step.ID {
+			r.move(w, m, step.At)
+		}
+	}
 	for _, g := range w.Grants {
 		if step.Action == granted && g.ID == step.ID {
 			r.fill(g, len(r.pots), step.At)

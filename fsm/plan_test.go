@@ -1,0 +1,238 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+// planCatalog stands in for package access, which imports this one.
+type planCatalog map[string]*plan.Allowance
+
+func (c planCatalog) Load(ModuleReader) (Module, error)                 { return c, nil }
+func (planCatalog) Plan(ModuleView, []byte) (Plan, *Error)              { return Plan{}, nil }
+func (planCatalog) Deferred(string, string, func(string, []Assignment)) {}
+func (c planCatalog) Allowance(_, policy string) *plan.Allowance        { return c[policy] }
+
+func (planCatalog) Swap(ModuleView, EntityID, string, string, []string) Plan {
+	return Plan{Do: func(*Txn) {}}
+}
+
+// subscriber is alice with a prepaid budget, and the plans free, pro and max to choose from.
+type subscriber struct {
+	wallet
+	catalog planCatalog
+}
+
+func newSubscriber(t testing.TB, edit ...func(*Assignment)) subscriber {
+	s := subscriber{newRig(t).wallet(0, edit...), planCatalog{}}
+	s.modules = map[uint8]Module{policyModule: s.catalog}
+	s.reopen()
+	s.offer("free", 30, 0)
+	s.offer("pro", 1000, 400)
+	s.offer("max", 5000, 5000)
+	return s
+}
+
+func (s subscriber) offer(id string, amount, rollOver int64) {
+	price := plan.Price{Millionths: amount / 100 * 2_499_999, Known: true}
+	s.catalog[id] = &plan.Allowance{Capability: CapRequests, Amount: amount, RollOver: rollOver, Cadence: *monthly, Price: price, EditedAt: s.now}
+}
+
+func (s subscriber) put(p PlanPut) {
+	s.t.Helper()
+	s.must(PutPlans{Account: "acme", Items: []PlanPut{p}})
+}
+
+func onPlan(id string) PlanPut {
+	return PlanPut{Entity: "alice", Request: plan.Request{Choice: plan.Choice{Plan: id, Quantity: 1}}}
+}
+
+func (s subscriber) at(now int64) Budget {
+	return s.budget(s.key()).WithCreditsAt(s.m.ZoneRules(), now)
+}
+
+func (s subscriber) renew() { s.now = s.at(s.now).Credits.Plan.Period.End; s.must(Tick{}) }
+
+func (s subscriber) rows() (rows []periodFigures) {
+	closed, _, err := s.m.ListClosedPeriods("acme", "alice", 0, MaxPage)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, p := range slices.Backward(closed) {
+		rows = append(rows, periodFigures{p.Start, p.End, p.Granted, p.Used, p.RolledOver, p.Expired, p.Overage})
+	}
+	return rows
+}
+
+func (w wallet) alertsOf(event string) []Alert {
+	alerts, _, err := w.m.ListAlerts("acme", AlertFilter{Event: event}, 0, MaxPage)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return alerts
+}
+
+func TestAMoveOntoAPlanLosesAndGainsNothing(t *testing.T) {
+	const end = testStart + 9*dayMS
+	recipes := map[string][]CreditTerms{
+		"another system":          nil,
+		"a renewing grant":        {{Amount: 1000, Renews: &Cadence{Every: EveryMonth, Anchor: end, Anchored: true}}},
+		"one that renews sooner":  {{Amount: 1000, Renews: monthly}},
+		"an invoice, and upgrade": {{Amount: 300, ExpiresAt: end}, {Amount: 700, ExpiresAt: end}},
+	}
+	for name, grants := range recipes {
+		for i, used := range []int64{0, 300, 800, 1000, 1200} {
+			t.Run(fmt.Sprint(name, " ", used), func(t *testing.T) {
+				s := newSubscriber(t)
+				s.grant(CreditTerms{ID: "pack", Amount: 500, Priority: DefaultCreditPriority})
+				for j, g := range grants {
+					g.ID = fmt.Sprint("g", j)
+					s.grant(g)
+				}
+				put := onPlan("pro")
+				put.Request.Anchor = new(end)
+				if grants != nil {
+					s.pay(used)
+				}
+				if grants == nil || i%2 == 0 { // a script may send it for everybody
+					put.Used = &used
+				}
+				for _, put.Request.Paused = range []bool{true, false, false} {
+					s.now += dayMS
+					s.put(put)
+				}
+				s.offers(1500 - used)
+				s.renew()
+				s.put(put)
+				s.offers(1500 + min(400, 1000-used))
+				if rows := s.rows(); len(rows) != 1 || rows[0].Used != used || rows[0].Granted != 1000 {
+					t.Errorf("closed %+v", rows)
+				}
+				sound(t, s.m)
+			})
+		}
+	}
+}
+
+func TestAThresholdComesOnceInEachPeriod(t *testing.T) {
+	renewals := map[string]func(s subscriber, first bool){
+		"a plan": func(s subscriber, first bool) {
+			if s.put(onPlan("pro")); !first {
+				s.renew()
+			}
+		},
+		"a renewing grant": func(s subscriber, _ bool) {
+			s.grant(CreditTerms{ID: "g", Amount: 1000, Renews: monthly})
+			s.nextMonth()
+		},
+		"invoices": func(s subscriber, _ bool) { s.grant(CreditTerms{ID: fmt.Sprint("g", s.index), Amount: 1000}) },
+	}
+	for name, renew := range renewals {
+		s := newSubscriber(t, func(a *Assignment) { a.Thresholds = []int{80} })
+		for period := range 4 {
+			renew(s, period == 0)
+			s.pay(799)
+			early := len(s.alertsOf(EventThreshold))
+			s.refund(s.pay(1))
+			s.pay(201)
+			if all := s.alertsOf(EventThreshold); early != period || len(all) != period+1 || all[0].Budget.Used != 800 || all[0].Budget.Limit != 1000 {
+				t.Fatalf("%s, period %d: %d alerts before 80%%, and %d at the end", name, period, early, len(all))
+			}
+		}
+	}
+}
+
+func TestAnEditReachesTheNextRenewalAndItsLeases(t *testing.T) {
+	s := newSubscriber(t)
+	s.put(onPlan("pro"))
+	if expires := s.at(s.now).Credits.Expires; expires != Forever {
+		t.Errorf("calls wait at %d for a renewal that lowers nothing", expires)
+	}
+	s.offer("pro", 200, 0)
+	s.m.View(func(v *View) {
+		if !v.Behind("acme", Spender{Entity: "alice"}) {
+			t.Error("a node would go on with a lease of the old allowance")
+		}
+	})
+	s.offers(1000)
+	s.renew()
+	s.offers(200)
+}
+
+func TestSwitchingBetweenMonthsAndYearsEarnsNothing(t *testing.T) {
+	s := newSubscriber(t)
+	s.offer("annual", 12_000, 0)
+	s.catalog["annual"].Cadence.Every = EveryYear
+	for _, id := range []string{"pro", "annual", "pro", "annual", "pro"} {
+		s.now += dayMS
+		s.put(onPlan(id))
+		s.pay(100)
+	}
+	s.offers(11_600)
+	s.renew()
+	s.offers(1000 + 400)
+	if rows := s.rows(); len(rows) != 2 || rows[1].End-rows[1].Start != 365*dayMS {
+		t.Errorf("closed %+v", rows)
+	}
+}
+
+func TestARepeatedTrialOfItsOwnLengthChangesNothing(t *testing.T) {
+	s := newSubscriber(t)
+	s.offer("trial", 2000, 0)
+	s.catalog["trial"].Cadence = Cadence{Every: EveryDay, Count: 14, Timezone: "UTC"}
+	put, ends := onPlan("trial"), s.now+14*dayMS
+	put.Request.Anchor, put.Request.Then = new(s.now), &plan.Change{At: ends, Choice: onPlan("pro").Request.Choice}
+	s.put(put)
+	s.now = ends - 1000
+	s.must(RenewCredits{Assignments: []uint64{s.a.Num}, By: ends}) // from a node whose clock is ahead
+	s.pay(100)
+	for range 3 {
+		s.put(put)
+		s.offers(900)
+		s.now += 14 * dayMS
+	}
+}
+
+func TestACancellationMayOvertakeItsSubscription(t *testing.T) {
+	s := newSubscriber(t)
+	cancel, subscribe := onPlan(""), onPlan("pro")
+	cancel.AsOf, subscribe.AsOf = s.now, s.now-1
+	s.put(cancel)
+	s.put(subscribe)
+	s.holds(0)
+}
+
+func TestAPlanSurvivesAClockThatRanAhead(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		s, put := newSubscriber(t), onPlan("pro")
+		s.put(put)
+		put.Request.Paused = paused
+		s.put(put)
+		right, ends := s.now+1000, s.at(s.now).Credits.Due
+		s.now += 400 * dayMS
+		s.must(Tick{})
+		s.now = right
+		s.must(ResetTime{})
+		s.put(onPlan("pro"))
+		if s.offers(1400); s.at(s.now).Credits.Due != ends {
+			t.Errorf("it renews at %s, want %s", timestamp(s.at(s.now).Credits.Due), timestamp(ends))
+		}
+		sound(t, s.m)
+	}
+}
+
+func TestAPlansBudgetTakesTheAlertsOfALaterDefault(t *testing.T) {
+	s := newSubscriber(t)
+	s.must(DeleteAssignment{Account: "acme", ID: s.a.ID})
+	s.put(onPlan("pro"))
+	alerting := Assignment{Capability: CapRequests, Cadence: Cadence{Every: EveryNever}, Thresholds: []int{80}}
+	s.must(PutDefault{Default: Default{Account: "acme", ID: "alerts", Type: "user", Budgets: []Assignment{alerting}}})
+	s.must(ApplyDefaults{Account: "acme", Spenders: []Spender{{Entity: "alice"}}})
+	s.m.View(func(v *View) { s.a, _ = v.PlanBudget("acme", "alice", s.now) })
+	if s.pay(800); len(s.alertsOf(EventThreshold)) != 1 {
+		t.Errorf("no alert at 80%% of %+v", s.a)
+	}
+}

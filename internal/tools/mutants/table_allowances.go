@@ -1,0 +1,71 @@
+package main
+
+// allowanceBugs give a plan's customer too many credits, or too few.
+var allowanceBugs = []bug{
+	{
+		name:   "allowance: an upgrade grants its whole allowance",
+		breaks: "switching back and forth earns credits",
+		file:   "fsm/plan/subscription.go",
+		old:    "max(0, s.Period.Allowance-s.Period.Granted)",
+		new:    "max(0, s.Period.Allowance-s.Period.Granted/2)",
+		test:   "TestAPlanAgreesWithItsModelForThreeYears",
+		in:     "fsm",
+	},
+	{
+		name:   "allowance: a change in the past stays pending",
+		breaks: "a repeated request starts a second trial",
+		file:   "fsm/plan/subscription.go",
+		old:    "r.Then != nil && r.Then.At <= s.At",
+		new:    "r.Then != nil && r.Then.At <= now",
+		test:   "TestARepeatedTrialOfItsOwnLengthChangesNothing",
+		in:     "fsm",
+	},
+	{
+		name:   "allowance: leases outlast a downgrade",
+		breaks: "a node spends the old allowance in the new period",
+		file:   "fsm/credit_plan.go",
+		old:    "changesFirst || c.expiringOfPlan() > p.Next.Grant",
+		new:    "changesFirst",
+		test:   "TestAPlanAgreesWithItsModelForThreeYears",
+	},
+	{
+		name:   "allowance: a running call does not draw on what has rolled over",
+		breaks: "it burns a pack, and the rolled credits expire",
+		file:   "fsm/credit_payment.go",
+		old:    "min(g.Rolled, g.Remaining)",
+		new:    "min(0, g.Remaining)",
+		test:   "TestAPlanAgreesWithItsModelForThreeYears",
+	},
+	{
+		name:   "allowance: overage includes chargebacks",
+		breaks: "a debt is forgiven at the boundary",
+		file:   "fsm/credit_plan.go",
+		old:    "max(0, used-c.Drawn)",
+		new:    "max(0, used-c.Net)",
+		test:   "TestAPlanAgreesWithItsModelForThreeYears",
+	},
+	{
+		name:   "allowance: withheld credits are forgotten",
+		breaks: "a pause of two days loses the allowance",
+		file:   "fsm/credit_leftover.go",
+		old:    "l.Held != 0 || l.Withheld",
+		new:    "l.Held != 0",
+		test:   "TestAPlanAgreesWithItsModelForThreeYears",
+	},
+	{
+		name:   "allowance: an older event applies",
+		breaks: "a late webhook undoes a newer one",
+		file:   "fsm/plan_command.go",
+		old:    "put.AsOf != 0 && put.AsOf < latest",
+		new:    "put.AsOf < 0 && put.AsOf < latest",
+		test:   "TestACancellationMayOvertakeItsSubscription",
+	},
+	{
+		name:   "allowance: opening usage counts twice",
+		breaks: "a customer loses credits by the move onto a plan",
+		file:   "fsm/plan_adopt.go",
+		old:    "max(0, used-(x.used-p.UsedBefore))",
+		new:    "max(0, used)",
+		test:   "TestAMoveOntoAPlanLosesAndGainsNothing",
+	},
+}
