@@ -163,6 +163,8 @@ var contract = []string{
 	"GET /v1/accounts/{account}/entities/{id}/plan",
 	"GET /v1/accounts/{account}/entities/{id}/plan/periods",
 	"PUT /v1/accounts/{account}/entity-plans",
+	"GET /v1/accounts/{account}/credit-revenue",
+	"GET /v1/accounts/{account}/credit-revenue/export",
 	"GET /v1/accounts/{account}/roles",
 	"PUT /v1/accounts/{account}/roles/{id}",
 	"DELETE /v1/accounts/{account}/roles/{id}",

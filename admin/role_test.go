@@ -124,6 +124,8 @@ var roleMatrix = []roleCase{
 	{"PUT", "/v1/accounts/acme/entity-plans", `{"plans":[{"entity":"alice","plan":""}]}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/plan", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/plan/periods", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/credit-revenue", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/credit-revenue/export", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/policies", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/reconciliations", `{"csv":"d,c\n2026-01-01,1","map":["date=d","cost=c"]}`, 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/simulations", `{}`, 403, 200, 200, 200, 403, 200, 200, 404},

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"iter"
 	"net/http"
 	"net/url"
@@ -17,6 +18,8 @@ type CreditGrant struct {
 	ExpiresAt *time.Time `json:"expires_at,omitempty" label:"expiry" doc:"absent: never"`
 	Renews    *Cadence   `json:"renews,omitempty" doc:"at each boundary the rest expires, and amount is granted again"`
 	Reason    string     `json:"reason,omitempty" maxLength:"1000" doc:"the customer sees it"`
+
+	Price json.Number `json:"price,omitempty" doc:"what amount was sold for, in the account's invoice currency, such as 19.99. 0: free; absent: unknown"`
 
 	Status    string     `json:"status,omitempty" readOnly:"true" enum:"active,depleted,expired,voided"`
 	Remaining int64      `json:"remaining" required:"false" readOnly:"true"`

@@ -16,6 +16,8 @@ type PlanAllowance struct {
 	Cadence    Cadence     `json:"cadence" doc:"without an anchor, which is each customer's own. Periods follow UTC unless it names a time zone"`
 	RollOver   int64       `json:"roll_over,omitempty" unit:"capability" label:"roll-over" minimum:"0" maximum:"1000000000000000000" doc:"the most unused credits that stay at the end of a period"`
 	Price      json.Number `json:"price,omitempty" doc:"in the account's invoice currency, such as 24.99. 0: free; absent: unknown"`
+
+	OveragePrice json.Number `json:"overage_price,omitempty" doc:"of one whole credit of overage, such as 0.03; absent: unknown"`
 }
 
 // EntityPlan is a customer's plan. A write states the wanted result: what it leaves out is undone, but for the anchor.
@@ -72,6 +74,8 @@ type PlanPeriod struct {
 	RolledOver int64       `json:"rolled_over" doc:"to the next period; 0 until it closes"`
 	Expired    int64       `json:"expired" doc:"of the allowance; 0 until it closes"`
 	Overage    int64       `json:"overage" doc:"used beyond all credits, and to be invoiced"`
+
+	OverageCharge json.Number `json:"overage_charge,omitempty" doc:"overage at the plan's overage_price; absent: unknown"`
 }
 
 func entityPlanPath(account, entity string) string {

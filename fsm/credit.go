@@ -35,6 +35,8 @@ type CreditTerms struct {
 	ExpiresAt int64    `msgpack:"x,omitempty"` // 0: never
 	Renews    *Cadence `msgpack:"c,omitempty"` // at each boundary the rest expires, and Amount is granted again
 	Reason    string   `msgpack:"r,omitempty"`
+
+	Price plan.Price `msgpack:"m,omitempty"` // of Amount; from Version9 on
 }
 
 // CreditStatus says whether a grant can still be spent, or why not.
@@ -75,6 +77,8 @@ type CreditGrant struct {
 	OfPlan   bool  `msgpack:"op,omitempty"` // the plan renews or ends it. Amount is what it has had in the present period
 	Rolled   int64 `msgpack:"ro,omitempty"` // what calls of earlier periods may draw, because it has rolled over from those
 	PausedAt int64 `msgpack:"pa,omitempty"`
+
+	Books *grantBooks `msgpack:"bo,omitempty"` // nil: it was made before Version9; see credit_revenue.go
 }
 
 // Status returns the grant's status.
@@ -143,6 +147,8 @@ type CreditMonth struct {
 	Seq   uint64 `msgpack:"n"` // counts the assignment's CreditMonths
 	Month string `msgpack:"m"` // such as 2026-12
 	End   int64  `msgpack:"u"`
+
+	Grants []GrantMonth `msgpack:"gr,omitempty"` // from Version9 on
 }
 
 // Credits is the state of a budget that has had a grant. It is never changed in place.
@@ -316,6 +322,7 @@ type creditChange struct {
 
 	solePayer *creditPeriod // of the line that the change pays; nil: the next in order is stored as the payer
 
+	keepsRevenue   bool                                // the cluster is at Version9, or a statement is read
 	armsThresholds bool                                // the cluster is at Version9
 	termsOf        func(policy string) *plan.Allowance // nil for a reader, which goes by the plan's copy
 	made           []uint64                            // the Seq of each grant that the plan has made
@@ -382,18 +389,28 @@ func (x *creditChange) arrange() {
 // book adds the usage so far to the latest month, and then turns to the month of a time.
 func (x *creditChange) book(at int64) {
 	x.Month.Used, x.Booked = x.Month.Used+x.used-x.Booked, x.used
-	if at >= x.Month.End {
-		x.openMonth(at)
+	if at < x.Month.End {
+		return
 	}
+	if x.keepsRevenue {
+		x.draw()
+		x.bookRevenue()
+	}
+	x.openMonth(at)
 }
 
 // openMonth makes the month of a time the latest.
 func (x *creditChange) openMonth(at int64) {
-	if x.Month.CreditMovements != (CreditMovements{}) {
-		x.closed = append(x.closed, x.Month)
-		x.Month = CreditMonth{Seq: x.Month.Seq + 1}
+	if x.Month.CreditMovements != (CreditMovements{}) || len(x.Month.Grants) > 0 {
+		x.closeMonth()
 	}
 	x.Month.Month, _, x.Month.End = MonthAt(x.zones.Zone(x.Timezone), at)
+}
+
+// closeMonth has the latest month stored, and goes on with an empty part of the same month.
+func (x *creditChange) closeMonth() {
+	x.closed = append(x.closed, x.Month)
+	x.Month = CreditMonth{Seq: x.Month.Seq + 1, Month: x.Month.Month, End: x.Month.End}
 }
 
 // maxCaughtUp bounds the renewals and expiries that one budget makes one by one, after a time in which the
@@ -438,15 +455,9 @@ func (x *creditChange) expire(g *CreditGrant, at int64) {
 	}
 }
 
-// give books an amount as granted.
-func (x *creditChange) give(g *CreditGrant, amount int64) {
-	g.Granted, x.Month.Granted = g.Granted+amount, x.Month.Granted+amount
-	x.Net, g.Remaining = x.Net+amount, g.Remaining+amount
-}
-
 // fill grants the amount of a grant that has nothing left, for the period of a time.
 func (x *creditChange) fill(g *CreditGrant, at int64) {
-	x.give(g, g.Amount)
+	x.sell(g, g.Amount, g.Price.Millionths, GrantAccount{Grant: g.ID, Pricing: pricingOf(g.Price)})
 	if g.Until = g.untilFrom(x.zones, at); x.tracks {
 		g.Since, g.Older = at, x.held
 	}
@@ -486,6 +497,7 @@ func (x *creditChange) voidAll(at int64) {
 	x.Leftovers, x.Retired, x.Covered = nil, nil, 0
 	x.Unrefunded = max(0, x.Drawn-x.used)
 	x.Drawn, x.Net, x.Month.Voided = x.Drawn-x.Unrefunded, x.Net-x.Unrefunded, x.Month.Voided+x.Unrefunded
+	x.bookRevenue()
 }
 
 // find returns a grant that the change has, live or ended; or nil.

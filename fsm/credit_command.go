@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
 // Bounds of credit grants.
@@ -52,7 +54,12 @@ func (GrantCredits) kind() kind { return kindGrantCredits }
 func (VoidCredits) kind() kind  { return kindVoidCredits }
 
 // Needs implements Versioned.
-func (GrantCredits) Needs() Version { return Version6 }
+func (c GrantCredits) Needs() Version {
+	if c.Terms.Price.Known {
+		return Version9
+	}
+	return Version6
+}
 
 // Needs implements Versioned.
 func (VoidCredits) Needs() Version { return Version6 }
@@ -185,6 +192,8 @@ func (g *CreditTerms) repeats(known *CreditGrant) *Error {
 		field = "renews"
 	case g.Reason != known.Reason:
 		field = "reason"
+	case g.Price != known.Price:
+		field = "price"
 	default:
 		return nil
 	}
@@ -214,7 +223,11 @@ func (g *CreditTerms) check(zones period.Rules, now int64) *Error {
 	if end == Forever {
 		return invalid("renews.every", "is never; leave renews out for a grant that does not renew")
 	}
-	if most := MaxAmount / max(1, 366*dayMS/(end-start)); g.Amount > most { // or the grant's sums could overflow
+	most := MaxAmount / max(1, 366*dayMS/(end-start))
+	if dearest := (plan.Price{Millionths: most / 10, Known: true}); g.Price.Millionths > dearest.Millionths {
+		return invalid("price", "is %s for each renewal; use at most %s", g.Price.Number(), dearest.Number())
+	}
+	if g.Amount > most { // or the grant's sums could overflow
 		return invalid("amount", "is %d, and the renewals of a year may add up to %d; use at most %d", g.Amount, MaxAmount, most)
 	}
 	return nil
@@ -308,7 +321,9 @@ func (t *txn) beginCredits(r *record, b *cachedBudget) *creditChange {
 func (t *txn) copyCredits(r *record, b *cachedBudget) *creditChange {
 	x := cmp.Or(b.Credits, &Credits{}).change(t.s.zoneRules(), b.Used, b.Held)
 	x.Timezone, x.tracks = t.s.accounts[r.account()].Zone(), t.s.version() >= Version7
-	x.armsThresholds, x.termsOf = t.s.version() >= Version9, t.s.allowances(r.account())
+	if t.s.version() >= Version9 {
+		x.keepsRevenue, x.armsThresholds, x.termsOf = true, true, t.s.allowances(r.account())
+	}
 	return x
 }
 
@@ -318,6 +333,7 @@ func (t *txn) keepCredits(r *record, b *cachedBudget, x *creditChange) {
 		t.s.creditEnds.expect(r.num, x.Due)
 	}
 	a := t.s.assignment(r)
+	x.bookRevenue()
 	if x.tracks {
 		x.closeLeftovers()
 		t.putPayer(a, x, t.nextLine(r))
@@ -390,11 +406,12 @@ type creditGrantDocument struct {
 	Remaining int64            `json:"remaining"`
 	Debited   int64            `json:"debited,omitempty"`
 	EndsAt    string           `json:"ends_at,omitempty"`
+	Price     json.Number      `json:"price,omitempty"`
 }
 
 func (g *CreditGrant) document() any {
 	d := creditGrantDocument{
-		ID: g.ID, Amount: g.Amount, Priority: g.Priority, Reason: g.Reason, Status: g.Status(),
+		ID: g.ID, Amount: g.Amount, Priority: g.Priority, Reason: g.Reason, Status: g.Status(), Price: g.Price.Number(),
 		Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Remaining: g.Remaining, Debited: g.Debited,
 	}
 	if g.Stopped {

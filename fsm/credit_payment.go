@@ -99,6 +99,7 @@ func (x *creditChange) spend(amount int64, line uint64, first func(creditPeriod)
 			g, part := x.grant(l.Period.Grant), pay(l.Period, l.Amount)
 			l.Amount, g.Used, x.Drawn = l.Amount-part, g.Used+part, x.Drawn+part
 			x.lose(g, l, -part)
+			x.bookLate(g, l, part)
 		}
 	}
 	pay(creditPeriod{Grant: paidByRefund}, x.Drawn-x.used)
@@ -351,6 +352,7 @@ func (x *creditChange) loseRefund(g *CreditGrant, p creditPeriod, amount int64) 
 	l := &x.Leftovers[slices.IndexFunc(x.Leftovers, isOfPeriod)]
 	l.Amount += amount
 	x.lose(g, l, amount)
+	x.bookLate(g, l, -amount)
 }
 
 // revive makes a grant live again if it has ended.

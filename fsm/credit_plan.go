@@ -41,6 +41,8 @@ type CustomerPlan struct {
 	UsedBefore int64 `msgpack:"ub,omitempty"` // the budget's Used that is not of the present period
 	RolledIn   int64 `msgpack:"ri,omitempty"`
 	Opening    int64 `msgpack:"op,omitempty"` // PlanPut.Used, once it has counted
+	Sold       int64 `msgpack:"so,omitempty"` // what is booked of the period's price
+	Adopted    int64 `msgpack:"ad,omitempty"` // the part of the first period's allowance that earlier grants hold
 
 	PreviousStart int64 `msgpack:"ps,omitempty"` // with PreviousEnd, the period that closed last
 	PreviousEnd   int64 `msgpack:"pe,omitempty"`
@@ -157,8 +159,11 @@ func (x *creditChange) followStep(step plan.Step) {
 	if step.Opened {
 		x.openPeriod()
 	}
-	if amount := p.Take(); amount > 0 {
-		x.addToPlan(amount)
+	amount := p.Take()
+	if p.Period.Open && !p.Paused {
+		x.sellPlan(amount)
+	}
+	if amount > 0 {
 		x.LowBelow = x.Net - x.used
 		x.rearmThresholds()
 	}
@@ -175,13 +180,6 @@ func (x *creditChange) followStep(step plan.Step) {
 
 func (x *creditChange) planGrant() *CreditGrant { return x.grant(int64(x.Plan.Grant)) }
 
-// addToPlan grants an amount for the rest of the period.
-func (x *creditChange) addToPlan(amount int64) {
-	g := x.planGrant()
-	g.Amount += amount
-	x.give(g, amount)
-}
-
 // newPlanGrant adds an empty grant. It is valid until the grants are arranged.
 func (x *creditChange) newPlanGrant(prefix, reason string) *CreditGrant {
 	x.Made++
@@ -193,7 +191,7 @@ func (x *creditChange) newPlanGrant(prefix, reason string) *CreditGrant {
 
 func (x *creditChange) openPeriod() {
 	p := x.Plan
-	p.UsedBefore = x.used
+	p.UsedBefore, p.Sold, p.Adopted = x.used, 0, 0
 	if p.Period.Seq == 1 {
 		x.adoptGrants()
 	}
@@ -221,8 +219,8 @@ func (x *creditChange) closePeriod(step plan.Step) {
 	row := x.PeriodSoFar(*step.Closed, x.used)
 	if row.Overage > 0 {
 		g := x.newPlanGrant(overageGrantPrefix, "Overage")
-		g.Amount, g.Until = row.Overage, row.End
-		x.give(g, row.Overage)
+		g.Amount, g.Until, g.Price = row.Overage, row.End, row.OveragePrice.Of(row.Overage)
+		x.sell(g, g.Amount, g.Price.Millionths, GrantAccount{Grant: g.ID, Plan: row.Plan, Pricing: pricingOf(g.Price)})
 		x.draw()
 	}
 	var passedOn int64 // by the grants that the plan replaces
@@ -241,9 +239,15 @@ func (x *creditChange) closePeriod(step plan.Step) {
 		x.lose(g, &creditLeftover{}, rolled)
 		g.Ended, passedOn = CreditExpired, passedOn+rolled
 	}
-	if step.Opened {
-		x.addToPlan(passedOn)
-	} else {
+	g := x.planGrant()
+	if g.Books != nil {
+		g.Books = new(*g.Books)
+		g.Books.Earlier = new(g.Books.Rate)
+	}
+	if passedOn > 0 { // their price has lapsed with their grants
+		x.sell(g, passedOn, 0, GrantAccount{Grant: g.ID, Plan: row.Plan, Pricing: pricingOf(row.Price)})
+	}
+	if !step.Opened {
 		p.Grant = 0
 	}
 	p.PreviousStart, p.PreviousEnd = row.Start, row.End

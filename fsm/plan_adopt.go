@@ -46,7 +46,7 @@ func (x *creditChange) adoptGrants() {
 		g.Stopped = true
 		if g.Until > p.At { // otherwise it ends as the plan begins
 			g.OfPlan, g.Until = true, p.Period.End
-			p.Period.Granted += g.Amount
+			p.Period.Granted, p.Adopted = p.Period.Granted+g.Amount, p.Adopted+g.Amount
 			p.UsedBefore -= g.Amount - g.Remaining
 		}
 	}

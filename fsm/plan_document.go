@@ -61,6 +61,8 @@ type closedPeriodDocument struct {
 	RolledOver int64 `json:"rolled_over"`
 	Expired    int64 `json:"expired"`
 	Overage    int64 `json:"overage"`
+
+	OverageCharge json.Number `json:"overage_charge,omitempty"`
 }
 
 func (p *ClosedPeriod) document() closedPeriodDocument {
@@ -76,16 +78,18 @@ func (p *ClosedPeriod) document() closedPeriodDocument {
 		RolledOver:     p.RolledOver,
 		Expired:        p.Expired,
 		Overage:        p.Overage,
+		OverageCharge:  p.OveragePrice.Of(p.Overage).Number(),
 	}
 }
 
 // AllowanceDocument is a plan's allowance in the audit trail.
 type AllowanceDocument struct {
-	Capability string          `json:"capability"`
-	Amount     int64           `json:"amount"`
-	Cadence    cadenceDocument `json:"cadence"`
-	RollOver   int64           `json:"roll_over,omitempty"`
-	Price      json.Number     `json:"price,omitempty"`
+	Capability   string          `json:"capability"`
+	Amount       int64           `json:"amount"`
+	Cadence      cadenceDocument `json:"cadence"`
+	RollOver     int64           `json:"roll_over,omitempty"`
+	Price        json.Number     `json:"price,omitempty"`
+	OveragePrice json.Number     `json:"overage_price,omitempty"`
 }
 
 // AllowanceDocumentOf returns nil if a is nil.
@@ -93,5 +97,5 @@ func AllowanceDocumentOf(a *plan.Allowance) *AllowanceDocument {
 	if a == nil {
 		return nil
 	}
-	return &AllowanceDocument{a.Capability, a.Amount, cadenceDocumentOf(a.Cadence), a.RollOver, a.Price.Number()}
+	return &AllowanceDocument{a.Capability, a.Amount, cadenceDocumentOf(a.Cadence), a.RollOver, a.Price.Number(), a.OveragePrice.Number()}
 }

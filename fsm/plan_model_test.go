@@ -26,6 +26,8 @@ type planModel struct {
 	pack  int64         // the customer's packs, which never expire
 	debt  int64         // of chargebacks
 	short *modelOverage // usage that found no credits
+
+	billed int64 // for all periods
 }
 
 type planWish struct {
@@ -40,10 +42,12 @@ type periodFigures struct{ Start, End, Granted, Used, RolledOver, Expired, Overa
 
 type modelPeriod struct {
 	periodFigures
-	by           string // the plan and seats that gave it its allowance
-	entitled     int64
-	left, rolled int64
-	mayOverdraw  bool
+	by            string   // the plan and seats that gave it its allowance
+	last          planWish // before any pause
+	entitled      int64
+	left, rolled  int64
+	mayOverdraw   bool
+	price, billed int64
 }
 
 type modelOverage struct {
@@ -68,6 +72,7 @@ func (m *planModel) around(at int64) (start, end int64) {
 
 func (m *planModel) size(w planWish) int64     { return m.catalog[w.plan][0] * w.seats }
 func (m *planModel) rollOver(w planWish) int64 { return m.catalog[w.plan][1] * w.seats }
+func (m *planModel) price(w planWish) int64    { return seatPrice(m.catalog[w.plan][0]) * w.seats }
 func (w planWish) name() string                { return fmt.Sprint(w.plan, "/", w.seats) }
 
 func (w planWish) by(at int64) planWish {
@@ -136,16 +141,20 @@ func (m *planModel) become(next planWish, at int64, closes bool) {
 	case p == nil && next.plan == "":
 		return
 	case p == nil:
-		m.month = &modelPeriod{by: next.name(), entitled: m.size(next), left: rolled, rolled: rolled}
+		m.month = &modelPeriod{last: next, by: next.name(), entitled: m.size(next), price: m.price(next), left: rolled, rolled: rolled}
 		m.month.Start, m.month.End = m.around(at)
 		m.month.Start = max(m.month.Start, m.lastTo)
-	case next.name() == before.name(), next.name() == p.by:
-	case m.size(next) >= max(p.entitled, m.size(before)), p.Granted < p.entitled:
-		p.by, p.entitled = next.name(), m.size(next)
+	case next.paused, next.name() == p.last.name(), next.name() == p.by:
+	case m.size(next) >= max(p.entitled, m.size(p.last)), p.Granted == 0:
+		p.by, p.entitled, p.price = next.name(), m.size(next), m.price(next)
 	}
 	p := m.month
 	if more := p.entitled - p.Granted; more > 0 && !next.paused {
 		p.Granted, p.left = p.entitled, p.left+more
+	}
+	if !next.paused {
+		p.last = next
+		m.billed, p.billed = m.billed+p.price-p.billed, p.price
 	}
 	p.mayOverdraw = p.mayOverdraw || m.overage() > 0
 	m.payDebts(m.pots()...)
@@ -202,6 +211,8 @@ func refundTo(paid []modelPayment, amount int64) {
 	}
 }
 
+const modelPackPrice = 40_003
+
 // planLife drives the product and the model side by side.
 type planLife struct {
 	subscriber
@@ -209,6 +220,8 @@ type planLife struct {
 	model  *planModel
 	resend []func()
 	refund []func()
+
+	soldPacks int64
 }
 
 func drawOne[T any](l *planLife, name string, of ...T) T {
@@ -333,7 +346,8 @@ func (l *planLife) step() {
 		l.offer(id, m.catalog[id][0], m.catalog[id][1])
 		l.must(ApplyDefaults{Account: "acme", Spenders: []Spender{{Entity: "alice"}}})
 	case "pack":
-		l.grant(CreditTerms{ID: fmt.Sprint("g", l.index), Amount: amount, Priority: DefaultCreditPriority})
+		l.grant(CreditTerms{ID: fmt.Sprint("g", l.index), Amount: amount, Priority: DefaultCreditPriority, Price: priceOf(amount * modelPackPrice)})
+		l.soldPacks += amount
 		m.pack += amount
 		m.payDebts(m.pots()...)
 	case "debit":
@@ -396,6 +410,7 @@ func TestAPlanAgreesWithItsModelForThreeYears(t *testing.T) {
 		if closing != m.balance() {
 			rt.Fatalf("the statements end with %d, want %d", closing, m.balance())
 		}
+		l.checkRevenue(modelPackPrice)
 		sound(t, l.m)
 	})
 }

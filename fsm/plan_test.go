@@ -36,9 +36,13 @@ func newSubscriber(t testing.TB, edit ...func(*Assignment)) subscriber {
 	return s
 }
 
+// seatPrice has a discount, so that a credit is worth another amount on each plan.
+func seatPrice(amount int64) int64 { return amount/100*2_499_999 - amount/1000*700_001 }
+
 func (s subscriber) offer(id string, amount, rollOver int64) {
-	price := plan.Price{Millionths: amount / 100 * 2_499_999, Known: true}
+	price := priceOf(seatPrice(amount))
 	s.catalog[id] = &plan.Allowance{Capability: CapRequests, Amount: amount, RollOver: rollOver, Cadence: *monthly, Price: price, EditedAt: s.now}
+	s.catalog[id].OveragePrice.Price = priceOf(30_001)
 }
 
 func (s subscriber) put(p PlanPut) {

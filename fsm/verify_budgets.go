@@ -347,9 +347,17 @@ func (v *verifier) creditsOf(row *creditRow, where string) error {
 	}
 	var grants CreditMovements
 	var count, live, debits, debited int64
-	months := c.Month.CreditMovements
+	var months CreditMovements
+	var deferred, booked int64
+	addMonth := func(m *CreditMonth) {
+		months.Add(m.CreditMovements)
+		for _, g := range m.Grants {
+			booked += g.Money.Sum()
+		}
+	}
+	addMonth(&c.Month)
 	err := errors.Join(
-		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditMonths), func(m *CreditMonth) { months.Add(m.CreditMovements) }),
+		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditMonths), addMonth),
 		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditDebits), func(d *CreditDebit) { debits, debited = debits+1, debited+d.Amount }),
 		eachValue(v.r, creditPrefix(v.account, row.Assignment, creditGrants), func(g *CreditGrant) {
 			if i := slices.IndexFunc(c.Grants, func(o CreditGrant) bool { return o.Seq == g.Seq }); i >= 0 {
@@ -359,7 +367,10 @@ func (v *verifier) creditsOf(row *creditRow, where string) error {
 			}
 			count++
 			compare("granted of grant "+g.ID, g.Used+g.Expired+g.Voided+g.Debited+g.Remaining, g.Granted)
-			grants.Add(CreditMovements{Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited})
+			grants.Add(g.movements())
+			if g.Books != nil {
+				deferred += g.Books.Deferred
+			}
 		}),
 	)
 	if err != nil {
@@ -376,6 +387,7 @@ func (v *verifier) creditsOf(row *creditRow, where string) error {
 	compare("expired in all months", grants.Expired, months.Expired)
 	compare("voided in all months", grants.Voided, months.Voided)
 	compare("used in all months", c.Booked, months.Used)
+	compare("deferred money in all months", deferred, booked)
 	compare("drawn", grants.Used, c.Drawn)
 	compare("granted less expired, voided and debited", grants.Granted-grants.Expired-grants.Voided-debited, c.Net)
 	if row.Num == 0 {

@@ -70,6 +70,9 @@ func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 		e.Numbers = map[string]int64{"limit": MaxPolicies}
 		return plan, e
 	}
+	if a := p.Allowance; a != nil && a.OveragePrice.Known {
+		a.OveragePrice.Decimals = int(v.Capability(a.Capability).Decimals)
+	}
 	if err := checkSubscribers(v, old, p.Allowance); err != nil {
 		return plan, err
 	}

@@ -16,6 +16,8 @@ type Allowance struct {
 	RollOver   int64          `msgpack:"r,omitempty"` // the most that stays at the end of a period
 	Price      Price          `msgpack:"p,omitempty"`
 	EditedAt   int64          `msgpack:"t,omitempty"` // periods that begin after this time get these terms
+
+	OveragePrice UnitPrice `msgpack:"o,omitempty"`
 }
 
 // Equal reports whether two allowances have the same terms. Either may be nil.
@@ -24,7 +26,7 @@ func (a *Allowance) Equal(b *Allowance) bool {
 		return a == b
 	}
 	undated := *a
-	undated.EditedAt = b.EditedAt
+	undated.EditedAt, undated.OveragePrice.Decimals = b.EditedAt, b.OveragePrice.Decimals // no request has these
 	return undated == *b
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/internal/amount"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Bounds of a price.
@@ -48,3 +49,18 @@ func (p Price) Number() json.Number {
 
 // IsZero lets an unknown price be left out of stored values.
 func (p Price) IsZero() bool { return !p.Known }
+
+// UnitPrice is the price of one whole unit of a capability. The zero UnitPrice is unknown.
+type UnitPrice struct {
+	Price
+	Decimals int `msgpack:"d,omitempty"` // of the capability
+}
+
+// Of returns the price of an amount in the capability's smallest unit.
+func (u UnitPrice) Of(n int64) Price {
+	unit := int64(1)
+	for range u.Decimals {
+		unit *= 10
+	}
+	return Price{Millionths: min(MaxPrice, saturate.Share(u.Millionths, n, unit)), Known: u.Known}
+}

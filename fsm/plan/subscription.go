@@ -24,6 +24,8 @@ type Period struct {
 	Price     Price  `msgpack:"p,omitempty"` // of one seat
 	Allowance int64  `msgpack:"a,omitempty"`
 
+	OveragePrice UnitPrice `msgpack:"u,omitempty"` // of that choice's plan
+
 	Granted    int64 `msgpack:"g,omitempty"` // less than Allowance only during a pause
 	HadOverage bool  `msgpack:"v,omitempty"` // overage was permitted at some time, so the close clears the overdraft
 }
@@ -34,6 +36,8 @@ type Subscription struct {
 	Cadence period.Cadence `msgpack:"e"`
 	Period  Period         `msgpack:"p"` // the latest
 	At      int64          `msgpack:"t"` // of the latest change, which a node may have asked for just ahead of the log's time
+
+	BeforePause *Choice `msgpack:"b,omitempty"` // the last that the open period has followed, while it is paused
 }
 
 // Step says what a change has done to the periods. Take says what is to be granted.
@@ -93,8 +97,9 @@ func (s *Subscription) choose(next Choice, anchor *int64, zones period.Rules) (s
 		step.RollOver = min(before.RollOver(), next.RollOver()) // so a trial's credits do not roll into a plan
 	}
 	if s.Period.Open {
-		s.Period.change(&before, &next)
+		s.changePeriod(before)
 	} else {
+		s.BeforePause = nil
 		s.schedule(anchor, hasNewAnchor, zones)
 		step.Opened = s.open(zones)
 	}
@@ -118,6 +123,19 @@ func (s *Subscription) open(zones period.Rules) (opened bool) {
 	return true
 }
 
+// changePeriod follows the choice within the open period. Of the choices during a pause, only the last counts.
+func (s *Subscription) changePeriod(before Choice) {
+	if s.BeforePause != nil {
+		before = *s.BeforePause
+	}
+	if s.Paused {
+		s.BeforePause = &before
+		return
+	}
+	s.BeforePause = nil
+	s.Period.change(&before, &s.Choice)
+}
+
 // change follows a choice within the period. Both choices have their plans' present terms, so an edit is no upgrade.
 func (p *Period) change(before, next *Choice) {
 	switch {
@@ -126,9 +144,9 @@ func (p *Period) change(before, next *Choice) {
 			p.Price = next.SeatPrice()
 		}
 	case next.is(before.Plan, before.Quantity): // a repeated request
-	case next.Amount() >= max(p.Allowance, before.Amount()):
+	case p.Granted == 0: // the period was paused all along, so nothing is the customer's yet
 		p.adopt(next)
-	case p.Granted < p.Allowance: // what a pause has kept back is not the customer's yet
+	case next.Amount() >= max(p.Allowance, before.Amount()):
 		p.adopt(next)
 	}
 }
@@ -137,6 +155,7 @@ func (p *Period) adopt(c *Choice) {
 	p.Allowance = c.Amount()
 	if c.Plan != "" { // a period that is cancelled keeps the name of its plan
 		p.Plan, p.Quantity, p.Price = c.Plan, c.Quantity, c.SeatPrice()
+		p.OveragePrice = c.Terms.OveragePrice
 	}
 }
 
@@ -182,6 +201,9 @@ func (s *Subscription) FollowEdits(termsOf func(plan string) *Allowance, before 
 		return c
 	}
 	s.Choice = follow(s.Choice)
+	if s.BeforePause != nil {
+		s.BeforePause = new(follow(*s.BeforePause))
+	}
 	if s.Then != nil {
 		s.Then = &Change{At: s.Then.At, Choice: follow(s.Then.Choice)}
 	}

@@ -1,6 +1,9 @@
 package saturate
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 // Add returns a + b, or the end of int64 that the sum would pass.
 func Add(a, b int64) int64 {
@@ -36,4 +39,20 @@ func Mul(a, b int64) int64 {
 		return p
 	}
 	return math.MaxInt64
+}
+
+// Share returns n × part ÷ whole, rounded towards zero. It is 0 unless whole is above 0.
+func Share(n, part, whole int64) int64 {
+	if whole <= 0 {
+		return 0
+	}
+	share := uint64(math.MaxInt64)
+	if hi, lo := bits.Mul64(uint64(max(n, -n)), uint64(max(part, -part))); hi < uint64(whole) {
+		exact, _ := bits.Div64(hi, lo, uint64(whole))
+		share = min(share, exact)
+	}
+	if (n < 0) != (part < 0) {
+		return -int64(share)
+	}
+	return int64(share)
 }

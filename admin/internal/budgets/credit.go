@@ -67,6 +67,9 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 		return nil, err
 	}
 	terms := fsm.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(fsm.DefaultCreditPriority)), Reason: g.Reason}
+	if terms.Price, err = api.DomainPrice("price", g.Price); err != nil {
+		return nil, err
+	}
 	if g.ExpiresAt != nil {
 		terms.ExpiresAt = cmp.Or(g.ExpiresAt.UnixMilli(), -1) // 0 would be never
 	}
@@ -235,7 +238,7 @@ func wireCreditGrant(g *fsm.CreditGrant) client.CreditGrant {
 	x := client.CreditGrant{
 		ID: g.ID, Amount: g.Amount, Priority: new(g.Priority), ExpiresAt: api.MomentOrNull(g.ExpiresAt), Reason: g.Reason, CreatedAt: api.MomentOrNull(g.CreatedAt),
 		Status: string(g.Status()), Remaining: g.Remaining, Granted: g.Granted, Used: g.Used, Expired: g.Expired, Voided: g.Voided, Debited: g.Debited,
-		OfPlan: g.OfPlan,
+		OfPlan: g.OfPlan, Price: g.Price.Number(),
 	}
 	if g.Stopped {
 		x.EndsAt = api.MomentOrNull(g.Until)

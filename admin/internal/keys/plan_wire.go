@@ -16,13 +16,15 @@ func domainAllowance(x *client.PlanAllowance) (*plan.Allowance, error) {
 		return nil, nil
 	}
 	price, err := api.DomainPrice("allowance.price", x.Price)
+	overage, errOverage := api.DomainPrice("allowance.overage_price", x.OveragePrice)
 	return &plan.Allowance{
-		Capability: x.Capability,
-		Amount:     x.Amount,
-		Cadence:    api.DomainCadence(x.Cadence),
-		RollOver:   x.RollOver,
-		Price:      price,
-	}, err
+		Capability:   x.Capability,
+		Amount:       x.Amount,
+		Cadence:      api.DomainCadence(x.Cadence),
+		RollOver:     x.RollOver,
+		Price:        price,
+		OveragePrice: plan.UnitPrice{Price: overage},
+	}, cmp.Or(err, errOverage)
 }
 
 func wireAllowance(a *plan.Allowance) *client.PlanAllowance {
@@ -30,11 +32,12 @@ func wireAllowance(a *plan.Allowance) *client.PlanAllowance {
 		return nil
 	}
 	return &client.PlanAllowance{
-		Capability: a.Capability,
-		Amount:     a.Amount,
-		Cadence:    wire.Cadence(a.Cadence),
-		RollOver:   a.RollOver,
-		Price:      a.Price.Number(),
+		Capability:   a.Capability,
+		Amount:       a.Amount,
+		Cadence:      wire.Cadence(a.Cadence),
+		RollOver:     a.RollOver,
+		Price:        a.Price.Number(),
+		OveragePrice: a.OveragePrice.Number(),
 	}
 }
 
@@ -111,18 +114,19 @@ func wirePlan(v *fsm.View, account, entity string) client.EntityPlan {
 
 func wirePeriod(p *fsm.ClosedPeriod) client.PlanPeriod {
 	return client.PlanPeriod{
-		ID:         p.ID(),
-		Capability: p.Capability,
-		Start:      api.Moment(p.Start),
-		End:        api.Moment(p.End),
-		Plan:       p.Plan,
-		Quantity:   p.Quantity,
-		Price:      p.Price.Number(),
-		Granted:    p.Granted,
-		RolledIn:   p.RolledIn,
-		Used:       p.Used,
-		RolledOver: p.RolledOver,
-		Expired:    p.Expired,
-		Overage:    p.Overage,
+		ID:            p.ID(),
+		Capability:    p.Capability,
+		Start:         api.Moment(p.Start),
+		End:           api.Moment(p.End),
+		Plan:          p.Plan,
+		Quantity:      p.Quantity,
+		Price:         p.Price.Number(),
+		Granted:       p.Granted,
+		RolledIn:      p.RolledIn,
+		Used:          p.Used,
+		RolledOver:    p.RolledOver,
+		Expired:       p.Expired,
+		Overage:       p.Overage,
+		OverageCharge: p.OveragePrice.Of(p.Overage).Number(),
 	}
 }

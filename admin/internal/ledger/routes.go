@@ -51,6 +51,7 @@ func (h *Handlers) Register() {
 	h.adjustmentRoutes()
 	h.statementRoutes()
 	h.invoiceRoutes()
+	h.revenueRoutes()
 	h.reconciliationRoutes()
 	h.costReportRoutes()
 }

@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -20,7 +21,7 @@ type creditCmd struct {
 	End       creditEndCmd       `cmd:"" help:"End a grant's renewals. What remains of it lasts until its next boundary."`
 	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, also spent ones, as after a chargeback. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
-	Statement creditStatementCmd `cmd:"" help:"Account for a month's credits: opening balance, granted, used, expired, voided, debited and closing balance."`
+	Statement creditStatementCmd `cmd:"" help:"Account for a month's credits: opening balance, granted, used, expired, voided, debited and closing balance. With --by: revenue and margin."`
 }
 
 // creditRow is a grant, with the capability that says how to write its amounts.
@@ -44,6 +45,7 @@ var creditColumns = []column[creditRow]{
 	{title: "PRIORITY", number: true, cell: func(r creditRow) string { return strconv.Itoa(*r.Priority) }},
 	{title: "EXPIRES", cell: func(r creditRow) string { return resets(cmp.Or(r.EndsAt, r.ExpiresAt)) }},
 	{title: "RENEWS", cell: func(r creditRow) string { return at(r.RenewsAt) }},
+	{title: "PRICE", number: true, optional: true, cell: func(r creditRow) string { return string(r.Price) }},
 	{title: "REASON", cell: func(r creditRow) string { return r.Reason }},
 }
 
@@ -62,6 +64,7 @@ type creditGrantCmd struct {
 	Renews   string        `help:"Make it an allowance: each period, such as month or 30d, the rest expires, and the amount is granted again." placeholder:"PERIOD"`
 	Anchor   moment        `help:"With --renews: a time at which it renews. Default: calendar boundaries." placeholder:"TIME"`
 	Timezone string        `help:"With --renews: the IANA time zone of those times. Default: UTC." placeholder:"ZONE"`
+	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. 0: they are free. Default: unknown." placeholder:"PRICE"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }
@@ -74,7 +77,7 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 	if expires == nil {
 		expires = c.Until.orNil()
 	}
-	g := client.CreditGrant{ID: c.ID, Priority: &c.Priority, ExpiresAt: expires, Reason: c.Reason}
+	g := client.CreditGrant{ID: c.ID, Priority: &c.Priority, ExpiresAt: expires, Reason: c.Reason, Price: json.Number(c.Price)}
 	if c.Renews != "" {
 		g.Renews = new(client.ParseCadence(c.Renews))
 		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()
@@ -248,13 +251,24 @@ var creditStatementColumns = []column[creditStatementRow]{
 type creditStatementCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Month   string `arg:"" optional:"" help:"Such as 2026-12; if omitted, the present month."`
+	By      string `help:"Show revenue, model cost and margin, with losses first: by customer, plan, grant, feature, model, subject:NAME or metadata:KEY." placeholder:"GROUP"`
 	assignmentFilterFlags
-	AdminFlags
+
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Output string   `short:"o" help:"table, json, or csv: all rows in money and in credits, by customer unless --by is given." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	TokenFlags
 }
 
 func (c *creditStatementCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		f := c.filter()
+	f := c.filter()
+	inMoney := c.By != "" || c.Output == outputCSV
+	if inMoney && f.Subject != "" {
+		return UsageError{errors.New("--subject goes with neither --by nor -o csv; leave it out, and each end user has a row")}
+	}
+	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
+		if inMoney {
+			return s.writeRevenue(ctx, c.Account, client.RevenueQuery{Month: c.Month, By: c.By, Entity: f.Entity, Capability: f.Capability})
+		}
 		row := func(x client.CreditStatement) creditStatementRow {
 			return creditStatementRow{x, s.decimals(ctx, x.Capability)}
 		}

@@ -34,6 +34,7 @@ type allowanceFlags struct {
 	Allowance         string    `names:"allowance.capability allowance.amount allowance.cadence.every allowance.cadence.count" help:"Make it a plan that gives each seat these credits, such as credits=1000/month. See bursar entity plan." placeholder:"METRIC=AMOUNT/PERIOD"`
 	RollOver          string    `names:"allowance.roll_over" help:"The most unused credits that a seat keeps for the next period." placeholder:"AMOUNT"`
 	Price             priceFlag `names:"allowance.price" help:"What a seat costs in each period, in the account's invoice currency." placeholder:"PRICE"`
+	OveragePrice      priceFlag `names:"allowance.overage_price" help:"What one credit of overage costs." placeholder:"PRICE"`
 	AllowanceTimezone string    `names:"allowance.cadence.timezone" help:"The IANA time zone of the customers' billing days. Default: UTC." placeholder:"ZONE"`
 }
 
@@ -53,9 +54,10 @@ func (f *allowanceFlags) read(ctx context.Context, s *Conn, of policyRef) (a *cl
 		return nil, fmt.Errorf("--allowance %w", err)
 	}
 	if a == nil {
-		return nil, UsageError{errors.New("--roll-over, --price and --allowance-timezone describe an allowance; add --allowance")}
+		return nil, UsageError{errors.New("--roll-over, the prices and --allowance-timezone describe an allowance; add --allowance")}
 	}
-	a.Price, a.Cadence.Timezone = json.Number(f.Price), f.AllowanceTimezone
+	a.Price, a.OveragePrice = json.Number(f.Price), json.Number(f.OveragePrice)
+	a.Cadence.Timezone = f.AllowanceTimezone
 	a.RollOver, err = s.flagAmount(ctx, a.Capability, "--roll-over", f.RollOver)
 	return a, err
 }
@@ -257,6 +259,7 @@ func (c *entityPeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
 			amount("ROLLED OVER", func(p row) int64 { return p.RolledOver }),
 			amount("EXPIRED", func(p row) int64 { return p.Expired }),
 			amount("OVERAGE", func(p row) int64 { return p.Overage }),
+			{title: "CHARGE", number: true, optional: true, cell: func(p row) string { return string(p.OverageCharge) }},
 			{title: "PERIOD", cell: func(p row) string { return p.ID }},
 		}).all(s.PlanPeriods(ctx, c.Account, c.Entity))
 	})

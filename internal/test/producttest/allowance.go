@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/test/producttest/oracle"
 )
 
-// subscribe puts the whole account on a plan that renews every minute, or moves it to another. Its budget has to exist,
+// subscribe puts the whole account on a plan, or moves it to another. Its budget has to exist,
 // with a limit of 0 and no other grant before the first plan.
 func (t *tenant) subscribe(s step) {
 	b := budgetOf(oracle.Root, s.args[0], s)
@@ -23,7 +23,8 @@ func (t *tenant) subscribe(s step) {
 		w = &oracle.Wallet{ID: balance.Assignment, Number: t.budgetNumber(balance.Assignment), Grants: []*oracle.CreditGrant{g}}
 	}
 	move := &oracle.PlanMove{ID: fmt.Sprint("tier-", len(w.Moves)), Amount: number(s.args[1])}
-	t.insist(http.MethodPut, t.path("/policies/"+move.ID), object{"allowance": object{"capability": b.Metric, "amount": move.Amount, "cadence": "minute"}}, nil)
+	cadence := object{"every": "minute", "count": int(oracle.PlanPeriod.Minutes())}
+	t.insist(http.MethodPut, t.path("/policies/"+move.ID), object{"allowance": object{"capability": b.Metric, "amount": move.Amount, "cadence": cadence}}, nil)
 
 	var made bool
 	body := object{"plan": move.ID, "anchor": t.midnight.Add(g.Anchor)}
@@ -40,7 +41,7 @@ func (t *tenant) subscribe(s step) {
 // subscribe gives the account a plan.
 func (g *generator) subscribe() {
 	g.addAsIs(newStep("budget", oracle.Root, g.metric, 0))
-	g.addAsIs(newStep("subscribe", g.metric, g.amount(g.metric, 4, 20, 100)).set("renews", pick(g, "0s", "57s", "2s")))
+	g.addAsIs(newStep("subscribe", g.metric, g.amount(g.metric, 4, 20, 100)).set("renews", pick(g, "60s", "57s", "62s")))
 }
 
 // actOnPlan upgrades or downgrades, or buys a pack.

@@ -118,6 +118,11 @@ var controls = []control{
 		c.insist(http.MethodPut, c.path("/policies/bound/bindings"), object{"entities": []string{"kim"}}, nil)
 		c.stopsAt(0.01, longAnswer)
 	}},
+	{name: "a plan's allowance", fields: "allowance", holds: func(c *cell) {
+		c.insist(http.MethodPut, c.path("/policies/pro"), object{"allowance": object{"capability": "usd", "amount": 10_000_000, "cadence": "month"}}, nil)
+		c.insist(http.MethodPut, c.path("/entities/kim/plan"), object{"plan": "pro"}, nil)
+		c.stopsAt(0.01, longAnswer)
+	}},
 	{name: "a project's budget", holds: func(c *cell) {
 		c.budget("web", 0.01)
 		c.stopsAt(0.01, longAnswer)
@@ -236,7 +241,7 @@ func settableFields(of reflect.Type) (names []string) {
 		}
 		switch {
 		case field.Tag.Get("readOnly") == "true":
-		case below.Kind() == reflect.Struct:
+		case below.Kind() == reflect.Struct && name != "allowance": // which is one control, as a budget is
 			for _, inner := range settableFields(below) {
 				names = append(names, strings.TrimPrefix(name+"."+inner, "."))
 			}

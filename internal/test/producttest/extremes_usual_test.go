@@ -15,6 +15,7 @@ var usualValues = map[string]any{
 	"subject": "end_user:u", "events": "budget.*", "policies": "$policies", "sha256": "$digest", "action": "entity:read",
 	"percent": "10", "rate": "2", "exchange_rate": "2", "price_factor": "2", "tolerance": "1",
 	"url": "https://bursar.invalid/x", "base_url": "https://bursar.invalid/x", "issuer": "https://bursar.invalid/x",
+	"plan":     "$policies",
 	"password": ownerPassword, "new": ownerPassword,
 }
 
@@ -53,6 +54,8 @@ var usualFields = map[string]string{
 	"POST ~/embeds":                    `{"entity":"team","permissions":["entity:read"]}`,
 	"POST ~/explain":                   `{"member":"$members"}`,
 	"POST /v1/quote":                   `{"model":"small","usage":{"input_tokens":5}}`,
+	"PUT ~/policies/{id}":              `{"allowance":{"capability":"usd","amount":5,"cadence":"month"}}`,
+	"PUT ~/entity-plans":               `{"plans":[{"entity":"team","plan":"$policies"}]}`,
 	"GET ~/policies/effective":         `{"entity":"team"}`,
 	"PUT /v1/cost-reports/{id}":        usualCostReport,
 	"PUT ~/cost-reports/{id}":          usualCostReport,

@@ -66,8 +66,8 @@ func (c *customerLife) spend(amount int64) {
 func (v *vendorLife) moveOntoPlan(c *customerLife) {
 	cadence := c.plan.cadence()
 	delete(cadence, "anchor")
-	v.do("PUT /v1/accounts/vendor/policies/"+c.id, object{"allowance": object{"capability": "credits", "amount": planCredits, "cadence": cadence}})
-	v.do("PUT /v1/accounts/vendor/entities/"+c.id+"/plan", object{"plan": c.id})
+	v.do("PUT /policies/"+c.id, object{"allowance": object{"capability": "credits", "amount": planCredits, "cadence": cadence}})
+	v.do("PUT /entities/"+c.id+"/plan", object{"plan": c.id})
 	if c.moved.IsZero() {
 		c.moved = time.Now()
 	}
@@ -76,7 +76,7 @@ func (v *vendorLife) moveOntoPlan(c *customerLife) {
 // checkPeriods compares the latest closed periods with what was spent in them.
 func (v *vendorLife) checkPeriods(c *customerLife) {
 	const most = 5
-	rows := decoded[client.List[client.PlanPeriod]](v.do(fmt.Sprint("GET /v1/accounts/vendor/entities/", c.id, "/plan/periods?limit=", most), nil)).Items
+	rows := decoded[client.List[client.PlanPeriod]](v.do(fmt.Sprint("GET /entities/", c.id, "/plan/periods?limit=", most), nil)).Items
 	present := c.plan.number(time.Now())
 	if want := min(most, present-c.plan.number(c.moved)); int64(len(rows)) != want {
 		v.fail("the plan %v lists %d closed periods, want %d", c.plan.cadence(), len(rows), want)

@@ -17,13 +17,16 @@ type CreditGrant struct {
 	Priority int64
 	Expires  Time // Never: it does not
 	Renews   bool // every minute
-	Anchor   Time // of the renewals, less than a minute
+	Anchor   Time // of the renewals, within their first period
 
 	Written, Voided, Ended Span // the last two are zero if it was not
 }
 
 // PlanGrant is the id of the grant that holds a plan's allowance, if that is a wallet's first.
 const PlanGrant = "plan~1"
+
+// PlanPeriod is that of no budget, so none takes the plan's anchor.
+const PlanPeriod = 3 * time.Minute
 
 // PlanMove is a write that has put a customer on a plan.
 type PlanMove struct {

@@ -179,8 +179,12 @@ func (r *replay) debitLapsed(d *CreditDebit) {
 // fill adds a grant's pot for the period of a time.
 func (r *replay) fill(g *CreditGrant, order int, t Time) {
 	p := &pot{grant: g, order: order, since: t, until: g.Expires, left: cmp.Or(g.Amount, r.allowance)}
+	every := time.Minute
+	if g.ID == PlanGrant {
+		every = PlanPeriod
+	}
 	if g.Renews {
-		p.until = min(g.Expires, (t+time.Minute-g.Anchor).Truncate(time.Minute)+g.Anchor)
+		p.until = min(g.Expires, (t+every-g.Anchor).Truncate(every)+g.Anchor)
 	}
 	p.last = p.until == g.Expires
 	r.pots = append(r.pots, p)

@@ -3,6 +3,7 @@ import { Button, Group, Select, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { parseAmount, typed } from "../api/amount";
 import { api, take } from "../api/client";
+import { parseDecimal } from "../api/decimal";
 import { editBudget } from "../api/edit";
 import { useAccount, useChange, type Balance } from "../api/queries";
 import { quantity } from "../api/words";
@@ -21,6 +22,9 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
   const [kind, setKind] = useState("");
   const [reason, setReason] = useState("");
   const [priority, setPriority] = useState("50");
+  const [priceText, setPriceText] = useState("0");
+  const price = parseDecimal(priceText);
+  const isPriceWrong = priceText !== "" && !price;
   // The id and the times are fixed when the form opens, so that a second try cannot grant twice.
   const [opened] = useState(() => Math.floor(Date.now() / 1000) * 1000);
   const [id] = useState(() => `manual_${opened.toString(36)}${Math.random().toString(36).slice(2, 8)}`);
@@ -28,11 +32,12 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
   const ordered = /^\d{1,3}$/.test(priority) && Number(priority) <= 100;
   const body = {
     amount: (amount ?? 0n) as unknown as number, priority: Number(priority), reason: reason || undefined,
+    price: price ? Number(price) : undefined,
     expires_at: Number(kind) ? new Date(opened + Number(kind) * 86_400_000).toISOString() : undefined,
     renews: kind === "month" ? { every: "month" as const, timezone: zone, anchor: new Date(opened).toISOString() } : undefined,
   };
   const grant = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { params: { path: { account: a, id: b.assignment, grant: id } }, body })), close);
-  const options = flags({ id, until: body.expires_at, renews: body.renews?.every, anchor: body.renews?.anchor, timezone: body.renews?.timezone, priority: priority !== "50" && priority, reason });
+  const options = flags({ id, until: body.expires_at, renews: body.renews?.every, anchor: body.renews?.anchor, timezone: body.renews?.timezone, priority: priority !== "50" && priority, price, reason });
   return (
     <form className="limit" aria-label="Grant credits" onSubmit={(e) => { e.preventDefault(); grant.mutate(); }}>
       <Group grow align="start" gap={8}>
@@ -43,9 +48,18 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
         <TextInput label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
         <TextInput label="Priority" description="The lowest is spent first" inputMode="numeric" value={priority} onChange={(e) => setPriority(e.currentTarget.value)} error={ordered ? undefined : "Enter 0 to 100"} />
       </Group>
+      <TextInput
+        mt={8}
+        label="Price"
+        description="What the customer paid, in your invoice currency. 0: free. Empty: unknown."
+        inputMode="decimal"
+        value={priceText}
+        onChange={(e) => setPriceText(e.currentTarget.value)}
+        error={isPriceWrong ? "Enter a number, such as 19.99" : undefined}
+      />
       {!!amount && Number(b.overdraft) > 0 && <Text size="sm" mt={8} role="status">It first pays the overdraft of {quantity(b.capability, b.overdraft!)}.</Text>}
       <Failure error={grant.error} />
-      <Group gap={8} mt={10}><Button type="submit" loading={grant.isPending} disabled={!amount || !ordered}>Grant</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
+      <Group gap={8} mt={10}><Button type="submit" loading={grant.isPending} disabled={!amount || !ordered || isPriceWrong}>Grant</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
       <Same cli={`credit grant ${quote(account)} ${quote(b.assignment)} ${amount === undefined ? "AMOUNT" : typed(b.capability, amount)}${options}`}
         call={{ method: "PUT", path: `/v1/accounts/${account}/assignments/${b.assignment}/credit-grants/${id}`, body }} />
     </form>

@@ -8,6 +8,7 @@ import { noun } from "../api/words";
 import { Amount } from "./Amount";
 import { Holder } from "./BudgetCells";
 import { Card } from "./Card";
+import { CreditRevenue } from "./CreditRevenue";
 import { Failure } from "./Say";
 
 const columns = { opening: "Opening", granted: "+ Granted", used: "− Used", expired: "− Expired", voided: "− Voided", debited: "− Debited", closing: "Closing" } as const;
@@ -15,11 +16,12 @@ const figures = Object.keys(columns) as (keyof typeof columns)[];
 
 /** Shows nothing in a month without credits. */
 export function CreditStatements({ month }: { month: string }) {
+  const me = useMe();
   const { data, error } = useAsk(["credit statements", month], (account) => take(api.GET("/v1/accounts/{account}/credit-statements", { params: { path: { account }, query: { month, limit: 100 } } })),
-    { enabled: useMe().can("assignment:read"), refetchInterval: 15_000, placeholderData: undefined });
+    { enabled: me.can("assignment:read"), refetchInterval: 15_000, placeholderData: undefined });
   if (!data?.items.length && !data?.next) return <Failure error={error} />;
   const dollars = data.items.filter((s) => s.capability === "usd").flatMap((s) => figures.map((f) => s[f]));
-  return (
+  const balances = (
     <Card title="Prepaid credits" note="By when usage was settled. A negative balance is an overdraft." wide places={placesFor(dollars)}>
       <div className="table-scroll" tabIndex={0}>
         <table>
@@ -36,5 +38,11 @@ export function CreditStatements({ month }: { month: string }) {
       </div>
       {data.next && <Text size="xs" c="dimmed" mt={8}>There are more. <code>bursar credit statement</code> lists all.</Text>}
     </Card>
+  );
+  return (
+    <>
+      {me.holds("ledger:read") && <CreditRevenue month={month} />}
+      {balances}
+    </>
   );
 }

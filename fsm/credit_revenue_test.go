@@ -1,0 +1,120 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+func priceOf(millionths int64) plan.Price { return plan.Price{Millionths: millionths, Known: true} }
+
+// books returns a month's statements by grant.
+func (w wallet) books(at int64) (all []GrantStatement) {
+	month, _, _ := MonthAt(w.m.ZoneRules().Zone("UTC"), at)
+	err := w.m.EachGrantStatement("acme", month, CreditFilter{}, w.now, func(_ *CreditStatement, grants []GrantStatement) error {
+		all = append(all, grants...)
+		return nil
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return all
+}
+
+// booked fails unless the present month has these movements, by grant and plan.
+func (w wallet) booked(want map[string]Revenue) {
+	w.t.Helper()
+	got := map[string]Revenue{}
+	for _, g := range w.books(w.now) {
+		if g.Money != (Revenue{}) {
+			got[g.Grant+" "+g.Plan] = g.Money
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		w.t.Errorf("(-want +got):\n%s", diff)
+	}
+	sound(w.t, w.m)
+}
+
+func TestAPacksPriceIsEarnedAsItIsUsed(t *testing.T) {
+	w := newRig(t).wallet(0)
+	w.grant(CreditTerms{ID: "gift", Amount: 10, Price: priceOf(0)})
+	w.grant(CreditTerms{ID: "pack", Amount: 300, Priority: 1, Price: priceOf(900), ExpiresAt: w.now + 20*dayMS})
+	w.pay(60)
+	failed := w.pay(50)
+	w.booked(map[string]Revenue{"pack ": {Sold: 900, Earned: 300}})
+	w.now += 15 * dayMS
+	w.refund(failed)
+	w.must(DebitCredits{Account: "acme", Assignment: w.a.ID, Terms: DebitTerms{ID: "d", Amount: 20}})
+	w.now += 15 * dayMS
+	w.booked(map[string]Revenue{"pack ": {Earned: -150, TakenBack: 60, Lapsed: 690}})
+}
+
+func TestAMonthHoldsAnyNumberOfGrants(t *testing.T) {
+	w, want := newRig(t).wallet(0), map[string]Revenue{}
+	for i := range 3 * maxGrantsOfMonth {
+		w.grant(CreditTerms{ID: fmt.Sprint(i), Amount: 3, Price: priceOf(100)})
+		w.pay(1)
+		want[fmt.Sprint(i, " ")] = Revenue{Sold: 100, Earned: 100}
+	}
+	w.pay(6 * maxGrantsOfMonth)
+	w.booked(want)
+}
+
+func TestAPlansPriceFollowsItsCredits(t *testing.T) {
+	s := newSubscriber(t)
+	s.catalog["pro"].Price, s.catalog["max"].Price = priceOf(3000), priceOf(11_000)
+	s.catalog["max"].OveragePrice.Price = priceOf(5)
+	s.put(onPlan("pro"))
+	failed := s.pay(100)
+	s.renew()
+	paused := onPlan("pro")
+	paused.Request.Paused = true
+	s.put(paused)
+	s.booked(map[string]Revenue{"plan~1 pro": {Sold: 3000, Lapsed: 1500}})
+
+	upgrade := onPlan("max")
+	upgrade.Request.OverageLimit = 100
+	s.put(upgrade)
+	s.refund(failed)
+	s.pay(5400 + 70)
+	s.booked(map[string]Revenue{
+		"plan~1 pro": {Sold: 3000 - 4200, Earned: -300, Lapsed: 1800},
+		"plan~1 max": {Sold: 8000 + 4200, Earned: 12_200},
+	})
+	s.renew()
+	s.booked(map[string]Revenue{"plan~1 max": {Sold: 11_000}, "overage~2 max": {Sold: 350, Earned: 350}})
+}
+
+// checkRevenue keeps INV13 for a life in which each credit of a pack costs packPrice, and ends that life.
+func (l *planLife) checkRevenue(packPrice int64) {
+	l.send(planWish{seats: 1}, l.model.anchor)
+	l.wait(40 * dayMS)
+	l.must(Tick{})
+	deferred, sold := map[GrantAccount]int64{}, l.soldPacks*packPrice
+	closed, _, _ := l.m.ListClosedPeriods("acme", "alice", 0, MaxPage)
+	for _, p := range closed {
+		sold += p.Overage * p.OveragePrice.Millionths
+	}
+	sold += l.model.billed
+	var left int64
+	for at := testStart; at <= l.now; _, _, at = MonthAt(l.m.ZoneRules().Zone("UTC"), at) {
+		for _, g := range l.books(at) {
+			closing := g.OpeningMoney + g.Money.Sold - g.Money.Earned - g.Money.Lapsed - g.Money.TakenBack
+			isPack := g.Grant != "" && g.Plan == ""
+			if g.OpeningMoney != deferred[g.GrantAccount] || closing < 0 {
+				l.rt.Fatalf("after %d were deferred comes %+v", deferred[g.GrantAccount], g)
+			}
+			if isPack && g.Money.Earned != g.Credits.Used*packPrice {
+				l.rt.Fatalf("a pack has %+v", g)
+			}
+			deferred[g.GrantAccount], sold, left = closing, sold-g.Money.Sold, left+g.Money.Sum()
+		}
+	}
+	if sold != 0 || left != l.model.pack*packPrice {
+		l.rt.Fatalf("%d of what was sold is not booked, and %d is deferred for %d credits of packs", sold, left, l.model.pack)
+	}
+}
