@@ -11,8 +11,9 @@ func planAsOfKey(account, entity string) []byte {
 	return append(accountPrefix(tablePlanUsage, account), "t"+entity...)
 }
 
+// closedPeriodPrefix is among the books of credits. No assignment's id has a slash.
 func closedPeriodPrefix(account, entity string) []byte {
-	return append(accountPrefix(tablePlanUsage, account), "p"+entity+"\x00"...)
+	return append(accountPrefix(tableCreditHistory, account), "/"+entity+"\x00"...)
 }
 
 func closedPeriodKey(account, entity string, position uint64) []byte {

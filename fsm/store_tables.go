@@ -24,6 +24,8 @@ import (
 //	'j' account NUL assignment-id   assignment number, so that an account's list is a range
 //	'P' account NUL assignment-id NUL raise-id   receipt of a raise whose id the caller has chosen (see budget_raise.go)
 //	'L' account NUL 'e' entity      usage of the plans that it has left; 'a' num: what an assignment resumed (see budget_policy_usage.go)
+//	'L' account NUL 't' entity      the latest as_of of its plan
+//	'C' account NUL '/' entity NUL position   ClosedPeriod
 //	'b' num u64, start i64          budget: one period of assignment num
 //	'g' account NUL assignment-id   credits of a budget, with its live grants (see credit_read.go)
 //	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month;

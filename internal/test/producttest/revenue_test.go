@@ -17,9 +17,9 @@ func TestMarginsOfAClosedMonth(t *testing.T) {
 		do := func(request string, body any) httpReply {
 			return in.do(strings.Replace(request, "~", "/v1/accounts/shop", 1), body)
 		}
-		do("PUT ~", object{"timezone": "Asia/Kolkata"})
+		do("PUT ~", object{"name": "Shop", "timezone": "Asia/Kolkata"})
 		do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit"}}})
-		do("PUT /v1/entity-types", object{"types": []object{{"id": "customer"}}})
+		do("PUT /v1/entity-types", object{"entity_types": []object{{"id": "customer"}}})
 		do("PUT ~/entities", object{"entities": []object{{"id": "globex", "type": "customer", "name": "=Globex"}, {"id": "initech", "type": "customer"}}})
 		do("PUT ~/policies/pro", object{"allowance": object{"capability": "credits", "amount": 1000, "cadence": "month", "price": 25}})
 		do("PUT ~/entities/globex/plan", object{"plan": "pro"})
