@@ -25,6 +25,8 @@ func explainRefusal(why *CheckResponse) string {
 		return stillReservedAhead
 	case why.Foreign: // the key's holder may not read that entity
 		return "A limit or a policy of an entity that this request names refuses it."
+	case why.Code == CodeModelBlocked && why.Detail != "": // a vendor's customers read this, and the policy's id is the vendor's
+		return "This call is refused: " + why.Detail + "."
 	case d == nil && why.Policy != "" && why.Detail != "":
 		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
 	case why.Code == CodeKeyDisabled && why.Detail != "":
@@ -183,7 +185,28 @@ func roundedUp(capability string, n int64) int64 {
 // amount is FormatAmount, for the budget that has refused. Nodes of 0.6.0 give only a derived capability's decimals.
 func (r *CheckResponse) amount(n int64) string {
 	d := r.DeniedBy
-	return FormatAmount(d.Capability, n, cmp.Or(d.Decimals, r.Derived[d.Capability]))
+	text := FormatAmount(d.Capability, n, cmp.Or(d.Decimals, r.Derived[d.Capability]))
+	if name, isOne := strings.CutPrefix(text, "1 "); isOne {
+		return "1 " + singular(name)
+	}
+	return text
+}
+
+// pluralEndings pairs endings with their singulars. The first that fits counts.
+var pluralEndings = [][2]string{
+	{"ss", "ss"}, {"us", "us"}, {"is", "is"}, {"sms", "sms"},
+	{"ries", "ry"}, {"lies", "ly"}, {"pies", "py"}, {"ties", "ty"},
+	{"yses", "ysis"}, {"sses", "ss"}, {"ches", "ch"}, {"shes", "sh"}, {"xes", "x"}, {"s", ""},
+}
+
+// singular returns a capability's name for an amount of one.
+func singular(name string) string {
+	for _, ending := range pluralEndings {
+		if stem, ok := strings.CutSuffix(name, ending[0]); ok && len(name) > len("ms") {
+			return stem + ending[1]
+		}
+	}
+	return name
 }
 
 // limit is amount, but never rounded: the other amounts of a refusal must add up to more.

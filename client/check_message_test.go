@@ -2,6 +2,7 @@ package client
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 	_ "time/tzdata"
@@ -68,6 +69,18 @@ func TestARefusalForCreditsHasTheBalanceAndNoLifetimeSums(t *testing.T) {
 		d := &Denial{Subject: "end_user:u-17", Capability: "credits", Limit: 90_012, Used: 90_000, Requested: 20, CreditBalance: b}
 		if got := explainBudget(&CheckResponse{Code: CodeBudgetExhausted, DeniedBy: d}); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestARefusalHasAnAmountOfOneInTheSingular(t *testing.T) {
+	for capability, want := range map[string]string{
+		"credits": "1 credit", "search_queries": "1 search query", "web_fetches": "1 web fetch", "sms": "1 sms", "gold": "1 gold",
+	} {
+		denial := &Denial{Capability: capability, Decimals: 2, Requested: 200}
+		denial.CreditRemaining = new(int64(100))
+		if got := RefusalMessage(&CheckResponse{DeniedBy: denial}); !strings.Contains(got, want+" left") {
+			t.Errorf("got %q, want %q left", got, want)
 		}
 	}
 }

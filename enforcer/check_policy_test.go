@@ -52,7 +52,7 @@ func TestPoliciesAreAskedInTurn(t *testing.T) {
 	} {
 		a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"model":%q}`, secret, tc.model))
 		want := fmt.Sprintf(`{"allowed":false,"code":"model_blocked","policy":%q,"bound_to":%q,`+
-			`"message":"The policy \"%[1]s\" refuses this call: model \"%[3]s\" is blocked.","detail":"model \"%[3]s\" is blocked","index":I}`, tc.policy, tc.bound, tc.model)
+			`"message":"This call is refused: model \"%[3]s\" is blocked.","detail":"model \"%[3]s\" is blocked","index":I}`, tc.policy, tc.bound, tc.model)
 		if tc.policy == "" {
 			want = `{"allowed":true,"code":"ok","remaining":{"requests":100},"warnings":[],"index":I}`
 		}
