@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"net/http"
 	"os"
@@ -25,7 +27,7 @@ type node struct {
 	process           *exec.Cmd
 }
 
-// startNode runs the bursar program, and creates the account and the entity types.
+// startNode runs the bursar program, and completes its setup, which creates the account and the entity types.
 // If program is empty, it builds one, which takes a checkout of Bursar.
 func startNode(ctx context.Context, program string) (*node, error) {
 	dir, err := os.MkdirTemp("", "bursar-example-")
@@ -103,16 +105,31 @@ func (n *node) setUp(ctx context.Context, logged string) error {
 	if ready.StatusCode != http.StatusOK {
 		return errors.New("the node is not ready")
 	}
-	admin, err := client.NewAdmin([]string{n.adminURL}, n.token)
+	return n.completeSetup(ctx)
+}
+
+// completeSetup does with the root token what an operator does with the setup link.
+func (n *node) completeSetup(ctx context.Context) error {
+	body, err := json.Marshal(client.Setup{Account: account, AccountName: "Acme", Email: "olga@acme.test", Password: rand.Text()})
 	if err != nil {
 		return err
 	}
-	defer admin.Close()
-	if _, err := admin.PutEntityTypes(ctx, []client.EntityType{{ID: "customer"}, {ID: "user"}}); err != nil {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, n.adminURL+"/v1/setup", bytes.NewReader(body))
+	if err != nil {
 		return err
 	}
-	_, err = admin.PutAccount(ctx, client.Account{ID: account, Name: "Acme"})
-	return err
+	request.Header.Set("Authorization", "Bearer "+n.token)
+	request.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode >= http.StatusBadRequest {
+		problem, _ := io.ReadAll(response.Body)
+		return fmt.Errorf("complete the setup: %s", problem)
+	}
+	return nil
 }
 
 // stop ends the node and deletes its data.

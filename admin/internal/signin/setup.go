@@ -37,9 +37,11 @@ func NewSetupLink(node, console string) (link string, offer fsm.Body) {
 var usualTypes = []fsm.EntityType{
 	{ID: people.TierOrg, Name: "Organization", Parents: []string{fsm.TypeAccount}},
 	{ID: people.TierProject, Name: "Project", Parents: []string{fsm.TypeAccount, people.TierOrg}},
-	{ID: "team", Name: "Team", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject}},
-	{ID: "user", Name: "User", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "team"}},
-	{ID: "agent", Name: "Agent", Parents: []string{people.TierProject, "team", "user"}},
+	{ID: "customer", Name: "Customer", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject}},
+	{ID: "department", Name: "Department", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "customer"}},
+	{ID: "team", Name: "Team", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "customer", "department"}},
+	{ID: "user", Name: "User", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "customer", "department", "team"}},
+	{ID: "agent", Name: "Agent", Parents: []string{people.TierProject, "customer", "department", "team", "user"}},
 }
 
 // firstProject is where a new account's members can be invited: the role member is held at a project.

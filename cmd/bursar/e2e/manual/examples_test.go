@@ -65,7 +65,10 @@ func TestEveryExampleStopsAtADollarBudgetAndRecordsWhatItUsed(t *testing.T) {
 	e2e.NotShort(t)
 	cluster := e2e.StartCluster(t, 1, nil)
 	cluster.MustBursar(0, "prices", "set", "gpt-4o", "--in", "2.5", "--out", "10")
-	cluster.Put(0, "/v1/entity-types", client.EntityTypes{EntityTypes: []client.EntityType{{ID: "user"}}})
+	setup := client.Setup{Account: "acme", AccountName: "Acme", Email: "olga@acme.test", Password: "correct horse battery staple"}
+	if err := cluster.Insist(http.MethodPost, "http://"+cluster.Nodes[0].Admin+"/v1/setup", setup, nil); err != nil {
+		t.Fatal(err)
+	}
 	languages := map[string]func(*testing.T, string) []program{"go": goPrograms, "python": pythonPrograms, "ts": typeScriptPrograms}
 	for language, programs := range languages {
 		t.Run(language, func(t *testing.T) {
