@@ -126,7 +126,7 @@ type CheckResponse struct {
 	// any, the event of a call that ends within a minute may be sent up to 200 ms later: a check that needs its amount waits.
 	Headroom int64 `json:"headroom,omitempty"`
 
-	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost and has a budget for the call
+	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost, and has a budget for the call or is in its allowed usage
 
 	Guardrails         []string    `json:"guardrails,omitempty"`          // ids of those that the call's policies name, in the policies' order
 	ObservedGuardrails []string    `json:"observed_guardrails,omitempty"` // ids of those that only observing policies name

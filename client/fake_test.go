@@ -194,7 +194,7 @@ func (n *fakeNode) act(r *http.Request, body []byte) (int, any) {
 		c.released = append(c.released, path)
 		return 200, map[string]any{"released": map[string]any{"tokens": 10}}
 	case strings.HasSuffix(path, "/extend"):
-		return 200, map[string]any{"expires_at": "2030-01-01T00:00:00Z"}
+		return 200, map[string]any{"allowed": true, "code": "ok", "expires_at": "2030-01-01T00:00:00Z"}
 	}
 	return 404, "not_found"
 }

@@ -15,11 +15,9 @@ import (
 // CommitUsage is Commit with the usage of a response as the OpenAI, Anthropic or Google SDK returns it, or as a
 // json.RawMessage. It is read as the gateway reads it. For a stream, pass the usage of each event that has one: later
 // amounts replace earlier ones. If there is no usage at all, the reserved amount is charged.
+//
+// Your own metrics keep their reserved amounts, unless they follow cost. To state an amount, pass a FixedUsage too.
 func (r *Reservation) CommitUsage(ctx context.Context, usage ...any) error {
-	fields, err := usageFields(usage)
-	if err != nil {
-		return err
-	}
 	r.mu.Lock()
 	e := Event{Usage: maps.Clone(r.request.Usage), Basis: BasisHeld, Conditions: r.request.Conditions}
 	if len(e.Usage) == 0 {
@@ -28,19 +26,31 @@ func (r *Reservation) CommitUsage(ctx context.Context, usage ...any) error {
 	for capability, amount := range r.grown {
 		e.Usage[capability] += amount
 	}
+	model := r.request.Model
 	r.mu.Unlock()
+	fixed := fixedPrice{reserved: maps.Clone(e.Usage), derived: r.decision.Derived, stated: Usage{}}
+	fields, err := usageFields(usage, &fixed)
+	if err != nil {
+		return err
+	}
 	if len(fields) > 0 {
 		if err := e.readUsage(fields); err != nil {
 			return err
 		}
 	}
+	fixed.addTo(&e, model)
 	return r.CommitEvent(ctx, e)
 }
 
 // usageFields merges usage objects. The SDKs' structs have zeros for the fields that an event leaves out.
-func usageFields(usage []any) (map[string]json.RawMessage, error) {
+// The amounts that the caller states go to fixed.
+func usageFields(usage []any, fixed *fixedPrice) (map[string]json.RawMessage, error) {
 	merged := map[string]json.RawMessage{}
 	for _, u := range usage {
+		if stated, ok := u.(FixedUsage); ok {
+			maps.Copy(fixed.stated, stated)
+			continue
+		}
 		var fields map[string]json.RawMessage
 		text, err := json.Marshal(u)
 		if err == nil {
@@ -49,6 +59,7 @@ func usageFields(usage []any) (map[string]json.RawMessage, error) {
 		if err != nil {
 			return nil, fmt.Errorf("a %T is not a provider's usage: %w", u, err)
 		}
+		fixed.takeStated(fields)
 		for name, value := range fields {
 			if !isZeroJSON(value) {
 				merged[name] = value

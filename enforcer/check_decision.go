@@ -187,7 +187,7 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 // to request more, and a model to try instead. Every decision learns of its derived capabilities, and every
 // refusal of the account's help text, unless the caller is a stranger.
 func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
-	e.noteDerived(d, sc)
+	e.noteDerived(c, d, sc)
 	if !d.Allowed && d.Code != CodeKeyUnknown {
 		e.m.View(func(v *fsm.View) { d.Help = gateway.Of(v).Help(c.Account) })
 	}

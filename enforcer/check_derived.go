@@ -110,12 +110,16 @@ func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) {
 	}
 }
 
-// noteDerived tells the caller which derived capabilities have a budget for the call.
-func (e *Enforcer) noteDerived(d *Decision, sc *scratch) {
+// noteDerived tells the caller which derived capabilities have a budget for the call. It adds those that an allowed call
+// names, because a client takes any other reserved amount for a fixed price.
+func (e *Enforcer) noteDerived(c *Call, d *Decision, sc *scratch) {
 	all := e.derivations()
 	d.Derived = d.Derived[:0]
 	for _, x := range all {
-		if slices.ContainsFunc(sc.targets, func(t target) bool { return t.item.unit == x.unit }) || slices.Contains(sc.unmet, x.ID) {
+		hasBudget := slices.ContainsFunc(sc.targets, func(t target) bool { return t.item.unit == x.unit })
+		_, isNamed := givenOf(c.Usage, x.ID)
+		isGranted := isNamed && d.Allowed
+		if hasBudget || isGranted || slices.Contains(sc.unmet, x.ID) {
 			d.Derived = append(d.Derived, Derived{x.ID, x.Decimals})
 		}
 	}

@@ -520,7 +520,7 @@ components:
         derived:
           type: object
           additionalProperties: {type: integer}
-          description: The decimals of each capability that is derived from cost and has a matching budget.
+          description: The decimals of each capability that is derived from cost, and has a matching budget or is in the `usage` of an allowed call.
         chain: {type: array, items: {$ref: '#/components/schemas/ChainRow'}, description: 'With `explain`, every matching budget.'}
         account: {type: string, description: 'With `explain`, the key''s account.'}
         key: {type: string, description: 'With `explain`, the key''s id.'}

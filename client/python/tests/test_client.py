@@ -197,6 +197,33 @@ def test_a_providers_usage_is_taken_as_it_comes(case, form):
     assert {name: event[name] for name in event.keys() - {"id", "key", "at", "reservation"}} == case["event"]
 
 
+FIXED_CASES = json.loads((Path(__file__).parents[2] / "testdata/fixed_price.json").read_text())
+
+
+def credits_follow_cost(seen):
+    decision = {"allowed": True, "code": "ok", "reservation": "rsv_1", "derived": {"credits": 0}}
+    return seen.verb == "check" and httpx.Response(200, json=decision)
+
+
+@pytest.mark.parametrize("form", [dict, Model])
+@pytest.mark.parametrize("case", FIXED_CASES, ids=[case["name"] for case in FIXED_CASES])
+def test_a_fixed_price_is_charged_beside_a_providers_usage(case, form):
+    cluster = Cluster(credits_follow_cost)
+    with cluster.client().reserve(key="k", model=case["model"], usage=case["reserved"]) as reservation:
+        reservation.grow(case.get("grown", {}))
+        for report in case["reports"]:
+            reservation.report(report["usage"] and form(report["usage"]), fixed=report.get("fixed"))
+    [event] = cluster.events()
+    assert (event["usage"], event.get("parts"), event.get("uncertain")) == (case["usage"], case.get("parts"), None)
+
+
+def test_a_report_in_bursars_names_is_complete_unless_it_may_be_anthropics():
+    cluster = Cluster()
+    for usage in {"input_tokens": 8, "output_tokens": 2}, {"requests": 1, "input_tokens": 8}:
+        cluster.client().reserve(key="k", usage={"points": 5}).settle(usage)
+    assert [event["usage"].get("points") for event in cluster.events()] == [5, None]
+
+
 def test_a_capability_may_have_a_providers_name():
     cluster = Cluster()
     cluster.client().reserve(key="k", usage={"prompt_tokens": 9}).settle({"prompt_tokens": 5})

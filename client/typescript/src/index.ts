@@ -19,5 +19,5 @@ export * from "./errors.js";
 export { parseJSON, stringifyJSON } from "./json.js";
 export * from "./problems.js";
 export { newEventID } from "./recorder.js";
-export type { GrowOptions, Reservation, ReserveOptions } from "./reservation.js";
+export type { GrowOptions, Reservation, ReportDetails, ReserveOptions } from "./reservation.js";
 export type * from "./wire.js";

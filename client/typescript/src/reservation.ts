@@ -1,5 +1,6 @@
 import { isDecision, type Core, type Open } from "./core.js";
 import { BursarError, DeniedError, ProblemError, RejectedError, UnavailableError } from "./errors.js";
+import { covered, mayBeAnthropics, own, statedIn } from "./fixed-price.js";
 import { stringifyJSON } from "./json.js";
 import { decode, describeRejection, newEventID, settlementRoom, whose } from "./recorder.js";
 import { fieldsOf, read, type Fields } from "./usage.js";
@@ -24,6 +25,17 @@ export interface GrowOptions {
   ttlMs?: number;
   /** Another model that prices the reservation from here on. */
   pricedAs?: Pricing;
+}
+
+export interface ReportDetails extends EventDetails {
+  /** Amounts to charge as they are, beside a provider's usage. They also hold for a stream's later reports. */
+  fixed?: Usage;
+}
+
+/** A report, without the amounts that are stated beside it. */
+interface Reading {
+  usage: Usage;
+  details: EventDetails;
 }
 
 const maxTTLMs = 48 * 3_600_000;
@@ -58,7 +70,8 @@ function remainder(event: UsageEvent, charged: Reported): string | undefined {
   const usage = sum(event.usage, charged.usage, -1n);
   const parts = event.parts?.slice(charged.parts) ?? [];
   if (Object.keys(usage).length + parts.length === 0) return undefined;
-  return stringifyJSON({ ...event, usage: { requests: 0, ...usage }, parts: parts.length > 0 ? parts : undefined });
+  const rest = covered({ requests: 0, ...usage }, event.usage);
+  return stringifyJSON({ ...event, usage: rest, parts: parts.length > 0 ? parts : undefined });
 }
 
 /** Records that a call was never made. That ends its reservation, and uses up the id that an expiry would charge. */
@@ -112,7 +125,9 @@ export class Reservation {
   #pricing: Pricing;
   #reserved: Usage;
   #expires: number;
-  #providerFields?: Fields;
+  #providerFields: Fields = {};
+  #reading?: Reading; // of the last report
+  #stated: Usage = {}; // by the caller, beside the usage
   #event?: string;
   #reported?: Reported;
   #priced?: Pricing & Pick<UsageEvent, "usage" | "parts">; // what decides the cost of the last report
@@ -149,28 +164,46 @@ export class Reservation {
    *
    * `usage` is in Bursar's names, or as the OpenAI, Anthropic or Google SDK returns it. Null or undefined says that the
    * provider has responded without usage: unless another report has some, the reserved amount is charged.
+   * Beside a provider's usage, your own metrics keep their reserved amounts, unless they follow cost.
    */
-  report(usage: Usage | ProviderUsage | null | undefined, details: EventDetails = {}): void {
+  report(usage: Usage | ProviderUsage | null | undefined, { fixed, ...given }: ReportDetails = {}): void {
     if (this.#ended) throw new BursarError("the reservation has ended; record further usage as an event of its own");
-    if (!usage && this.#reported) return;
-    const reading = this.#read(usage);
-    details = { ...reading.details, ...pick(details) };
+    if (!usage && this.#reported && !fixed) return;
+    if (usage) this.#reading = this.#read(usage, pick(given), fixed);
+    this.#reading ??= { usage: this.#reserved, details: { basis: "held", ...pick(given) } };
+    Object.assign(this.#stated, pick(fixed ?? {}));
+    const amounts = { ...this.#reading.usage, ...this.#stated };
+    const details = { ...this.#reading.details };
+    details.parts &&= details.parts.map((part) => ({ ...part, usage: covered(part.usage ?? {}, this.#stated) }));
     // The other conditions belong to the reserved model.
     const sameModel = (details.model ?? this.#pricing.model) === this.#pricing.model;
     const pricing = sameModel ? this.#pricing : pick(this.#pricing, ["service_tier"]);
-    const event = { ...this.#caller, ...pricing, at: this.#granted, ...details, usage: reading.usage };
+    const event = { ...this.#caller, ...pricing, at: this.#granted, ...details, usage: amounts };
     this.#event = this.#charged
       ? remainder({ ...event, id: `${this.eventID}-${this.#earlyEvents}` }, this.#charged)
       : stringifyJSON({ ...event, id: this.eventID, reservation: this.#id || undefined });
-    this.#reported = { usage: { ...reading.usage }, parts: details.parts?.length ?? 0 };
+    this.#reported = { usage: amounts, parts: details.parts?.length ?? 0 };
     this.#priced = pick(event, [...pricingFields, "usage", "parts"]);
     if (!this.#detached) this.#core.track(this.#open);
   }
 
-  #read(usage: Usage | ProviderUsage | null | undefined): { usage: Usage; details?: EventDetails } {
-    if (!usage) return { usage: this.#reserved, details: { basis: "held" } };
-    const fields = fieldsOf(usage, this.#reserved, this.#providerFields);
-    return fields ? read((this.#providerFields = fields)) : { usage: usage as Usage };
+  #read(usage: Usage | ProviderUsage, details: EventDetails, fixed?: Usage): Reading {
+    const derived = Object.keys(this.decision.derived ?? {});
+    const fields = fieldsOf(usage, this.#reserved, this.#providerFields, this.#stated);
+    let reading: Reading = { usage: { ...(usage as Usage) }, details };
+    if (fields) {
+      const stated = statedIn(fields, [...Object.keys(this.#reserved), ...derived]);
+      Object.assign(this.#stated, stated);
+      this.#providerFields = Object.fromEntries(Object.entries(fields).filter(([path]) => !(path in stated)));
+      reading = read(this.#providerFields);
+    } else if (!mayBeAnthropics(reading.usage)) {
+      this.#stated = {}; // a report in Bursar's names is complete
+      return reading;
+    }
+    // A metric that follows cost is left to the node, unless the call has no cost to follow.
+    const hasCost = Boolean(details.model ?? this.#pricing.model) || "usd" in { ...reading.usage, ...this.#stated, ...fixed };
+    const kept = own(this.#reserved, hasCost ? derived : []);
+    return { usage: { ...reading.usage, ...kept }, details: { ...reading.details, ...details } };
   }
 
   /** Keeps the reservation when the client closes or the process exits, for another process to settle by id. */
@@ -194,7 +227,7 @@ export class Reservation {
   }
 
   /** Charges usage and frees the rest. If no node responds, the recorder takes the event over. */
-  async settle(usage: Usage | ProviderUsage | null | undefined, details?: EventDetails): Promise<void> {
+  async settle(usage: Usage | ProviderUsage | null | undefined, details?: ReportDetails): Promise<void> {
     this.report(usage, details);
     await this.close();
   }

@@ -8,7 +8,7 @@ const limits = { uncertain: 16, numbers: 64, name: 64, parts: 31 }; // the API's
 export type Fields = Record<string, unknown>;
 
 // Names that only providers use. Without one, an object of integers is in Bursar's own names.
-const providerNames = [
+export const providerNames = [
   "prompt_tokens", "completion_tokens", "total_tokens", "cache_read_input_tokens", "cache_creation_input_tokens",
   "prompt_token_count", "total_token_count", "promptTokenCount", "totalTokenCount",
 ];
@@ -63,11 +63,12 @@ const isAmount = (value: unknown) => ["number", "bigint", "undefined"].includes(
 /**
  * Returns the fields of a provider's usage, or nothing if usage is in Bursar's names. `reserved` has the capabilities
  * of the check, which an operator may have given a provider's name. `earlier` has the fields of the reports before this
- * one, some of which the later events of a stream leave out.
+ * one, some of which the later events of a stream leave out. `stated` has the amounts that the caller has added to those.
  */
-export function fieldsOf(usage: Usage | ProviderUsage, reserved: Usage, earlier?: Fields): Fields | undefined {
+export function fieldsOf(usage: Usage | ProviderUsage, reserved: Usage, earlier: Fields, stated: Usage): Fields | undefined {
   const hasProviderName = (object: object) => providerNames.some((name) => name in object);
-  const continues = earlier && Object.keys(usage).every((name) => name in earlier);
+  const names = Object.keys(usage).filter((name) => !(name in stated));
+  const continues = names.length > 0 && names.every((name) => name in earlier);
   if (Object.values(usage).every(isAmount) && !continues && (!hasProviderName(usage) || hasProviderName(reserved))) return undefined;
   const fields = flatten(usage);
   if (!Object.keys(fields).some((path) => capabilities.has(normalize(path)))) {

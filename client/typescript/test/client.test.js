@@ -135,6 +135,29 @@ for (const { name, reports, event } of JSON.parse(readFileSync(new URL("../../te
   });
 }
 
+const creditsFollowCost = ({ verb }) =>
+  verb === "check" ? Response.json({ allowed: true, code: "ok", reservation: "rsv_1", derived: { credits: 0 } }) : undefined;
+
+for (const c of JSON.parse(readFileSync(new URL("../../testdata/fixed_price.json", import.meta.url), "utf8"))) {
+  test(`a fixed price is charged beside a provider's usage: ${c.name}`, async () => {
+    const { client, events } = setUp(creditsFollowCost);
+    await client.withReservation({ key: "k", model: c.model, usage: c.reserved }, async (r) => {
+      await r.grow(c.grown ?? {});
+      for (const { usage, fixed } of c.reports) r.report(usage, { fixed });
+    });
+    const [{ usage, parts, uncertain, fixed }] = events();
+    assert.deepEqual([usage, parts, uncertain, fixed], [c.usage, c.parts, undefined, undefined]);
+  });
+}
+
+test("a report in Bursar's names is complete, unless it may be Anthropic's", async () => {
+  const { client, events } = setUp();
+  for (const usage of [{ input_tokens: 8, output_tokens: 2 }, { requests: 1, input_tokens: 8 }]) {
+    await client.withReservation({ key: "k", usage: { points: 5 } }, (r) => r.settle(usage));
+  }
+  assert.deepEqual(events().map((event) => event.usage.points), [5, undefined]);
+});
+
 test("a capability may have a provider's name", async () => {
   const { client, events } = setUp();
   await client.withReservation({ key: "k", usage: { prompt_tokens: 9 } }, (r) => r.report({ prompt_tokens: 5 }));

@@ -17,7 +17,7 @@ from copy import deepcopy
 from typing import Any, Unpack, cast
 from urllib.parse import quote
 
-from . import _usage
+from . import _fixed_price, _usage
 from ._backlog import SETTLEMENT_ROOM, encode, new_event_id, now
 from ._core import Core, is_decision, log, log_rejection, whose
 from ._nodes import Steps
@@ -86,7 +86,8 @@ def _remainder(event: dict[str, Any], charged: Usage, charged_parts: int) -> byt
     parts = event.get("parts", [])[charged_parts:]
     if not usage and not parts:
         return None
-    return encode({**event, "usage": usage or {"requests": 0}, "parts": parts or None})
+    usage = _fixed_price.covered(usage or {"requests": 0}, event["usage"])
+    return encode({**event, "usage": usage, "parts": parts or None})
 
 
 class Hold:
@@ -102,6 +103,8 @@ class Hold:
         self._reserved = Counter(request.get("usage") or {"requests": 1})
         self._expires = time.monotonic() + ttl
         self._provider_fields: _usage.Fields = {}
+        self._reading = _usage.Reading({})  # of the last report
+        self._stated: dict[str, int] = {}  # by the caller, beside the usage
         self._step = 0
         self._lock = threading.Lock()  # for the fields below
         self._event: bytes | None = None
@@ -115,18 +118,19 @@ class Hold:
         self.in_block = False  # a with block will end it, so no other process does
         core.track(self)
 
-    def report(self, usage: Usage | ProviderUsage | None, details: EventDetails) -> None:
+    def report(self, usage: Usage | ProviderUsage | None, details: EventDetails, fixed: Usage | None) -> None:
         if self.ended:
             raise BursarError("the reservation has ended; record further usage as an event of its own")
-        if usage is None:
-            if self._reported[0]:
-                return
-            amounts, details = dict(self._reserved), {"basis": "held", **details}
-        elif (fields := _usage.fields_of(usage, self._reserved, self._provider_fields)) is None:
-            amounts = dict(cast(Usage, usage))
-        else:
-            self._provider_fields, reading = fields, _usage.read(fields)
-            amounts, details = reading.usage, {**reading.details, **details}
+        if usage is not None:
+            self._reading = self._read(usage, details, fixed or {})
+        elif not self._reported[0]:
+            self._reading = _usage.Reading(dict(self._reserved), {"basis": "held", **details})
+        elif not fixed:
+            return
+        self._stated.update(fixed or {})
+        amounts, details = self._reading.usage | self._stated, self._reading.details
+        if details.get("parts") and self._stated:
+            details = {**details, "parts": _fixed_price.covered_parts(details["parts"], self._stated)}
         pricing = self._pricing
         if details.get("model", pricing.get("model")) != pricing.get("model"):
             pricing = _pick(pricing, ("service_tier",))  # the other conditions belong to the reserved model
@@ -142,8 +146,27 @@ class Hold:
         if untracked and not self._detached:
             self._core.track(self)
 
-    def settle(self, usage: Usage | ProviderUsage | None, details: EventDetails) -> Steps[None]:
-        self.report(usage, details)
+    def _read(self, usage: Usage | ProviderUsage, details: EventDetails, fixed: Usage) -> _usage.Reading:
+        derived = self.decision.get("derived", {})
+        fields = _usage.fields_of(usage, self._reserved, self._provider_fields, self._stated)
+        if fields is None:
+            reading = _usage.Reading(dict(cast(Usage, usage)), details)
+            if not _fixed_price.may_be_anthropics(reading.usage):
+                self._stated = {}  # a report in Bursar's names is complete
+                return reading
+        else:
+            stated = _fixed_price.stated_in(fields, [*self._reserved, *derived])
+            self._stated.update(stated)
+            self._provider_fields = {path: value for path, value in fields.items() if path not in stated}
+            reading = _usage.read(self._provider_fields)
+            reading.details.update(details)
+        # A metric that follows cost is left to the node, unless the call has no cost to follow.
+        has_cost = details.get("model", self._pricing.get("model")) or "usd" in {*reading.usage, *self._stated, *fixed}
+        reading.usage.update(_fixed_price.own(self._reserved, but=derived if has_cost else ()))
+        return reading
+
+    def settle(self, usage: Usage | ProviderUsage | None, details: EventDetails, fixed: Usage | None) -> Steps[None]:
+        self.report(usage, details, fixed)
         return self.end()
 
     def cost(self) -> Steps[int | None]:
@@ -314,13 +337,18 @@ class BaseReservation:
     def decision(self) -> Decision:
         return self._hold.decision
 
-    def report(self, usage: Usage | ProviderUsage | None, **details: Unpack[EventDetails]) -> None:
+    def report(
+        self, usage: Usage | ProviderUsage | None, *, fixed: Usage | None = None, **details: Unpack[EventDetails]
+    ) -> None:
         """Notes the call's total usage so far, without I/O. The last report is charged when the reservation ends.
 
         usage is in Bursar's names, or as the OpenAI, Anthropic or Google SDK returns it. None says that the provider
         has responded without usage: unless another report has some, the reserved amount is charged.
+
+        Beside a provider's usage, your own metrics keep their reserved amounts, unless they follow cost. fixed has
+        amounts to charge as they are, also after a stream's later reports.
         """
-        self._hold.report(usage, details)
+        self._hold.report(usage, details, fixed)
 
     def detach(self) -> None:
         """Keeps the reservation when the client closes or the program exits, for another process to settle by id."""

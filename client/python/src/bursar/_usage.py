@@ -73,15 +73,19 @@ class Reading:
     details: EventDetails = field(default_factory=EventDetails)
 
 
-def fields_of(usage: Usage | ProviderUsage, capabilities: Collection[str], earlier: Fields) -> Fields | None:
+def fields_of(
+    usage: Usage | ProviderUsage, capabilities: Collection[str], earlier: Fields, stated: Collection[str]
+) -> Fields | None:
     """Returns the fields of a provider's usage, or None if usage is in Bursar's names.
 
     capabilities are those of the check, which an operator may have given a provider's name. earlier has the fields of
-    the reports before this one, some of which the later events of a stream leave out.
+    the reports before this one, some of which the later events of a stream leave out. stated names the amounts that
+    the caller has added to those.
     """
     if isinstance(usage, Mapping):
         flat = all(isinstance(value, int | float) for value in usage.values())
-        continues = bool(earlier) and usage.keys() <= earlier.keys()
+        names = usage.keys() - stated
+        continues = bool(names) and names <= earlier.keys()
         if flat and not continues and (PROVIDER_NAMES.isdisjoint(usage) or not PROVIDER_NAMES.isdisjoint(capabilities)):
             return None
     elif hasattr(usage, "model_dump"):

@@ -123,9 +123,11 @@ class AsyncReservation(_hold.BaseReservation):
         """Makes the reservation last for ttl seconds from now; by default, for its original ttl."""
         await self._client._run(self._hold.extend(ttl))
 
-    async def settle(self, usage: Usage | ProviderUsage | None, **details: Unpack[EventDetails]) -> None:
+    async def settle(
+        self, usage: Usage | ProviderUsage | None, *, fixed: Usage | None = None, **details: Unpack[EventDetails]
+    ) -> None:
         """Charges usage and frees the rest. If no node responds, the recorder takes the event over."""
-        self.report(usage, **details)
+        self.report(usage, fixed=fixed, **details)
         await self.close()
 
     async def cost(self) -> int | None:

@@ -142,9 +142,11 @@ class Reservation(_hold.BaseReservation):
         """Makes the reservation last for ttl seconds from now; by default, for its original ttl."""
         self._run(self._hold.extend(ttl))
 
-    def settle(self, usage: Usage | ProviderUsage | None, **details: Unpack[EventDetails]) -> None:
+    def settle(
+        self, usage: Usage | ProviderUsage | None, *, fixed: Usage | None = None, **details: Unpack[EventDetails]
+    ) -> None:
         """Charges usage and frees the rest. If no node responds, the recorder takes the event over."""
-        self._run(self._hold.settle(usage, details))
+        self._run(self._hold.settle(usage, details, fixed))
 
     def cost(self) -> int | None:
         """Returns the last report's cost in nano-dollars at the current prices, or None if it has no price."""
