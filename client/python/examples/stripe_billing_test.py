@@ -1,0 +1,224 @@
+"""Plays customers' stories at a stand-in for Stripe, and delivers their events in order, or twice, shuffled and late.
+
+TestTheStripeHandlerEndsInTheSameState of cmd/bursar/e2e/manual runs this, on the account that the guide leaves.
+"""
+
+import hmac
+import json
+import os
+import random
+import time
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any
+from urllib.parse import parse_qsl, urlsplit
+
+import pytest
+import stripe
+from stripe_billing import CREDIT, Billing
+
+import bursar
+from bursar.control import EntityPlan
+
+Json = dict[str, Any]
+
+stripe.enable_telemetry = False
+SECRET = "whsec_test"
+DAY = 24 * 3600
+NOW = int(time.time())
+BEGAN, PERIOD_END = NOW - 10 * DAY, NOW + 12 * DAY
+ADMIN = bursar.Admin([os.environ["BURSAR_ADMIN"]], os.environ["BACKEND_TOKEN"])
+
+
+def shaped(kind: Any, **fields: Any) -> Json:
+    """Returns an object with fields that the SDK's type has."""
+    assert fields.keys() <= kind.__annotations__.keys()
+    return {"object": kind.OBJECT_NAME, **fields}
+
+
+def listing(data: list[Json]) -> Json:
+    return {"object": "list", "data": data, "has_more": False, "url": "/v1/list"}
+
+
+def items(plan: str, seats: int = 1) -> Json:
+    price = shaped(stripe.Price, id=f"price_{plan}", metadata={"plan": plan})
+    return listing([shaped(stripe.SubscriptionItem, price=price, quantity=seats, current_period_end=PERIOD_END)])
+
+
+class Customer(stripe.HTTPClient):
+    """One customer's objects at Stripe. It is the SDK's transport, so no request leaves the process."""
+
+    name = "stand-in"
+
+    def __init__(self, story: str, seed: int = 0) -> None:
+        super().__init__()
+        self.id, self.in_order, self.random = f"cus_Q{story}{seed}", seed == 0, random.Random(f"{story}{seed}")
+        self.objects: dict[str, Json] = {}
+        self.undelivered: list[bytes] = []
+        self.clock = NOW - 3600
+        self.during_request: list[Callable[[], None]] = []
+        self.billing = Billing(ADMIN, "acme", stripe.StripeClient("sk_test_none", http_client=self), SECRET)
+        ADMIN.put_entities("acme", {"entities": [{"id": self.id, "type": "customer", "parent": "customers"}]})
+        ADMIN.put_entity_plan("acme", self.id, {"plan": "free"})
+
+    def request(self, method: str, url: str, headers: Any, post_data: Any = None, **_: Any) -> tuple[str, int, Json]:
+        last = urlsplit(url).path.rsplit("/")[-1]
+        if method == "post":
+            form, last = dict(parse_qsl(post_data)), f"ii_{len(self.objects)}"
+            metadata = {"period": form["metadata[period]"]}
+            self.objects[last] = shaped(stripe.InvoiceItem, id=last, amount=int(form["amount"]), metadata=metadata)
+        response = json.dumps(self.objects.get(last) or listing(self.all(last.removesuffix("s"))))
+        if self.during_request:
+            self.during_request.pop()()
+        return response, 200, {}
+
+    def all(self, kind: str) -> list[Json]:
+        return [each for each in reversed(self.objects.values()) if each["object"] == kind]
+
+    def deliver(self, body: bytes, secret: str = SECRET) -> None:
+        at = int(time.time())
+        signature = hmac.new(secret.encode(), b"%d.%s" % (at, body), "sha256").hexdigest()
+        self.billing.on_stripe_event(body, f"t={at},v1={signature}")
+
+    def emit(self, event_type: str, kind: Any, id: str, **fields: Any) -> None:
+        self.objects[id] = self.objects.get(id, {}) | shaped(kind, id=id, **fields)
+        event = shaped(stripe.Event, type=event_type, created=self.clock, data={"object": self.objects[id]})
+        body = json.dumps(event).encode()
+        if self.in_order:
+            self.deliver(body)
+            return
+        self.clock += self.random.choice([0, 0, 60])
+        self.undelivered += [body, body]
+        self.random.shuffle(self.undelivered)
+        while self.undelivered and self.random.random() < 0.4:
+            self.deliver(self.undelivered.pop())
+
+    def subscribe(self, id: str = "sub_1", **fields: Any) -> None:
+        usual: Json = dict.fromkeys(["cancel_at", "ended_at", "trial_end"])
+        usual.update(customer=self.id, created=self.clock, status="active", items=items("pro"))
+        usual.update(billing_cycle_anchor=BEGAN, cancel_at_period_end=False)
+        self.emit("customer.subscription.created", stripe.Subscription, id, **usual | fields)
+
+    def update(self, **fields: Any) -> None:
+        self.emit("customer.subscription.updated", stripe.Subscription, "sub_1", **fields)
+
+    def delete(self) -> None:
+        self.emit("customer.subscription.deleted", stripe.Subscription, "sub_1", status="canceled", ended_at=NOW - 60)
+
+    def pay(self, id: str, **metadata: str) -> None:
+        paid = {"status": "succeeded", "amount_received": 5000, "created": BEGAN, "customer": self.id}
+        self.emit("payment_intent.succeeded", stripe.PaymentIntent, id, metadata=metadata, **paid)
+
+    def refund(self, id: str, payment: str, cents: int, *statuses: str) -> None:
+        for status in statuses:
+            self.emit("refund.updated", stripe.Refund, id, payment_intent=payment, amount=cents, status=status)
+
+    def final_plan(self) -> EntityPlan:
+        while self.undelivered:
+            self.deliver(self.undelivered.pop())
+        return ADMIN.get_entity_plan("acme", self.id)
+
+
+TRIAL = {"status": "trialing", "trial_end": PERIOD_END, "billing_cycle_anchor": PERIOD_END}
+TRIAL_ENDS = {"status": "active", "trial_end": BEGAN, "billing_cycle_anchor": BEGAN}
+CANCEL, ACTIVE, PAST_DUE = {"cancel_at_period_end": True}, {"status": "active"}, {"status": "past_due"}
+
+# A subscription's first state and its updates; then the plan, its status, the balance and the next plan.
+STORIES: dict[str, tuple[list[Json], tuple[str, str, int, str | None]]] = {
+    "paid": ([{"status": "incomplete"}, ACTIVE], ("pro", "active", 2000, None)),
+    "never_paid": ([{"status": "incomplete"}, {"status": "incomplete_expired"}], ("free", "active", 500, None)),
+    "trial": ([TRIAL], ("trial", "active", 1000, "pro")),
+    "trial_cancelled": ([TRIAL, CANCEL], ("trial", "active", 1000, "free")),
+    "trial_ended": ([TRIAL, TRIAL_ENDS], ("pro", "active", 2000, None)),
+    "seats": ([ACTIVE, *({"items": items("pro", n)} for n in (3, 2, 3))], ("pro", "active", 6000, None)),
+    "cancelled": ([ACTIVE, CANCEL], ("pro", "active", 2000, "free")),
+    "cancelled_at": ([ACTIVE, {"cancel_at": PERIOD_END}], ("pro", "active", 2000, "free")),
+    "stays": ([ACTIVE, CANCEL, {"cancel_at_period_end": False}], ("pro", "active", 2000, None)),
+    "unpaid": ([ACTIVE, PAST_DUE, {"status": "unpaid"}], ("pro", "paused", 0, None)),
+    "paid_late": ([ACTIVE, PAST_DUE, ACTIVE], ("pro", "active", 2000, None)),
+}
+in_any_order = pytest.mark.parametrize("seed", range(8))
+
+
+def summary(plan: EntityPlan) -> tuple[str, str, float, str | None]:
+    return plan["plan"], plan["status"], plan["balance"] / CREDIT, plan["then"]["plan"] if "then" in plan else None
+
+
+@in_any_order
+@pytest.mark.parametrize("story", STORIES)
+def test_a_plan_follows_its_subscription(story: str, seed: int) -> None:
+    (first, *updates), wanted = STORIES[story]
+    customer = Customer(story, seed)
+    customer.subscribe(**first)
+    for fields in updates:
+        customer.update(**fields)
+    plan = customer.final_plan()
+    assert summary(plan) == wanted
+    if plan["plan"] != "free":
+        assert datetime.fromisoformat(plan["anchor"]).timestamp() == customer.objects["sub_1"]["billing_cycle_anchor"]
+    if "then" in plan:
+        assert datetime.fromisoformat(plan["then"]["at"]).timestamp() == PERIOD_END
+
+
+@in_any_order
+def test_a_deletion_ends_unpaid_credits_and_keeps_packs(seed: int) -> None:
+    customer = Customer("deleted", seed)
+    customer.subscribe()
+    customer.pay("pi_1", credits="5000")
+    customer.update(status="past_due")
+    customer.delete()
+    assert summary(customer.final_plan()) == ("free", "active", 5500, None)
+
+
+@in_any_order
+def test_a_deletion_leaves_a_later_subscription(seed: int) -> None:
+    customer = Customer("replaced", seed)
+    customer.subscribe()
+    customer.subscribe("sub_2", items=items("pro", 2))
+    customer.delete()
+    assert summary(customer.final_plan()) == ("pro", "active", 4000, None)
+
+
+@in_any_order
+def test_packs_and_their_refunds_count_once(seed: int) -> None:
+    customer = Customer("packs", seed)
+    customer.pay("pi_1", credits="10000")
+    customer.refund("re_1", "pi_1", 1000, "pending", "succeeded")
+    customer.refund("re_2", "pi_1", 300, "succeeded", "failed")
+    customer.refund("re_3", "pi_1", 70, "requires_action", "canceled")
+    customer.pay("pi_invoice")
+    customer.refund("re_4", "pi_invoice", 5000, "succeeded")
+    for status, credits in ("won", "100"), ("lost", "30"):
+        customer.pay(f"pi_{status}", credits=credits)
+        dispute = {"payment_intent": f"pi_{status}", "amount": 5200, "status": status}
+        customer.emit("charge.dispute.closed", stripe.Dispute, f"dp_{status}", **dispute)
+    assert summary(customer.final_plan()) == ("free", "active", 500 + 8000 + 100, None)
+
+
+def test_a_handler_is_overtaken_within_one_second() -> None:
+    customer = Customer("overtaken")
+    customer.subscribe()
+    customer.during_request.append(lambda: customer.update(status="active"))
+    customer.update(status="past_due")
+    assert summary(customer.final_plan()) == ("pro", "active", 2000, None)
+
+
+def test_overage_is_invoiced_once() -> None:
+    customer = Customer("overage")
+    customer.subscribe()
+    with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
+        price = {"credits": 2300 * CREDIT}
+        advisor = {"type": "advisor_message", "model": "demo", "input_tokens": 900_000}
+        with client.reserve(account="acme", entities=[customer.id], model="demo", usage=price) as reservation:
+            reservation.report({"input_tokens": 800, "output_tokens": 9, "iterations": [advisor]}, fixed=price)
+    customer.update(billing_cycle_anchor=NOW - 60)  # closes the period
+    alerts: list[Any] = list(ADMIN.iter_alerts("acme", event="credit.period_closed", entity=customer.id))
+    for alert in alerts * 2:
+        customer.billing.on_period_closed(alert["entity"], alert["details"])
+    assert [item["amount"] for item in customer.all("invoiceitem")] == [600]
+    assert summary(customer.final_plan()) == ("pro", "active", 2000, None)
+
+
+def test_a_wrong_signature_is_refused() -> None:
+    with pytest.raises(stripe.SignatureVerificationError):
+        Customer("unsigned").deliver(b"{}", secret="whsec_other")
