@@ -39,7 +39,7 @@ test("customers are sorted by balance, and one changes plans", async ({ open }) 
   expect(await barriers(page)).toEqual([]);
   await rows.first().click();
   await page.getByRole("button", { name: "More for initech" }).click();
-  await page.getByRole("menuitem", { name: "Plan and policies" }).click();
+  await page.getByRole("menuitem", { name: "Policies" }).click();
   const dialog = page.getByRole("dialog");
   await expect(dialog.getByRole("status")).toHaveText("They give it $5.00/5h.");
   await dialog.getByRole("combobox", { name: "Policies" }).press("Backspace");

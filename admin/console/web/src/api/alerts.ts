@@ -20,6 +20,7 @@ export const events: Record<string, string> = {
   "capacity.low": "A limit of Bursar is near",
   "capacity.full": "A limit of Bursar is reached",
   "credit.*": "All credit events", "credit.low": "Low credit balance", "credit.expired": "Credits expired",
+  "credit.period_closed": "Billing period closed",
 };
 
 const others: Record<string, string> = {
@@ -39,8 +40,14 @@ export function says(a: Alert, zone: string): string {
   const over = a.period_start && a.resets_at && new Date(a.resets_at) <= new Date(a.at) ? ` (${shortDate(a.period_start, zone)})` : ""; // told of a period that was over, as by late events
   const budget = a.capability ? `${limitText({ ...a, capability: a.capability, cadence: a.cadence ?? "never" })}${over}` : "";
   const credits = a.capability ? (a.details as { credit_remaining: Amount; grant?: string; expired?: Amount } | undefined) : undefined;
-  if (credits && a.event !== "budget.threshold_reached") {
+  if (a.event === "credit.period_closed") {
+    const p = a.details as Schemas["PlanPeriod"];
+    const overage = p.overage > 0 ? `, with an overage of ${quantity(p.capability, p.overage)}` : "";
+    return `used ${quantity(p.capability, p.used)} in the period that closed on ${shortDate(p.end, zone)}${overage}`;
+  }
+  if (credits) {
     const left = `${quantity(a.capability!, credits.credit_remaining)} left`;
+    if (a.event === "budget.threshold_reached") return `has used ${a.threshold}% of ${quantity(a.capability!, a.limit ?? 0)}: ${left}`;
     if (a.event === "credit.expired") return `had ${quantity(a.capability!, credits.expired ?? 0)} of the grant ${credits.grant} expire: ${left}`;
     return `is ${a.event === "credit.low" ? "low on" : "out of"} credits: ${left}`;
   }
@@ -84,6 +91,7 @@ const failures = ["budget.exhausted", "provider.failing", "backup.failed", "capa
 
 export function toneOf({ event }: Alert) {
   if (failures.includes(event) || event.startsWith("reconciliation.")) return "full";
+  if (event === "credit.period_closed") return "";
   return /^(budget|cache|certificate|credit|spend|token)\./.test(event) ? "warm" : "";
 }
 

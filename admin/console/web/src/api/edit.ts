@@ -45,8 +45,9 @@ export function useEdit<T>(exists: boolean, body: T, untouched = false) {
   const showsStored = from === undefined || wasReloaded;
   if (exists && showsStored) setFrom(body);
   async function save(path: string[]) {
-    await send({ ...put(path, body), from });
+    const stored = await send({ ...put(path, body), from });
     if (exists) setFrom(body);
+    return stored as T;
   }
   return { from, save };
 }

@@ -74,5 +74,5 @@ export function useOwnCalls(): string | undefined {
 /** An entity with all those above it and their budgets. Nothing is asked where the caller may not read it. */
 export function useChain(id: string | null | undefined) {
   const may = useMay("entity:read", id ?? undefined);
-  return useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: id! } } })), { enabled: !!id && may, placeholderData: undefined });
+  return useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: id! }, query: { period: "current" } } })), { enabled: !!id && may, placeholderData: undefined });
 }

@@ -23,7 +23,7 @@ import { Name } from "../parts/Name";
 import { objectionTo } from "../parts/Preview";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
-import { Failure, Waiting } from "../parts/Say";
+import { Failure, Waiting, Warnings } from "../parts/Say";
 import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
 import { NamesWarning } from "./policies/NamesWarning";
@@ -100,6 +100,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const unbind = useChange((id: string) => rebind(bindingOf(id), noBindings));
   const paged = usePaged("bindings", all);
   const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/accounts/{account}/policies/{id}", { params })), close);
+  const [warnings, setWarnings] = useState<string[] | null>();
   const [who, setWho] = useState("");
   const more = who.startsWith("key_") ? { keys: [...keys, who], entities } : { keys, entities: [...entities, who] };
   const add = useCheckedSave({
@@ -108,7 +109,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       const stopped = me.holds("ledger:read") ? await stoppedByPolicy(account, p.id!, { policy: p, bindings: more }, { policy: p, bindings: { keys, entities } }) : undefined;
       return stopped ?? objectionTo(put(["accounts", account, "policies", p.id!, "bindings"], more), "A stricter policy also applies", "no_effect");
     },
-    save: () => rebind(noBindings, bindingOf(who)),
+    save: async () => setWarnings(((await rebind(noBindings, bindingOf(who))) as Schemas["Bindings"]).warnings),
   });
   const edits = me.can("policy:write") && !p.read_only;
   const binds = edits || (me.can("policy:write") && !p.default && !p.allow_unpriced);
@@ -132,12 +133,13 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
           />
         ))}
       </dl>
-      {bound.data && !all.length && !p.default && <Text size="sm" c="dimmed">{me.holds("policy:read") ? "Nothing. It has no effect until it is bound." : "Nothing that you can see."}</Text>}
+      {bound.data && !all.length && !p.default && <Text size="sm" c="dimmed">{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Text>}
       {binds && (
         <form onSubmit={(e) => { e.preventDefault(); add.submit(); }}>
           <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team, a project or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.pending} disabled={!who}>Bind</Button></Group>
         </form>
       )}
+      <Warnings of={warnings} />
       {add.objection && <><Objected to={add.objection} /><Group><Button variant="default" onClick={add.anyway}>Bind anyway</Button></Group></>}
       {bound.data && <Replay id={p.id!} policy={p} bindings={bound.data} />}
       {edits && (

@@ -24,7 +24,7 @@ const unlimited = (d: Draft) => d.text === "" && d.was !== undefined && d.was.li
 const hasLimit = (d: Draft) => unlimited(d) || parseAmount(d.capability, d.text) !== undefined;
 
 /** The percentages in "50, 80%", ascending; undefined if the text has anything else. */
-export function thresholdsOf(d: Draft): number[] | undefined {
+export function thresholdsOf(d: Pick<Draft, "alerts">): number[] | undefined {
   const words = d.alerts.split(/[\s,%]+/).filter(Boolean);
   return words.every((w) => /^[1-9]\d{0,3}$/.test(w)) ? [...new Set(words.map(Number))].sort((a, b) => a - b) : undefined;
 }
@@ -53,13 +53,16 @@ export function budgetFlags(all: Budget[]): string[] | undefined {
 
 const several = { minute: "Every N minutes", hour: "Every N hours", day: "Every N days", week: "Every N weeks", month: "Every N months" };
 
-/** A usual period, or so many of one. */
-function PeriodField({ value, onChange }: { value: Period; onChange: (to: Period) => void }) {
+type PeriodProps = { label?: string; recurring?: boolean; value: Period; onChange: (to: Period) => void };
+
+/** A usual period, or so many of one. A recurring one cannot be a lifetime. */
+export function PeriodField({ label = "Period", recurring, value, onChange }: PeriodProps) {
+  const usual = Object.entries(periods).filter(([unit]) => !recurring || unit !== "never");
   const { every, count } = periodParts(value);
   const counted = Object.entries({ ...(count ? { [every]: `Every N ${every}s` } : {}), ...several }).map(([unit, label]) => ({ value: periodOf({ every: unit, count: count ?? 2 }), label }));
   return (
     <div>
-      <Select label="Period" value={value} allowDeselect={false} onChange={(v) => v && onChange(v)} data={[...Object.entries(periods).map(([unit, label]) => ({ value: unit, label })), ...counted]} />
+      <Select label={label} value={value} allowDeselect={false} onChange={(v) => v && onChange(v)} data={[...usual.map(([unit, label]) => ({ value: unit, label })), ...counted]} />
       {count && <NumberInput required mt={6} aria-label={`Number of ${every}s`} leftSection="N" min={2} max={1000} allowDecimal={false} allowNegative={false} defaultValue={count} onChange={(n) => Number(n) > 1 && onChange(periodOf({ every, count: Number(n) }))} />}
     </div>
   );

@@ -13,6 +13,11 @@ import { Amount, Precision } from "./Amount";
 import { InheritedCell } from "./Inherited";
 import { Name } from "./Name";
 import { Failure, Waiting } from "./Say";
+import { usageOf } from "../api/plans";
+import { place } from "../place";
+
+/** An embedded view is of one customer, so its rows share a billing period. */
+const period = () => (place.root ? ("current" as const) : undefined);
 
 type Props = {
   account: string; roots: string[]; capability?: string; open: string[]; selected?: string; empty?: ReactNode;
@@ -41,8 +46,8 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
     queries: wanted.map(({ parent, after }) => ({
       queryKey: [account, "family", parent, after],
       queryFn: (): Promise<Page> => (parent === ""
-        ? take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: after } } }))
-        : take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: parent }, query: { limit: pageSize, after: after || undefined } } }))),
+        ? take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: after }, query: { period: period() } } }))
+        : take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: parent }, query: { period: period(), limit: pageSize, after: after || undefined } } }))),
       refetchInterval: parent === "" || seen.includes(`|${parent}:${after}|`) ? live : false as const,
     })),
     // Stable, so that it runs when an answer arrives and not on every scroll.
@@ -133,13 +138,13 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
     e.preventDefault();
   };
 
-  const places = useMemo(() => placesFor(rows.map((r) => ("kin" in r ? r.kin.this_month.usd : 0))), [rows]);
+  const places = useMemo(() => placesFor(rows.map((r) => ("kin" in r ? usageOf(r.kin).usd : 0))), [rows]);
   if (error && !rows.length) return <Failure error={error} />;
   return (
     <div className="treegrid" role="treegrid" aria-label="Budgets" aria-rowcount={rows.length + 1}>
       <div role="row" className="row head-row">
         <span role="columnheader">Name</span>
-        <span role="columnheader" className="right wide-only">This month</span>
+        <span role="columnheader" className="right wide-only">{rows.some((r) => "kin" in r && r.kin.period) ? "This period" : "This month"}</span>
         <span role="columnheader">Utilization</span>
         <span role="columnheader" className="right">Used</span>
         <span role="columnheader" className="right mid-only">Limit</span>
@@ -169,7 +174,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
                   <b title={kin.id}>{kin.type === "key" ? <Name id={kin.id} /> : kin.name || kin.id}</b>
                   <small>{kin.archived ? "archived " : ""}{kin.type}</small>
                 </span>
-                <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? main} value={kin.this_month[capability ?? main] ?? 0} /></span>
+                <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? main} value={usageOf(kin)[capability ?? main] ?? 0} /></span>
                 {b ? <BudgetCells budget={b} others={kin.budgets.length - 1} /> : <InheritedCell chain={chain} capability={capability} />}
               </div>
             );

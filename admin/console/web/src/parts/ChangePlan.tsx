@@ -1,14 +1,14 @@
-// All policies of one entity, replaced in one step: how a customer changes plans.
+// All policies of one entity, replaced in one step. A plan with an allowance is set in PlanForm.tsx.
 import { Button, Group, Modal, MultiSelect, Stack, Text } from "@mantine/core";
 import { useState } from "react";
-import { api, take } from "../api/client";
+import { api, take, type Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
 import { longPicker } from "../api/lists";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { limitText } from "../api/words";
 import { AlreadyUsed } from "./AlreadyUsed";
 import { quote, Same } from "./Same";
-import { Failure } from "./Say";
+import { Failure, SavedWith } from "./Say";
 
 export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
   const { id: account } = useAccount();
@@ -16,13 +16,14 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
   const all = useAsk(["policies", "to bind"], () => take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query: { limit: 1000 } } })));
   const bound = useAsk(["policies", "of", k.id], () => take(api.GET("/v1/accounts/{account}/entities/{id}/policies", { params: { path } })), { placeholderData: undefined });
   const [chosen, setChosen] = useState<string[]>();
-  const body = { policies: chosen ?? bound.data?.policies ?? [] };
+  const body: Schemas["EntityPolicies"] = { policies: chosen ?? bound.data?.policies ?? [] };
   const form = useEdit(!!bound.data, body, !chosen);
-  const change = useChange((_: void, a) => form.save(["accounts", a, "entities", k.id, "policies"]), close);
+  const change = useChange((_: void, a) => form.save(["accounts", a, "entities", k.id, "policies"]), (stored) => stored.warnings?.length || close());
   const budgets = all.data?.items.filter((p) => body.policies.includes(p.id!)).flatMap((p) => p.budgets ?? []) ?? [];
   return (
     <Modal opened onClose={close} title={`Policies of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); change.mutate(); }}>
+      {change.data?.warnings && <SavedWith warnings={change.data.warnings} close={close} />}
+      <form hidden={!!change.data?.warnings} onSubmit={(e) => { e.preventDefault(); change.mutate(); }}>
         <Stack gap="sm">
           <MultiSelect {...longPicker} label="Policies" description="Budgets with the same metric, period and models keep their usage. Others start at zero." maxValues={16} disabled={!bound.data}
             value={body.policies} onChange={setChosen} data={all.data?.items.map((p) => ({ value: p.id!, label: p.name || p.id! })) ?? []} />

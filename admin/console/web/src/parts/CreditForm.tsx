@@ -5,11 +5,12 @@ import { parseAmount, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { parseDecimal } from "../api/decimal";
 import { editBudget } from "../api/edit";
-import { useAccount, useChange, type Balance } from "../api/queries";
+import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { quantity } from "../api/words";
 import { flags, quote, Same } from "./Same";
 import { SameBudget } from "./SameBudget";
-import { Failure } from "./Say";
+import { Failure, SavedWith } from "./Say";
+import { thresholdsOf } from "./BudgetFields";
 
 const kinds = [
   { value: "", label: "Never expires" }, { value: "7", label: "Expires in 7 days" }, { value: "30", label: "Expires in 30 days" }, { value: "90", label: "Expires in 90 days" },
@@ -36,7 +37,8 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
     expires_at: Number(kind) ? new Date(opened + Number(kind) * 86_400_000).toISOString() : undefined,
     renews: kind === "month" ? { every: "month" as const, timezone: zone, anchor: new Date(opened).toISOString() } : undefined,
   };
-  const grant = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { params: { path: { account: a, id: b.assignment, grant: id } }, body })), close);
+  const grant = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", { params: { path: { account: a, id: b.assignment, grant: id } }, body })), (made) => made.warning || close?.());
+  if (grant.data?.warning) return <SavedWith warnings={[grant.data.warning]} close={close} />;
   const options = flags({ id, until: body.expires_at, renews: body.renews?.every, anchor: body.renews?.anchor, timezone: body.renews?.timezone, priority: priority !== "50" && priority, price, reason });
   return (
     <form className="limit" aria-label="Grant credits" onSubmit={(e) => { e.preventDefault(); grant.mutate(); }}>
@@ -69,14 +71,28 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
 export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: () => void }) {
   const [text, setText] = useState(b.low_balance ? typed(b.capability, b.low_balance) : "");
   const amount = text === "" ? 0n : parseAmount(b.capability, text);
-  const change = { low_balance: (amount ?? 0n) as unknown as number };
+  const read = (account: string) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } }));
+  const stored = useAsk(["assignment", b.assignment], read).data;
+  const [alerts, setAlerts] = useState<string>();
+  const thresholds = thresholdsOf({ alerts: alerts ?? "" });
+  const change = { low_balance: (amount ?? 0n) as unknown as number, ...(alerts !== undefined && { alert_thresholds: thresholds }) };
   const save = useChange((_: void, account) => editBudget(account, b.assignment, change), close);
   return (
     <form className="limit" onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <TextInput label="Low balance" description={`Alerts once after each grant, when this much or less remains. Empty: no alert.${b.default ? " It makes this budget an exception from its default." : ""}`}
         value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal" error={amount === undefined ? "Enter a number, such as 100" : undefined} />
+      <TextInput
+        mt={8}
+        label="Alert at"
+        description="Percentages used of the live grants. They start anew at each grant and renewal."
+        placeholder="e.g. 50, 80"
+        rightSection="%"
+        value={alerts ?? stored?.alert_thresholds?.join(", ") ?? ""}
+        onChange={(e) => setAlerts(e.currentTarget.value)}
+        error={!thresholds && "Enter whole percentages"}
+      />
       <Failure error={save.error} />
-      <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={amount === undefined}>Save</Button><Button variant="default" onClick={close}>Cancel</Button></Group>
+      <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={amount === undefined || !thresholds}>Save</Button><Button variant="default" onClick={close}>Cancel</Button></Group>
       <SameBudget id={b.assignment} change={change} />
     </form>
   );

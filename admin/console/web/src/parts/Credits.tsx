@@ -64,10 +64,10 @@ export function GrantList({ grants, capability, voiding, ending }: { grants: Cre
     <ul className="credit-grants" aria-label="Credit grants">
       {grants.map((g) => (
         <li key={g.id}>
-          <b>{g.reason || g.id}</b>
+          <b>{g.reason || (g.of_plan ? "Plan allowance" : g.id)}</b>
           <span>{g.status === "active" ? <><Amount capability={capability} value={g.remaining} /> left</> : statuses[g.status ?? "active"]}</span>
           <small>{[`${show(capability, g.amount)} ${g.renews ? `every ${periodOf(g.renews)} since` : "granted on"} ${dayOf(g.created_at ?? "", zone)}`, Number(g.debited) > 0 && `${show(capability, g.debited!)} taken back`, fate(g, capability, zone)].filter(Boolean).join(" · ")}</small>
-          {voiding && live(g) && (
+          {voiding && live(g) && !g.of_plan && (
             <span>
               {ending && g.renews_at && <Button variant="subtle" size="compact-xs" aria-label={`End ${g.reason || g.id}`} onClick={() => ending(g)}>End</Button>}
               <Button variant="subtle" color="red" size="compact-xs" aria-label={`Void ${g.reason || g.id}`} onClick={() => voiding(g)}>Void</Button>

@@ -34,7 +34,7 @@ export function EntityMenu({ of: k }: { of: Kin }) {
         <Menu.Dropdown>
           <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setDoing("rename")}>Rename</Menu.Item>
           <Menu.Item leftSection={<IconTag size={15} />} onClick={() => setDoing("center")}>Cost center</Menu.Item>
-          {mayBind && <Menu.Item leftSection={<IconShield size={15} />} onClick={() => setDoing("plan")}>Plan and policies</Menu.Item>}
+          {mayBind && <Menu.Item leftSection={<IconShield size={15} />} onClick={() => setDoing("plan")}>Policies</Menu.Item>}
           {!k.archived && <Menu.Item leftSection={<IconArrowsMove size={15} />} onClick={() => setDoing("move")}>Move</Menu.Item>}
           <Menu.Item leftSection={<IconArchive size={15} />} color={k.archived ? undefined : "red"} onClick={() => (k.archived ? archive.mutate() : setDoing("archive"))}>{k.archived ? "Restore" : "Archive"}</Menu.Item>
         </Menu.Dropdown>

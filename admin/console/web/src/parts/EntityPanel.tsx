@@ -9,7 +9,7 @@ import { useAsk, useCapabilities, useMainCapability } from "../api/queries";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { useRefusals } from "../api/refusals";
-import { fromNow } from "../api/time";
+import { between, fromNow } from "../api/time";
 import { budgetName } from "../api/words";
 import { place } from "../place";
 import { Bar } from "./Bar";
@@ -19,6 +19,8 @@ import { ChangeLimitButton } from "./ChangeLimit";
 import { EntityMenu, NewEntity, useChildTypes } from "./EntityMenu";
 import { InheritedList } from "./Inherited";
 import { Failure, Waiting } from "./Say";
+import { usageOf } from "../api/plans";
+import { PlanCard } from "./Plan";
 
 function RefusedLately({ id }: { id: string }) {
   const { refused } = useRefusals({ entity: id });
@@ -31,7 +33,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const { set, query } = useAddress();
   const mayBudget = useMay("assignment:write", id);
   const mayChange = useMay("entity:write", id);
-  const { data, error } = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id } } })), { placeholderData: undefined });
+  const { data, error } = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id }, query: { period: "current" } } })), { placeholderData: undefined });
   const self = data?.items.at(-1);
   const me = useMe();
   const main = useMainCapability();
@@ -40,6 +42,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const below = useChildTypes(self).usual;
   const mayAdd = useMayBelow("entity:write", id) && !!below && self?.type !== "key" && !self?.archived;
   const isTeam = self?.type === "team" && !place.root && me.sees("teams");
+  const range = self?.period ? between(self.period.start) : "month";
   const above = data?.items.slice(0, -1).reverse().filter((k) => k.budgets.length) ?? [];
   return (
     <Beside title={self?.name || id} sub={self && <>{self.type} · <code>{self.id}</code>{self.archived && " · archived"}</>} tools={self && self.type !== "key" && self.parent && mayChange && <EntityMenu of={self} />} close={close}>
@@ -54,14 +57,15 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
             </Breadcrumbs>
           )}
           <Group gap="lg" className="facts">
-            <div><small>Spent this month</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability={main} value={self.this_month[main] ?? 0} /></To></b></div>
-            {shown.includes("requests") && <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="requests" value={self.events_this_month ?? 0} /></To></b></div>}
-            {shown.includes("tokens") && <div><small>Tokens</small><b><Amount short capability="tokens" value={self.this_month.tokens ?? 0} /></b></div>}
+            <div><small>Spent this {self.period ? "period" : "month"}</small><b><To plain page="ledger" q={{ entity: id, range }}><Amount capability={main} value={usageOf(self)[main] ?? 0} /></To></b></div>
+            {shown.includes("requests") && <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range }}><Amount capability="requests" value={(self.period ? self.events : self.events_this_month) ?? 0} /></To></b></div>}
+            {shown.includes("tokens") && <div><small>Tokens</small><b><Amount short capability="tokens" value={usageOf(self).tokens ?? 0} /></b></div>}
           </Group>
           {me.can("ledger:read") && <RefusedLately id={id} />}
           {isTeam && <Group gap="sm"><ChangeLimitButton of={{ entity: id, name: self.name || id }} /><To page="teams" q={{ team: id }} size="sm">Lead, members and requests</To></Group>}
           {mayAdd && !isTeam && <Group><Button variant="default" onClick={() => setAdding(true)}>Add {(below.name || below.id).toLowerCase()}</Button></Group>}
           {adding && <NewEntity parent={self} close={() => setAdding(false)} />}
+          {self.type !== "key" && <PlanCard entity={id} name={self.name || id} offer={!self.period?.of_plan && !self.archived} />}
           <div className="section"><h3>Budgets</h3>{mayBudget && <Button variant="light" size="compact-xs" onClick={() => set({ new: "budget" })}>New budget</Button>}</div>
           {self.budgets.length === 0 && <Text size="sm" c="dimmed">None of its own.</Text>}
           {self.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}

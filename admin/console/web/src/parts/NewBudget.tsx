@@ -16,6 +16,7 @@ import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 import { makeStrict, StrictBox, strictCommands } from "./Strict";
 import { WhatIf } from "./WhatIf";
+import { FollowsPeriod } from "./FollowsPeriod";
 
 export function NewBudget({ entity: given, close }: { entity?: string; close: () => void }) {
   const { id: account, zone } = useAccount();
@@ -57,6 +58,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
         <Stack gap="sm">
           <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
           <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
+          {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
           {pool && <Available pool={pool} most={most!} asked={limit} />}
           {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
             description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}

@@ -1,5 +1,5 @@
 // What a page says when it has nothing to show: an error with what to do next, or what to do first.
-import { Alert, Button, Skeleton, Text, Title } from "@mantine/core";
+import { Alert, Button, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { IconAlertTriangle } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { Problem } from "../api/client";
@@ -15,6 +15,26 @@ export function Failure({ error, retry }: { error: Problem | null | undefined; r
       {advice && <Text size="sm" c="dimmed" mt={4}>{advice}</Text>}
       {retry && <Button mt="xs" variant="light" onClick={retry}>Retry</Button>}
     </Alert>
+  );
+}
+
+/** What the response to a write has warned of. */
+export function Warnings({ of: warnings }: { of?: string[] | null }) {
+  return warnings?.map((w) => (
+    <Alert key={w} role="status" color="orange" variant="light" p="xs" flex="none">
+      {w.replace(/^./, (first) => first.toUpperCase()).replaceAll("`", "")}
+    </Alert>
+  ));
+}
+
+/** Stands in for a form whose write has succeeded with warnings. */
+export function SavedWith({ warnings, close }: { warnings: string[]; close?: () => void }) {
+  return (
+    <Stack gap="xs" align="start" mt="xs">
+      <Text size="sm">Saved, with a warning.</Text>
+      <Warnings of={warnings} />
+      {close && <Button onClick={close}>Done</Button>}
+    </Stack>
   );
 }
 

@@ -14,6 +14,7 @@ import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
 import { flags, quote, Same } from "../../parts/Same";
 import { useTypes } from "../../parts/useTypes";
+import { FollowsPeriod } from "../../parts/FollowsPeriod";
 
 const subjects = { member: "Each member", end_user: "Each end user", session: "Each agent session" };
 const hints: Record<string, string> = {
@@ -73,6 +74,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {tooHigh && <Text size="sm" role="alert">For a whole project, only an admin above it can set this default. Choose an entity inside the project, or a default for each key.</Text>}
           {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
           {list.fields}
+          {!was && <FollowsPeriod entity={under} budgets={budgets} />}
           {!wrongTag && <DefaultReplay of={body} />}
           {delegates && <TextInput label="Leads may approve up to" description="For each member and period. Leads are the lead of the member’s team and the admins of their project." placeholder="Only owners approve" leftSection="$" inputMode="decimal"
             value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}

@@ -22,6 +22,7 @@ import { GuardrailField, useGuardrails } from "./Guardrails";
 import { RuleGroup } from "./RuleGroup";
 import { ToolChoices } from "./ToolChoices";
 import { STRICT } from "../../parts/Strict";
+import { allowanceFlags, useAllowance } from "./useAllowance";
 import type { Policy, Rate } from "./rules";
 
 export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
@@ -35,8 +36,10 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   const teams = places.map((e) => ({ value: e.id, label: e.name || e.id }));
   const rates = useRates(was?.rate_limits);
   const list = useBudgetList(was?.budgets, { note: p.default ? undefined : "Each key or entity that the policy is bound to gets its own." });
-  const id = was?.id ?? slug(p.name ?? ""), valid = rates.valid && list.valid && complete(p.fallbacks);
-  const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets };
+  const plan = useAllowance(was?.allowance);
+  const id = was?.id ?? slug(p.name ?? ""), valid = plan.valid && rates.valid && list.valid && complete(p.fallbacks);
+  const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets, allowance: plan.allowance };
+  const incomplete = rates.valid && list.valid ? "When a budget is exceeded" : "Limits";
   const guardrails = useGuardrails().data?.items, mayTest = me.holds("content:write");
   const check = async (a: string) => {
     const added = guardrails?.filter((g) => p.guardrails?.includes(g.id!) && !was?.guardrails?.includes(g.id!) && !g.fail_open && g.mode !== "observe") ?? [];
@@ -121,9 +124,12 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
               {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
               {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
             </RuleGroup>
+            <RuleGroup id="plan" title="Plan" hint="No allowance of credits for customers" of={{ allowance: plan.allowance }}>
+              {plan.fields}
+            </RuleGroup>
           </div>
           {p.default && list.budgets.length > 0 && <OnePot />}
-          {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under {rates.valid && list.valid ? "“When a budget is exceeded”" : "“Limits”"}.</Text>}
+          {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
           {valid && <Replay id={id || "new"} policy={body} bindings={bindings} />}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
           {valid && <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, from: form.from, body }} />}
@@ -186,6 +192,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
   return `policy set ${quote(account)} ${quote(id)}${flags({
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-provider": p.providers?.allow, "block-provider": p.providers?.block, "allow-tool": p.tools?.allow, "block-tool": p.tools?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
+    ...(p.allowance && allowanceFlags(p.allowance)),
     concurrent: p.concurrent, observe: p.mode === "observe", strict: p.strict, "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects, "named-entities": p.named_entities,
     "models-except": p.models_except, guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`, "wait-own-keys-only": p.wait_own_keys_only,
     fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced": p.refuse_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,

@@ -2,6 +2,7 @@
 import { api, take, type Schemas } from "../../api/client";
 import { useAsk } from "../../api/queries";
 import { limitText } from "../../api/words";
+import { allowanceText } from "../../api/plans";
 
 export type Policy = Schemas["Policy"];
 export type Rate = Schemas["RateLimit"];
@@ -12,6 +13,7 @@ const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${it
 
 /** A policy, rule by rule. */
 export const rules = (p: Policy): string[] => [
+  p.allowance ? `Allowance: ${allowanceText(p.allowance)}` : "",
   list("Allowed models", p.models?.allow), list("Blocked models", p.models?.block), list("Exempt teams", p.models_except),
   list("Allowed providers", p.providers?.allow), list("Blocked providers", p.providers?.block),
   list("Allowed tools", p.tools?.allow), list("Blocked tools", p.tools?.block),

@@ -31,7 +31,7 @@ import { Outside } from "./Outside";
 
 export function Team({ id }: { id: string }) {
   const me = useMe();
-  const chain = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id } } })), { placeholderData: undefined });
+  const chain = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id }, query: { period: "current" } } })), { placeholderData: undefined });
   const members = useTeamMembers(id);
   const seesMembers = me.can("member:read");
   const mayAdd = useMay("member:write", id);

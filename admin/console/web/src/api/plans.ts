@@ -1,0 +1,67 @@
+// Customers' plans and billing periods, as people read them.
+import { api, take, type Schemas } from "./client";
+import { useAsk, type Kin } from "./queries";
+import { date, periodOf, shortDate } from "./time";
+import { count, quantity } from "./words";
+
+export type Plan = Schemas["EntityPlan"];
+export type PlanAllowance = Schemas["PlanAllowance"];
+
+/** An entity's plan. One of a metric that an embedded view hides has no status. */
+export const usePlan = (id: string, enabled = true) =>
+  useAsk(
+    ["plan", id],
+    (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/plan", { params: { path: { account, id } } })),
+    { enabled, placeholderData: undefined },
+  );
+
+export const hasPlan = (p?: Plan) => !!p?.status && p.status !== "none";
+
+/** The latest closed periods of a customer. */
+export const useClosedPeriods = (id: string, limit: number, enabled = true) =>
+  useAsk(
+    ["plan", id, "periods", limit],
+    (account) =>
+      take(
+        api.GET("/v1/accounts/{account}/entities/{id}/plan/periods", {
+          params: { path: { account, id }, query: { limit } },
+        }),
+      ),
+    { enabled },
+  );
+
+/** The policies that have an allowance. */
+export function useOfferedPlans(enabled: boolean) {
+  const { data } = useAsk(
+    ["policies"],
+    (account) =>
+      take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query: { limit: 1000 } } })),
+    { enabled },
+  );
+  return data?.items.filter((p) => p.allowance) ?? [];
+}
+
+/** "1,000 credits/month for each seat, up to 400 credits roll over, price 25". */
+export function allowanceText(a: PlanAllowance): string {
+  const rollOver = a.roll_over ? `, up to ${quantity(a.capability, a.roll_over)} roll over` : "";
+  const price = a.price === undefined ? "" : `, price ${a.price}`;
+  return `${quantity(a.capability, a.amount)}/${periodOf(a.cadence)} for each seat${rollOver}${price}`;
+}
+
+/** "Pro, 5 seats". */
+export const withSeats = (name: string, seats = 1) => (seats > 1 ? `${name}, ${count(seats, "seat")}` : name);
+
+/** "5 Jan – 5 Feb 2027". */
+export function periodText(p: { start: string; end: string }, zone: string): string {
+  const isLong = Date.parse(p.end) - Date.parse(p.start) > 300 * 86_400_000;
+  return `${(isLong ? date : shortDate)(p.start, zone)} – ${date(p.end, zone)}`;
+}
+
+/** What an entity has used in its billing period if that was asked for, or else in this month. */
+export const usageOf = (k: Kin) => (k.period ? (k.usage ?? {}) : k.this_month);
+
+/** The error of a price as it is typed. An empty one is unknown. */
+export const priceError = (text: string) =>
+  /^(\d{1,9}(\.\d{1,6})?)?$/.test(text) ? undefined : "Enter a number without a currency, such as 24.99";
+
+export const priceOf = (text: string) => (text === "" ? undefined : Number(text));

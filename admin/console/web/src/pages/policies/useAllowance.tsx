@@ -1,0 +1,89 @@
+// The fields that make a policy a plan.
+import { Select, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { nameOf, parseAmount, typed } from "../../api/amount";
+import { priceError, priceOf, type PlanAllowance } from "../../api/plans";
+import { useCapabilities } from "../../api/queries";
+import { periodOf, periodParts } from "../../api/time";
+import { PeriodField } from "../../parts/BudgetFields";
+
+const zoneOf = (a?: PlanAllowance) => (typeof a?.cadence === "object" ? a.cadence.timezone : undefined);
+
+export function useAllowance(was?: PlanAllowance) {
+  const capabilities = useCapabilities();
+  const [chosen, setCapability] = useState(was?.capability);
+  const [amount, setAmount] = useState(was ? typed(was.capability, was.amount) : "");
+  const [rollOver, setRollOver] = useState(was?.roll_over ? typed(was.capability, was.roll_over) : "");
+  const [price, setPrice] = useState(String(was?.price ?? ""));
+  const [every, setEvery] = useState(periodOf(was?.cadence ?? "month"));
+  const capability = chosen ?? capabilities.find((c) => !c.builtin)?.id ?? "usd";
+  const parsed = (text: string) => parseAmount(capability, text) as number | undefined;
+  const errorOf = (text: string) => (parsed(text) === undefined ? "Enter a number, such as 1000" : undefined);
+  const isPlan = amount + rollOver + price !== "";
+  const errors = {
+    amount: isPlan && errorOf(amount),
+    rollOver: rollOver && errorOf(rollOver),
+    price: priceError(price),
+  };
+  const newCadence = { ...periodParts(every), timezone: zoneOf(was) } as PlanAllowance["cadence"];
+  const allowance: PlanAllowance = {
+    capability,
+    amount: parsed(amount) ?? 0,
+    cadence: was && periodOf(was.cadence) === every ? was.cadence : newCadence,
+    roll_over: parsed(rollOver),
+    price: priceOf(price),
+  };
+  const fields = (
+    <>
+      <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
+        <TextInput
+          label="Allowance"
+          placeholder="None"
+          inputMode="decimal"
+          value={amount}
+          error={errors.amount}
+          onChange={(e) => setAmount(e.currentTarget.value)}
+        />
+        <Select
+          label="Paid in"
+          value={capability}
+          allowDeselect={false}
+          onChange={(v) => v && setCapability(v)}
+          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
+        />
+        <PeriodField label="Renews" recurring value={every} onChange={setEvery} />
+        <TextInput
+          label="Roll-over"
+          description="The most that stays at a renewal"
+          placeholder="None"
+          inputMode="decimal"
+          value={rollOver}
+          error={errors.rollOver}
+          onChange={(e) => setRollOver(e.currentTarget.value)}
+        />
+        <TextInput
+          label="Price"
+          description="In your invoice currency"
+          placeholder="Unknown"
+          inputMode="decimal"
+          value={price}
+          error={errors.price}
+          onChange={(e) => setPrice(e.currentTarget.value)}
+        />
+      </SimpleGrid>
+      <Text size="xs" c="dimmed">
+        All are for one seat and period. A customer gets them when you set its plan, not by a binding. An edit takes
+        effect at each customer’s next renewal.
+      </Text>
+    </>
+  );
+  return { fields, allowance: isPlan ? allowance : undefined, valid: !Object.values(errors).some(Boolean) };
+}
+
+/** The flags of `bursar policy set`. */
+export const allowanceFlags = (a: PlanAllowance) => ({
+  allowance: `${a.capability}=${typed(a.capability, a.amount)}/${periodOf(a.cadence)}`,
+  "roll-over": !!a.roll_over && typed(a.capability, a.roll_over),
+  price: a.price?.toString(),
+  "allowance-timezone": zoneOf(a) !== "UTC" && zoneOf(a),
+});

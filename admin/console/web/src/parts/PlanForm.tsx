@@ -1,0 +1,222 @@
+// Puts a customer on a plan, or changes, pauses or cancels it. Only the fields that were changed are saved.
+import { Button, Checkbox, Group, Modal, NumberInput, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { parseAmount, typed } from "../api/amount";
+import type { Schemas } from "../api/client";
+import { useEdit } from "../api/edit";
+import { longPicker } from "../api/lists";
+import { allowanceText, hasPlan, priceError, priceOf, type Plan } from "../api/plans";
+import { useAccount, useChange } from "../api/queries";
+import { hourMinute, isoDay, momentOn } from "../api/time";
+import { flags, quote, Same } from "./Same";
+import { Failure } from "./Say";
+
+/** Choices of a list that are no policy's id. */
+const cancel = " cancel";
+const stay = " stay";
+
+type Props = { entity: string; name: string; plan: Plan; offered: Schemas["Policy"][]; close: (saved?: Plan) => void };
+
+export function PlanForm({ entity, name, plan: stored, offered, close }: Props) {
+  const { id: account } = useAccount();
+  const [was] = useState(stored);
+  const [plan, setPlan] = useState(hasPlan(was) ? was.plan : offered[0]!.id!);
+  const [seats, setSeats] = useState(was.quantity ?? 1);
+  const [anchor, setAnchor] = useState(was.anchor);
+  const [then, setThen] = useState(was.then);
+  const [paused, setPaused] = useState(!!was.paused);
+  const [overage, setOverage] = useState(was.overage_limit ? typed(was.capability!, was.overage_limit) : "");
+  const [price, setPrice] = useState(String(was.price ?? ""));
+  const terms = offered.find((p) => p.id === (plan || then?.plan))?.allowance;
+  const capability = terms?.capability ?? was.capability ?? "usd";
+  const overageLimit = parseAmount(capability, overage) as number | undefined;
+  const isOverageWrong = overage !== "" && overageLimit === undefined;
+  const body: Plan = {
+    plan,
+    quantity: plan ? seats : undefined,
+    anchor,
+    then,
+    paused,
+    overage_limit: overageLimit,
+    price: priceOf(price),
+  };
+  const form = useEdit(hasPlan(was), body);
+  const save = useChange<void, Plan>(() => form.save(["accounts", account, "entities", entity, "plan"]), close);
+  const plans = offered.map((p) => ({ value: p.id!, label: p.name || p.id! }));
+  function chooseNext(choice: string | null) {
+    const at = then?.at ?? was.period?.end ?? "";
+    if (choice === cancel) setThen({ at, plan: "" });
+    else setThen(choice && choice !== stay ? { at, plan: choice, quantity: then?.quantity ?? seats } : undefined);
+  }
+  return (
+    <Modal
+      opened
+      onClose={() => close()}
+      title={`Plan of ${name}`}
+      size="lg"
+      closeButtonProps={{ "aria-label": "Close" }}
+    >
+      <form
+        onSubmit={(e) => {
+          e.preventDefault();
+          save.mutate();
+        }}
+      >
+        <Stack gap="sm">
+          <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+            <Select
+              {...longPicker}
+              label="Plan"
+              allowDeselect={false}
+              value={plan || cancel}
+              onChange={(v) => v && setPlan(v === cancel ? "" : v)}
+              data={[...plans, { value: cancel, label: was.plan ? "None: cancel now" : "None yet" }]}
+            />
+            {plan && <Seats label="Seats" value={seats} onChange={setSeats} />}
+          </SimpleGrid>
+          <Text size="sm" role="status">
+            {plan && terms && `${allowanceText(terms)}. `}
+            {plan && was.plan && "A higher allowance is granted at once, and a lower one from the next renewal."}
+            {!plan &&
+              was.plan &&
+              "No further allowance comes. What remains lasts until the period ends, and packs stay."}
+          </Text>
+          <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+            <Moment
+              label="Billing day"
+              hint={hasPlan(was) ? "Any renewal" : "Empty: when the plan begins"}
+              value={anchor}
+              onChange={(at) => setAnchor(at || was.anchor)}
+            />
+            <TextInput
+              label="Overage limit"
+              description="Beyond all credits, in each period"
+              placeholder="None"
+              inputMode="decimal"
+              value={overage}
+              error={isOverageWrong && "Enter a number, such as 500"}
+              onChange={(e) => setOverage(e.currentTarget.value)}
+            />
+            <TextInput
+              label="Own price"
+              description="Of a seat, in your invoice currency"
+              placeholder="The plan’s"
+              inputMode="decimal"
+              value={price}
+              error={priceError(price)}
+              onChange={(e) => setPrice(e.currentTarget.value)}
+            />
+            <Select
+              {...longPicker}
+              label="Next change"
+              description="A trial’s end, a downgrade or a cancellation"
+              allowDeselect={false}
+              value={then ? then.plan || cancel : stay}
+              onChange={chooseNext}
+              data={[{ value: stay, label: "None" }, { value: cancel, label: "Cancel the plan" }, ...plans]}
+            />
+            {then && (
+              <Moment
+                label="Changes on"
+                hint="A past time applies at once"
+                value={then.at}
+                onChange={(at) => setThen({ ...then, at })}
+              />
+            )}
+            {then?.plan && (
+              <Seats
+                label="Seats after the change"
+                hint="Of the next plan"
+                value={then.quantity ?? 1}
+                onChange={(quantity) => setThen({ ...then, quantity })}
+              />
+            )}
+          </SimpleGrid>
+          {was.period && anchor !== was.anchor && (
+            <Text size="sm" role="status" className="warm">
+              A new billing day closes the present period, and opens one with a whole allowance.
+            </Text>
+          )}
+          <Checkbox
+            label="Paused"
+            description="Withholds the allowance, renewals and overage. Packs can still be spent."
+            checked={paused}
+            onChange={(e) => setPaused(e.currentTarget.checked)}
+          />
+          <Failure error={save.error} />
+          <Group justify="end">
+            <Button variant="default" onClick={() => close()}>
+              Back
+            </Button>
+            <Button
+              type="submit"
+              loading={save.isPending}
+              disabled={isOverageWrong || !!priceError(price) || then?.at === ""}
+            >
+              Save
+            </Button>
+          </Group>
+          <Same
+            cli={`entity plan ${quote(account)} ${quote(entity)} ${commandOf(body, capability)}`}
+            call={{ method: "PUT", path: `/v1/accounts/${account}/entities/${entity}/plan`, from: form.from, body }}
+          />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}
+
+type FieldProps<T> = { label: string; hint?: string; value?: T; onChange: (to: T) => void };
+
+function Seats({ label, hint, value, onChange }: FieldProps<number>) {
+  return (
+    <NumberInput
+      required
+      withAsterisk={false}
+      label={label}
+      description={hint}
+      min={1}
+      max={1_000_000}
+      allowDecimal={false}
+      allowNegative={false}
+      defaultValue={value}
+      onChange={(n) => onChange(Number(n) || 1)}
+    />
+  );
+}
+
+/** A time in the account's zone. The field has no seconds, so its first text stands for the exact first value. */
+function Moment({ label, hint, value, onChange }: FieldProps<string>) {
+  const { zone } = useAccount();
+  const [first = ""] = useState(value);
+  const firstText = first && `${isoDay(first, zone)}T${hourMinute(first, zone)}`;
+  function change(text: string) {
+    const [, day, time] = /^(\d{4}-\d\d-\d\d)T(.+)$/.exec(text) ?? [];
+    if (text === firstText) onChange(first);
+    else onChange(day && time ? momentOn(day, time, zone).toISOString() : "");
+  }
+  return (
+    <TextInput
+      type="datetime-local"
+      label={label}
+      description={`${hint}. In ${zone}`}
+      defaultValue={firstText}
+      onChange={(e) => change(e.currentTarget.value)}
+    />
+  );
+}
+
+function commandOf(p: Plan, capability: string): string {
+  const options = flags({
+    quantity: p.quantity !== 1 && p.quantity,
+    anchor: p.anchor,
+    then: p.then?.plan,
+    "then-cancel": p.then?.plan === "",
+    "then-quantity": !!p.then?.plan && p.then.quantity,
+    at: p.then?.at,
+    paused: p.paused,
+    "overage-limit": !!p.overage_limit && typed(capability, p.overage_limit),
+    price: p.price?.toString(),
+  });
+  return (p.plan ? quote(p.plan) : "--cancel") + options;
+}
