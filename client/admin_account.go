@@ -131,11 +131,13 @@ type Summary struct {
 	Type        string   `json:"type" doc:"its entity type"`
 	Frozen      bool     `json:"frozen,omitempty" doc:"its account is frozen"`
 	Capability  string   `json:"capability"`
-	Spend       *int64   `json:"spend" doc:"used in this month of the account's time zone, with all below it; null: the caller may not read it"`
+	Spend       *int64   `json:"spend" doc:"used in this month of the account's time zone, or else in period, with all below it; null: the caller may not read it"`
 	Balance     *int64   `json:"balance" doc:"what remains of budget or of its credit grants, before reservations; negative: overage or an overdraft; null: no limit"`
 	Utilization *float64 `json:"utilization" doc:"the used part of budget or of its live credit grants, such as 0.8; null: no limit"`
 	Budget      *Balance `json:"budget,omitempty" doc:"its own budget with the least remaining, a hard one before a soft one, and without scope or models"`
 	Policies    []string `json:"policies" nullable:"false" doc:"the policies that are bound to it, if the caller may read them"`
+
+	Period *UsagePeriod `json:"period,omitempty" doc:"with period: the time that spend covers"`
 }
 
 // SummaryFilter selects and orders summaries. Zero fields have the API's defaults.
@@ -148,6 +150,7 @@ type SummaryFilter struct {
 	// For EntitySummaries only.
 	EntityType string // empty: the entities directly below Subtree, without keys
 	Subtree    string // empty: the account
+	Period     string // current or previous: spend is of that billing period of each entity
 }
 
 func (f SummaryFilter) query() url.Values {
@@ -158,6 +161,7 @@ func (f SummaryFilter) query() url.Values {
 	setText(q, "order", f.Order)
 	setText(q, "entity_type", f.EntityType)
 	setText(q, "subtree", f.Subtree)
+	setText(q, "period", f.Period)
 	return q
 }
 

@@ -105,6 +105,10 @@ type Kin struct {
 
 	EventsThisMonth int64 `json:"events_this_month,omitempty" doc:"in how many events"`
 
+	Period *UsagePeriod     `json:"period,omitempty" doc:"with period=current: its billing period, if it has one"`
+	Usage  map[string]int64 `json:"usage,omitempty" doc:"what it and everything below it have used in period"`
+	Events int64            `json:"events,omitempty" doc:"in period"`
+
 	Budgets []Balance `json:"budgets" nullable:"false" doc:"the balance of each of its budgets; empty: it has no budget of its own"`
 }
 

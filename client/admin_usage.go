@@ -111,6 +111,8 @@ type Top struct {
 	Overall   *TopItem  `json:"overall,omitempty" doc:"with entity_type and without entity: the total with the events that have no entity of the type"`
 	Remainder *TopItem  `json:"remainder,omitempty" doc:"what is in no group, such as calls without a member; negative where groups overlap. With all groups it adds up to overall, or else to total"`
 	Movers    []TopItem `json:"movers,omitempty" doc:"with before_from: of all groups, the 10 whose amount has changed most"`
+
+	Period *UsagePeriod `json:"period,omitempty" doc:"with period: the time that the sums cover"`
 }
 
 // TopItem is a group with its sums.
@@ -154,6 +156,17 @@ type ListUsageSum struct {
 	Next  *string    `json:"next" nullable:"true" doc:"cursor of the next page; null at the end"`
 
 	Remainder []UsageSum `json:"remainder,omitempty" doc:"what is in no group, such as calls without a member, in each bucket that begins on this page. Over all pages, items and remainder add up to the total"`
+
+	Period *UsagePeriod `json:"period,omitempty" doc:"with period: the time that the sums cover"`
+}
+
+// UsagePeriod is the billing period that a report covers.
+type UsagePeriod struct {
+	Start    time.Time `json:"start"`
+	End      time.Time `json:"end"`
+	Customer string    `json:"customer,omitempty" doc:"the entity whose plan or sole renewing grant sets it. Absent: there is none, so it is a calendar month"`
+	OfPlan   bool      `json:"of_plan,omitempty" doc:"a plan sets it"`
+	Cadence  *Cadence  `json:"cadence,omitempty" doc:"of the customer's periods"`
 }
 
 // UsageFilter selects what Usage sums. Zero fields match all.
@@ -167,10 +180,18 @@ type UsageFilter struct {
 	Model      string
 	Capability string
 	Subject    string // as "end_user:u-17"
+
+	// For Usage, UsagePages and ExportUsage only.
+	Period string // current or previous: exactly that billing period of Entity, in place of From and To
+	Exact  bool   // the first and the last bucket are cut at From and To
 }
 
 func (f UsageFilter) query() url.Values {
 	q := url.Values{}
+	setText(q, "period", f.Period)
+	if f.Exact {
+		q.Set("exact", "true")
+	}
 	setText(q, "bucket", f.Bucket)
 	setText(q, "group_by", strings.Join(f.GroupBy, ","))
 	setTime(q, "from", f.From)

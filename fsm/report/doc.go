@@ -16,6 +16,8 @@
 //	reader.go   which way a query takes
 //	gather.go   several queries at one moment, from stored sums and breakdowns where they can tell
 //	groups.go   all groups of a span of time, and what they leave of the total
+//	span.go     a time in the longest buckets that fit, and its edges, which are read from lines
+//	ranges.go   what many entities have used, each in a time of its own
 //	tally.go    very many groups in little memory
 //	pass.go     more groups than fit into memory
 //	plan.go     which sums answer a query, and whether it is valid

@@ -4,17 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
-
-// Span is a span of time in whole buckets of one length: those that begin in [From, To).
-type Span struct {
-	Bucket   fsm.Bucket
-	From, To int64
-}
 
 // want is a query, without its time, and where its sums go.
 type want struct {
@@ -29,7 +24,11 @@ var errNotStored = errors.New("no stored sums answer the query")
 // gather adds up some queries with the same filters. Within a span their sums are of one moment, so that the groups
 // of one add up to the total of another while calls go on.
 func (r *Reader) gather(ctx context.Context, account string, spans []Span, wants ...want) error {
-	if err := r.gatherStored(ctx, account, spans, wants...); !errors.Is(err, errNotStored) {
+	whole := slices.DeleteFunc(slices.Clone(spans), Span.isEdge)
+	switch err := r.gatherStored(ctx, account, whole, wants...); {
+	case err == nil:
+		spans = slices.DeleteFunc(slices.Clone(spans), func(s Span) bool { return !s.isEdge() })
+	case !errors.Is(err, errNotStored):
 		return err
 	}
 	var others []fsm.UsageQuery

@@ -87,6 +87,9 @@ func (r *Reader) Source(ctx context.Context, account string, q fsm.UsageQuery, o
 	}
 	var gathered *table // of the latest query
 	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+		if asked.Bucket == edge {
+			return fromLines(asked)
+		}
 		if p := storedPlan(account, asked); p != nil && p.place == "" {
 			return Stored(ctx, r.m, account)(asked)
 		}
@@ -154,7 +157,7 @@ func (r *Reader) linesSource(ctx context.Context, account string, q fsm.UsageQue
 // check refuses what a plan does not look at.
 func check(q *fsm.UsageQuery) error {
 	switch q.Bucket {
-	case fsm.BucketHour, fsm.BucketDay, fsm.BucketMonth:
+	case fsm.BucketHour, fsm.BucketDay, fsm.BucketMonth, edge:
 	case fsm.BucketMinute:
 		if q.From <= 0 || q.To > q.From+(maxMinuteHours*time.Hour).Milliseconds() {
 			return invalid("from", "must be given, and at most %d hours before to, for sums by minute", maxMinuteHours)
@@ -216,7 +219,8 @@ func (r *Reader) read(l *fsm.Ledger, t *table, f *fsm.LedgerFilter) (archived []
 	l.Limit(r.MaxLines)
 	lines := uint64(0)
 	err = l.Lines(f, func(s *fsm.Segment) bool {
-		if r.engine == nil || t.has(byProvider) || !s.IsAt(r.engine.Archive()) { // an engine does not keep providers apart
+		suitsEngine := !t.has(byProvider) && t.q.Bucket != edge // an engine keeps no providers apart, and cuts no bucket
+		if r.engine == nil || !suitsEngine || !s.IsAt(r.engine.Archive()) {
 			return false
 		}
 		archived, lines = append(archived, *s), lines+s.File.Lines()

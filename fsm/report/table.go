@@ -68,6 +68,10 @@ func (t *table) begin(zone period.Zone) {
 			t.filter.To = up(q.To)
 		}
 	})
+	if q.Bucket == edge { // it is one bucket
+		t.start, t.end = q.From, q.To
+		t.filter.From, t.filter.To = q.From, q.To
+	}
 	t.filters = t.names.Filters(t.filter)
 }
 
@@ -75,7 +79,8 @@ func (t *table) has(d fsm.SumDimension) bool { return t.rows[d] != nil }
 
 // fitsSubtotals reports whether a segment's subtotals can tell what its lines add.
 func (t *table) fitsSubtotals() bool {
-	return t.q.Bucket != fsm.BucketMinute && t.filter.Subject == "" && !t.has(fsm.SumBySubject) && !t.has(byProvider)
+	hasWholeHours := t.q.Bucket != fsm.BucketMinute && t.q.Bucket != edge
+	return hasWholeHours && t.filter.Subject == "" && !t.has(fsm.SumBySubject) && !t.has(byProvider)
 }
 
 func (t *table) request(f fsm.LedgerFilter, segments []fsm.Segment) *Request {

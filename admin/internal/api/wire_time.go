@@ -3,6 +3,11 @@ package api
 import (
 	"reflect"
 	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // RFC 3339 has four digits for the year, and responses are in UTC. But 9999-12-31T23:59:59-05:00, which a program west of
@@ -49,4 +54,30 @@ func boundTimes(v reflect.Value) {
 			boundTimes(v.Index(i))
 		}
 	}
+}
+
+// PeriodPrevious is the value of the parameter period that names the one before the current one.
+const PeriodPrevious = "previous"
+
+// PeriodRange returns an entity's current or previous billing period, or that calendar month if it has none.
+func PeriodRange(v *fsm.View, account, entity, which string, now int64) report.EntityRange {
+	p, found := v.BillingPeriod(account, entity, now)
+	if !found {
+		p.Customer = entity
+		p.Start, p.End = fsm.BucketMonth.Period(v.Zone(account), now)
+		p.PreviousStart, p.PreviousEnd = fsm.BucketMonth.Period(v.Zone(account), p.Start-1)
+	}
+	if which == PeriodPrevious {
+		p.Start, p.End = p.PreviousStart, p.PreviousEnd
+	}
+	return report.EntityRange{Entity: entity, Within: p.Customer, From: p.Start, To: p.End}
+}
+
+// WirePeriod converts the result of PeriodRange for the wire.
+func WirePeriod(v *fsm.View, account string, r report.EntityRange) *client.UsagePeriod {
+	x := &client.UsagePeriod{Start: Moment(r.From), End: Moment(r.To)}
+	if p, found := v.BillingPeriod(account, r.Entity, Now()); found {
+		x.Customer, x.OfPlan, x.Cadence = p.Customer, p.OfPlan, new(wire.Cadence(p.Cadence))
+	}
+	return x
 }

@@ -35,6 +35,7 @@ type entitySummariesInput struct {
 	Account    string `path:"account"`
 	EntityType string `query:"entity_type" doc:"entities of this type, at any depth; default: those directly below subtree, without keys"`
 	Subtree    string `query:"subtree" doc:"only this entity and its descendants; default: the account"`
+	Period     string `query:"period" enum:"current,previous" doc:"spend is of this billing period of each entity, or of this calendar month for one without. Balances are always the present ones"`
 	Search     string `query:"search" maxLength:"128" doc:"part of an id or a name, in any case"`
 	Capability string `query:"capability" default:"usd" doc:"of the amounts"`
 	SortBy     string `query:"sort_by" enum:"id,name,spend,balance,utilization" default:"id" doc:"rows without the amount come last; ties go by id"`
@@ -44,7 +45,7 @@ type entitySummariesInput struct {
 }
 
 func (h *Handlers) listAccountSummaries(ctx context.Context, in *accountSummariesInput) (*api.Response[client.List[client.Summary]], error) {
-	page, err := h.newSummaryPage(ctx, in)
+	page, err := h.newSummaryPage(ctx, in, "")
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	}); err != nil {
 		return nil, err
 	}
-	page, err := h.newSummaryPage(ctx, &accountSummariesInput{Capability: in.Capability, SortBy: in.SortBy, Order: in.Order, Limit: in.Limit, After: in.After})
+	page, err := h.newSummaryPage(ctx, &accountSummariesInput{Capability: in.Capability, SortBy: in.SortBy, Order: in.Order, Limit: in.Limit, After: in.After}, in.Period)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 
 // answerSummaries completes the rows of a page.
 func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api.Response[client.List[client.Summary]], error) {
-	winners, next, err := page.take(h.Machine())
+	winners, next, err := page.take(ctx, h.Machine())
 	if err != nil {
 		return nil, err
 	}
@@ -135,6 +136,9 @@ func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api
 			}
 			if !r.hidden {
 				x.Spend = new(r.at.Spend)
+			}
+			if page.Period != "" {
+				x.Period = api.WirePeriod(v, r.Account, *r.period)
 			}
 			if r.Row != nil {
 				used, limit := r.at.utilization()

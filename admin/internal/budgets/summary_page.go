@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/grow"
 	"github.com/bursar-dev/bursar/internal/topn"
 )
@@ -21,6 +22,7 @@ type summaryOrder struct {
 	Capability string `json:"c"`
 	SortBy     string `json:"s"`
 	Descending bool   `json:"d,omitempty"`
+	Period     string `json:"p,omitempty"` // of spend; empty: this month
 }
 
 // summaryPosition is a row's place in an order.
@@ -79,7 +81,8 @@ func (o summaryOrder) compare(a, b *summaryPosition) int {
 type summaryRow struct {
 	at      summaryPosition
 	account string
-	hidden  bool // the caller may see its name only
+	hidden  bool                // the caller may see its name only
+	period  *report.EntityRange // of spend, in an order with a Period
 }
 
 func (r *summaryRow) entity() fsm.EntityID { return fsm.EntityID{Account: r.account, ID: r.at.ID} }
@@ -97,8 +100,8 @@ type summaryPage struct {
 	unranked []fsm.EntityID // whose spend is still to be read, outside the state's lock
 }
 
-func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput) (*summaryPage, error) {
-	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc"}, now: api.Now(), size: in.Limit}
+func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput, period string) (*summaryPage, error) {
+	p := &summaryPage{summaryOrder: summaryOrder{in.Capability, in.SortBy, in.Order == "desc", period}, now: api.Now(), size: in.Limit}
 	p.first = topn.New(p.size+1, func(a, b *summaryRow) int { return p.compare(&a.at, &b.at) })
 	var err error
 	if p.index, err = h.View(func(v *fsm.View) error {
@@ -115,7 +118,7 @@ func (h *Handlers) newSummaryPage(ctx context.Context, in *accountSummariesInput
 		return nil, api.InvalidField("after", "is not a cursor of this list")
 	}
 	if c.Order != p.summaryOrder {
-		return nil, api.InvalidField("after", "is a cursor of another capability, sort_by or order")
+		return nil, api.InvalidField("after", "is a cursor of another capability, period, sort_by or order")
 	}
 	p.after = &c.At
 	return p, nil
@@ -140,20 +143,28 @@ func (p *summaryPage) offer(v *fsm.View, e *fsm.Entity, name string, hidden bool
 	p.rank(r)
 }
 
+func (p *summaryPage) isAfterCursor(at *summaryPosition) bool {
+	return p.after == nil || p.compare(at, p.after) > 0
+}
+
 func (p *summaryPage) rank(r summaryRow) {
-	if p.after == nil || p.compare(&r.at, p.after) > 0 {
+	if p.isAfterCursor(&r.at) {
 		p.first.Offer(r)
 	}
 }
 
 // take returns the page's rows with their spend, in no order, and the cursor of the next page, which is empty at the end.
-func (p *summaryPage) take(m *fsm.Machine) (rows []summaryRow, next string, err error) {
-	spend, err := m.MonthlySpend(p.unranked, p.Capability, p.now)
+func (p *summaryPage) take(ctx context.Context, m *fsm.Machine) (rows []summaryRow, next string, err error) {
+	if p.Period != "" && len(p.unranked) > p.size {
+		if p.unranked, err = p.contenders(ctx, m); err != nil {
+			return nil, "", err
+		}
+	}
+	err = p.readSpend(ctx, m, p.unranked, func(i int, spend int64, period *report.EntityRange) {
+		p.rank(summaryRow{at: summaryPosition{ID: p.unranked[i].ID, Spend: spend}, account: p.unranked[i].Account, period: period})
+	})
 	if err != nil {
 		return nil, "", err
-	}
-	for i, e := range p.unranked {
-		p.rank(summaryRow{at: summaryPosition{ID: e.ID, Spend: spend[i]}, account: e.Account})
 	}
 	if rows = p.first.Sorted(); len(rows) > p.size {
 		rows = rows[:p.size]
@@ -168,10 +179,9 @@ func (p *summaryPage) take(m *fsm.Machine) (rows []summaryRow, next string, err 
 	for i := range rows {
 		entities[i] = rows[i].entity()
 	}
-	spend, err = m.MonthlySpend(entities, p.Capability, p.now)
-	for i := range spend {
-		rows[i].at.Spend = spend[i]
-	}
+	err = p.readSpend(ctx, m, entities, func(i int, spend int64, period *report.EntityRange) {
+		rows[i].at.Spend, rows[i].period = spend, period
+	})
 	return rows, next, err
 }
 

@@ -22,18 +22,25 @@ func (h *Handlers) familyRoutes() {
 type listChildrenInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
+	Period  string `query:"period" enum:"current" doc:"add the billing period of each entity that has one, and its usage in that"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (h *Handlers) listChildren(ctx context.Context, in *listChildrenInput) (*api.Response[client.List[client.Kin]], error) {
-	return h.family(ctx, in.Account, in.ID, func() ([]fsm.Kin, string) {
+	return h.family(ctx, in.Account, in.ID, in.Period, func() ([]fsm.Kin, string) {
 		return h.Machine().Children(in.Account, in.ID, in.After, in.Limit, api.Now())
 	})
 }
 
-func (h *Handlers) getChain(ctx context.Context, in *api.ObjectInput) (*api.Response[client.List[client.Kin]], error) {
-	out, err := h.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
+type getChainInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Period  string `query:"period" enum:"current" doc:"add the billing period of each entity that has one, and its usage in that"`
+}
+
+func (h *Handlers) getChain(ctx context.Context, in *getChainInput) (*api.Response[client.List[client.Kin]], error) {
+	out, err := h.family(ctx, in.Account, in.ID, in.Period, func() (items []fsm.Kin, next string) {
 		h.Machine().View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, api.Now()) })
 		return items, ""
 	})
@@ -44,7 +51,7 @@ func (h *Handlers) getChain(ctx context.Context, in *api.ObjectInput) (*api.Resp
 }
 
 // family answers with what read returns about an entity that must be there.
-func (h *Handlers) family(ctx context.Context, account, id string, read func() ([]fsm.Kin, string)) (*api.Response[client.List[client.Kin]], error) {
+func (h *Handlers) family(ctx context.Context, account, id, billing string, read func() ([]fsm.Kin, string)) (*api.Response[client.List[client.Kin]], error) {
 	out, zone := &api.Response[client.List[client.Kin]]{}, period.Zone{}
 	err := retryReserved(ctx, func() error {
 		var known api.Nodes
@@ -70,6 +77,9 @@ func (h *Handlers) family(ctx context.Context, account, id string, read func() (
 	})
 	if err == nil {
 		err = h.addThisMonth(account, zone, out.Body.Items)
+	}
+	if err == nil && billing != "" {
+		err = h.addThisPeriod(ctx, account, out.Body.Items)
 	}
 	h.Machine().View(func(v *fsm.View) {
 		may := api.Sees(ctx, v, account, "assignment:read")
@@ -100,6 +110,34 @@ func (h *Handlers) addThisMonth(account string, zone period.Zone, items []client
 		}
 	}
 	return nil
+}
+
+// addThisPeriod adds the billing periods, and what was used in them, as far as the caller may read budgets.
+func (h *Handlers) addThisPeriod(ctx context.Context, account string, items []client.Kin) error {
+	var billed []*client.Kin
+	var ranges []report.EntityRange
+	h.Machine().View(func(v *fsm.View) {
+		may, now := api.Sees(ctx, v, account, "assignment:read"), api.Now()
+		for i := range items {
+			isSeen := may == nil || may(items[i].ID)
+			if _, found := v.BillingPeriod(account, items[i].ID, now); found && isSeen {
+				billed, ranges = append(billed, &items[i]), append(ranges, api.PeriodRange(v, account, items[i].ID, "current", now))
+			}
+		}
+	})
+	if len(ranges) == 0 {
+		return nil
+	}
+	sums, err := report.RangeSums(ctx, h.Machine(), account, ranges)
+	h.Machine().View(func(v *fsm.View) {
+		for i, x := range billed {
+			x.Period, x.Usage, x.Events = api.WirePeriod(v, account, ranges[i]), map[string]int64{}, sums[i].Events()
+			for _, a := range sums[i].Amounts() {
+				x.Usage[a.Capability] = report.AmountOf(&sums[i], a.Capability)
+			}
+		}
+	})
+	return err
 }
 
 // wireKin converts entities for the wire. It asks for the balances of all their budgets at once.

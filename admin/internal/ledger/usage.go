@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 func (h *Handlers) usageRoutes() {
@@ -41,6 +42,8 @@ type sumUsageInput struct {
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from the lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
+	Period     string    `query:"period" enum:"current,previous" doc:"in place of from and to: exactly this billing period of entity, which is that of the nearest plan or sole renewing grant at or above it"`
+	Exact      bool      `query:"exact" doc:"cut the first and the last bucket at from and to, to the millisecond"`
 	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants"`
 	EntityType string    `query:"entity_type"`
 	Member     string    `query:"member"`
@@ -61,7 +64,7 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	} else if in.To.IsZero() {
 		to = math.MaxInt64
 	}
-	index, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, in.Account) })
+	zone, index, err := h.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
 	}
@@ -72,18 +75,37 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	for _, d := range in.GroupBy {
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
 	}
+	out := &api.Response[client.ListUsageSum]{Index: index}
+	if in.Period != "" || in.Exact {
+		out.Body, err = h.exactUsage(ctx, in, zone, q)
+		return out, err
+	}
 	rows, next, err := h.reports.Source(ctx, in.Account, q)(q)
 	if err != nil {
 		return nil, err
 	}
 	remainder, err := h.reports.Remainder(ctx, in.Account, q, next)
-	if err != nil {
-		return nil, err
+	out.Body = usagePage(rows, remainder, next, q.GroupBy)
+	return out, err
+}
+
+// exactUsage returns a page whose first and last bucket are cut at the request's time.
+func (h *Handlers) exactUsage(ctx context.Context, in *sumUsageInput, zone period.Zone, q fsm.UsageQuery) (client.ListUsageSum, error) {
+	spans, billing, err := h.spansIn(in.Account, in.Entity, usageTime{in.From, in.To, in.Period, in.Exact, in.Bucket}, zone)
+	if err != nil || len(spans) == 0 {
+		return usagePage(nil, nil, "", nil), err
 	}
-	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, q.GroupBy) }
+	q.From, q.To = spans[0].From, spans[len(spans)-1].To
+	rows, remainder, next, err := h.reports.ExactPage(ctx, in.Account, zone, q)
+	page := usagePage(rows, remainder, next, q.GroupBy)
+	page.Period = billing
+	return page, err
+}
+
+func usagePage(rows, remainder []fsm.UsageRow, next string, by []fsm.Dimension) client.ListUsageSum {
+	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, by) }
 	list := api.ListOf(rows, next, wire)
-	page := client.ListUsageSum{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
-	return &api.Response[client.ListUsageSum]{Index: index, Body: page}, nil
+	return client.ListUsageSum{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}
 }
 
 // minuteSpan fills in the ends that a request has left out. The span then ends with the present

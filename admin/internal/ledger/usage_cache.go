@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func (h *Handlers) usageCacheRoutes() {
@@ -53,7 +54,7 @@ func (h *Handlers) cacheUsage(ctx context.Context, in *cacheUsageInput) (*api.Re
 	if h.cache != nil && len(spans) > 0 {
 		pending, since := h.cache.Await(ctx, in.Account)
 		out, err = h.cache.Report(insight.Query{
-			Account: in.Account, Spans: usageSpans(max(since, spans[0].From), spans[len(spans)-1].To, zone),
+			Account: in.Account, Spans: report.Spans(max(since, spans[0].From), spans[len(spans)-1].To, zone),
 			GroupBy: by, Limit: in.Limit, Calls: in.Calls,
 			Entity: in.Entity, Member: in.Member, Subject: in.Subject, Model: in.Model, Provider: in.Provider, Cause: in.Cause,
 		})

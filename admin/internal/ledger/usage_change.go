@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func (h *Handlers) usageChangeRoutes() {
@@ -101,11 +102,11 @@ type Comparison struct {
 // Explain returns the drivers of a change in spend.
 func (s *Sums) Explain(ctx context.Context, m *fsm.Machine, c Comparison) (out client.UsageChange, err error) {
 	c.Query.GroupBy = []fsm.Dimension{fsm.ByModel}
-	base, err := s.reports.Groups(ctx, c.Account, nil, usageSpans(c.BaseFrom, c.BaseTo, c.Zone), c.Query)
+	base, err := s.reports.Groups(ctx, c.Account, nil, report.Spans(c.BaseFrom, c.BaseTo, c.Zone), c.Query)
 	if err != nil {
 		return out, err
 	}
-	now, err := s.reports.Groups(ctx, c.Account, nil, usageSpans(c.From, c.To, c.Zone), c.Query)
+	now, err := s.reports.Groups(ctx, c.Account, nil, report.Spans(c.From, c.To, c.Zone), c.Query)
 	if err != nil {
 		return out, err
 	}

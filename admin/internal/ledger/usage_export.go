@@ -48,6 +48,8 @@ type exportUsageInput struct {
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"the first and the last one have only their part of the time"`
 	From       time.Time `query:"from" doc:"as in …/usage/top"`
 	To         time.Time `query:"to"`
+	Period     string    `query:"period" enum:"current,previous" doc:"as in …/usage"`
+	Exact      bool      `query:"exact" doc:"as in …/usage. With either, the columns from and to have the time that a row covers"`
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
 	Member     string    `query:"member"`
@@ -191,20 +193,23 @@ type exportPeriod struct {
 // periods returns those that have usage, in order.
 func (x *usageExport) periods(ctx context.Context) (all []exportPeriod, err error) {
 	bucket, zone := fsm.Bucket(x.in.Bucket), x.zone
-	spans, err := spansOf(x.in.From, x.in.To, bucket, zone)
+	spans, _, err := x.h.spansIn(x.in.Account, x.in.Entity, usageTime{x.in.From, x.in.To, x.in.Period, x.in.Exact, x.in.Bucket}, zone)
 	if err != nil || len(spans) == 0 {
 		return nil, err
 	}
 	q := x.query()
 	q.Bucket = spans[0].Bucket
-	err = x.h.SourceWithin(ctx, x.in.Account, nil, q).Each(ctx, inBuckets(spans, bucket), q, func(row *fsm.UsageRow) error {
+	err = x.h.SourceWithin(ctx, x.in.Account, nil, q).Each(ctx, report.InBuckets(spans, bucket), q, func(row *fsm.UsageRow) error {
 		start, end := bucket.Period(zone, row.Bucket)
 		if len(all) > 0 && all[len(all)-1].start == start {
 			return nil
 		}
 		part := []UsageSpan{{Bucket: bucket, From: start, To: end}}
-		if bucket == fsm.BucketDay || bucket == fsm.BucketMonth {
-			part = usageSpans(max(start, spans[0].From), min(end, spans[len(spans)-1].To), zone)
+		from, to := max(start, spans[0].From), min(end, spans[len(spans)-1].To)
+		if x.isExact() {
+			part = report.ExactSpans(from, to, zone)
+		} else if bucket == fsm.BucketDay || bucket == fsm.BucketMonth {
+			part = report.Spans(from, to, zone)
 		}
 		all = append(all, exportPeriod{start, part})
 		return nil
@@ -212,13 +217,19 @@ func (x *usageExport) periods(ctx context.Context) (all []exportPeriod, err erro
 	return all, err
 }
 
+func (x *usageExport) isExact() bool { return x.in.Exact || x.in.Period != "" }
+
 func (x *usageExport) header() (titles []string) {
 	for i, l := range x.levels {
 		if titles = append(titles, statement.Inert(l.title)); i == 0 {
 			titles = append(titles, "name")
 		}
 	}
-	return append(titles, statement.Inert(x.in.Capability), "calls", "period")
+	titles = append(titles, statement.Inert(x.in.Capability), "calls", "period")
+	if x.isExact() {
+		titles = append(titles, "from", "to")
+	}
+	return titles
 }
 
 func (x *usageExport) write(cells []string) { _ = x.csv.Write(cells) } // the writer keeps an error until it is flushed
@@ -227,12 +238,16 @@ func (x *usageExport) write(cells []string) { _ = x.csv.Write(cells) } // the wr
 func (x *usageExport) writePeriod(ctx context.Context, p exportPeriod) error {
 	layout := map[string]string{"month": "2006-01", "day": time.DateOnly}[x.in.Bucket]
 	w := &periodWriter{usageExport: x, divided: map[groupID]*client.TopItem{}}
-	w.start = time.UnixMilli(p.start).In(x.zone.Location()).Format(cmp.Or(layout, time.RFC3339))
+	local := func(at int64, layout string) string { return time.UnixMilli(at).In(x.zone.Location()).Format(layout) }
+	w.times = []string{local(p.start, cmp.Or(layout, time.RFC3339))}
+	if x.isExact() {
+		w.times = append(w.times, local(p.spans[0].From, time.RFC3339Nano), local(p.spans[len(p.spans)-1].To, time.RFC3339Nano))
+	}
 	err := x.h.reports.InPasses(ctx, x.in.Account, func(pass *report.Pass) error { return w.writePass(ctx, pass, p.spans) })
 	switch {
 	case err != nil:
 	case len(x.levels) == 0, report.HasRemainder(x.query(x.levels[0])) && remainderOf(w.left) != nil:
-		x.write(x.row(w.left, w.left, w.start))
+		x.write(x.row(w.left, w.left, w.times))
 	}
 	return err
 }
@@ -240,7 +255,7 @@ func (x *usageExport) writePeriod(ctx context.Context, p exportPeriod) error {
 // periodWriter writes the rows of one period.
 type periodWriter struct {
 	*usageExport
-	start   string
+	times   []string                    // the last cells of each row
 	left    *client.TopItem             // what the groups so far leave of the total
 	divided map[groupID]*client.TopItem // what their parts so far leave of groups
 }
@@ -295,15 +310,15 @@ func (w *periodWriter) writePass(ctx context.Context, pass *report.Pass, spans [
 				w.divided[c.groupID] = itemOf(groupID{}, c.now)
 			}
 			subtract(w.divided[c.groupID], part.now)
-			w.write(w.row(g, itemOf(part.groupID, part.now), w.start))
+			w.write(w.row(g, itemOf(part.groupID, part.now), w.times))
 		}
 		if w.levels[0].by == fsm.ByModel && !pass.IsLast { // later passes have more of its parts
 			continue
 		}
 		if left := w.divided[c.groupID]; left == nil {
-			w.write(w.row(g, &client.TopItem{Usage: g.Usage, Events: g.Events}, w.start))
+			w.write(w.row(g, &client.TopItem{Usage: g.Usage, Events: g.Events}, w.times))
 		} else if remainderOf(left) != nil && w.levels[1].by != fsm.ByEntityType { // levels contain one another
-			w.write(w.row(g, left, w.start))
+			w.write(w.row(g, left, w.times))
 		}
 		delete(w.divided, c.groupID)
 		subtract(w.left, c.now)
@@ -337,7 +352,7 @@ func (x *usageExport) name(ctx context.Context, g *client.TopItem) {
 }
 
 // row returns the cells of a part of a group. Users' texts stay texts in a spreadsheet.
-func (x *usageExport) row(group, part *client.TopItem, start string) (cells []string) {
+func (x *usageExport) row(group, part *client.TopItem, times []string) (cells []string) {
 	if len(x.levels) > 0 {
 		name := group.Name
 		switch {
@@ -352,5 +367,6 @@ func (x *usageExport) row(group, part *client.TopItem, start string) (cells []st
 	if len(x.levels) > 1 {
 		cells = append(cells, statement.Inert(api.OrEmpty(part.ID)))
 	}
-	return append(cells, amount.Decimal(part.Usage[x.in.Capability], x.decimals), strconv.FormatInt(part.Events, 10), start)
+	cells = append(cells, amount.Decimal(part.Usage[x.in.Capability], x.decimals), strconv.FormatInt(part.Events, 10))
+	return append(cells, times...)
 }

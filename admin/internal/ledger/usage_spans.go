@@ -1,11 +1,12 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
@@ -13,42 +14,6 @@ import (
 
 // UsageSpan is a span of time in whole buckets of one length: those that begin in [from, to).
 type UsageSpan = report.Span
-
-// usageSpans covers [from, to) with the longest buckets that fit. So a month is one row for each
-// group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
-// hours.
-func usageSpans(from, to int64, zone period.Zone) (spans []UsageSpan) {
-	const day, month = fsm.EveryDay, fsm.EveryMonth
-	next := func(every fsm.Every, at int64) int64 {
-		start, end := zone.Period(every, at)
-		if start == at {
-			return at
-		}
-		return end
-	}
-	last := func(every fsm.Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
-	add := func(b fsm.Bucket, from, to int64) {
-		if from < to {
-			spans = append(spans, UsageSpan{Bucket: b, From: from, To: to})
-		}
-	}
-	firstDay, lastDay := next(day, from), last(day, to)
-	firstMonth, lastMonth := next(month, from), last(month, to)
-	if firstDay > lastDay { // within one day
-		add(fsm.BucketHour, from, to)
-		return spans
-	}
-	add(fsm.BucketHour, from, firstDay)
-	if firstMonth <= lastMonth {
-		add(fsm.BucketDay, firstDay, firstMonth)
-		add(fsm.BucketMonth, firstMonth, lastMonth)
-		add(fsm.BucketDay, lastMonth, lastDay)
-	} else {
-		add(fsm.BucketDay, firstDay, lastDay)
-	}
-	add(fsm.BucketHour, lastDay, to)
-	return spans
-}
 
 // spansOf returns the spans of a request's time: whole hours, or with a bucket of minutes whole minutes.
 func spansOf(fromTime, toTime time.Time, bucket fsm.Bucket, zone period.Zone) ([]UsageSpan, error) {
@@ -58,20 +23,9 @@ func spansOf(fromTime, toTime time.Time, bucket fsm.Bucket, zone period.Zone) ([
 		return []UsageSpan{{Bucket: bucket, From: from, To: to}}, err
 	}
 	if to == 0 {
-		_, to = fsm.BucketMonth.Period(zone, time.Now().Add(24*time.Hour).UnixMilli())
+		to = endOfEvents(zone)
 	}
-	return usageSpans(from, to, zone), err
-}
-
-// inBuckets returns spans of the same time, none of whose rows is longer than a bucket.
-func inBuckets(spans []UsageSpan, bucket fsm.Bucket) []UsageSpan {
-	spans = slices.Clone(spans)
-	for i := range spans {
-		if bucket == fsm.BucketHour || spans[i].Bucket == fsm.BucketMonth {
-			spans[i].Bucket = bucket
-		}
-	}
-	return spans
+	return report.Spans(from, to, zone), err
 }
 
 // Each calls f for every row of a query over the spans.
@@ -97,4 +51,57 @@ func (source UsageSource) Each(ctx context.Context, spans []UsageSpan, q fsm.Usa
 		}
 	}
 	return nil
+}
+
+// usageTime is how a request names its time.
+type usageTime struct {
+	from, to time.Time
+	period   string
+	exact    bool
+	bucket   string
+}
+
+// spansIn returns the spans of a request's time, and the billing period if it names one.
+func (h *Handlers) spansIn(account, entity string, t usageTime, zone period.Zone) (_ []UsageSpan, billing *client.UsagePeriod, err error) {
+	hasTimes := !t.from.IsZero() || !t.to.IsZero()
+	switch {
+	case t.period == "" && !t.exact:
+		spans, err := spansOf(t.from, t.to, fsm.Bucket(t.bucket), zone)
+		return spans, nil, err
+	case fsm.Bucket(t.bucket) == fsm.BucketMinute:
+		return nil, nil, api.InvalidField("bucket", "is minute, which does not go with period or exact; choose hour, day or month")
+	case t.period != "" && hasTimes:
+		return nil, nil, api.InvalidField("period", "does not go with from and to; leave those out")
+	case t.period != "":
+		if billing, err = h.billingPeriod(account, cmp.Or(entity, account), t.period); err != nil {
+			return nil, nil, err
+		}
+		t.from, t.to = billing.Start, billing.End
+	}
+	from, to, err := api.TimeRange(t.from, t.to)
+	if from <= 0 { // no event is that old, so no edge is read
+		from, _ = fsm.BucketMonth.Period(zone, 0)
+	}
+	return report.ExactSpans(from, min(cmp.Or(to, fsm.Forever), endOfEvents(zone)), zone), billing, err
+}
+
+// endOfEvents returns the end of the last month that can have an event by now.
+func endOfEvents(zone period.Zone) int64 {
+	_, end := fsm.BucketMonth.Period(zone, time.Now().Add(24*time.Hour).UnixMilli())
+	return end
+}
+
+func (h *Handlers) billingPeriod(account, entity, which string) (billing *client.UsagePeriod, err error) {
+	_, err = h.View(func(v *fsm.View) error {
+		if v.Entity(account, entity) == nil {
+			return api.NoEntity(account, entity)
+		}
+		billing = api.WirePeriod(v, account, api.PeriodRange(v, account, entity, which, api.Now()))
+		if billing.Customer == "" {
+			const none = "needs an entity with a plan or one renewing grant at or above it, and %q has none; name a customer, or use from and to"
+			return api.InvalidField("period", none, entity)
+		}
+		return nil
+	})
+	return billing, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 const (
@@ -36,6 +37,8 @@ type TopUsageInput struct {
 	Bucket     string    `query:"bucket" enum:"none,minute,hour,day,month" default:"none" doc:"of the series, in the account's time zone. With minute, from and to select whole minutes, within the bounds of …/usage"`
 	From       time.Time `query:"from" doc:"whole hours that begin at or after this time"`
 	To         time.Time `query:"to" doc:"whole hours that begin before this time"`
+	Period     string    `query:"period" enum:"current,previous" doc:"as in …/usage"`
+	Exact      bool      `query:"exact" doc:"as in …/usage"`
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
 	Member     string    `query:"member"`
@@ -70,7 +73,8 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 	if r.zone, out.Index, err = h.AccountZone(in.Account); err != nil {
 		return nil, err
 	}
-	if r.spans, err = spansOf(in.From, in.To, fsm.Bucket(in.Bucket), r.zone); err != nil {
+	when := usageTime{in.From, in.To, in.Period, in.Exact, in.Bucket}
+	if r.spans, r.top.Period, err = h.spansIn(in.Account, in.Entity, when, r.zone); err != nil {
 		return nil, err
 	}
 	q := r.grouped()
@@ -141,7 +145,7 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
 	charted := r.top.Items[:min(len(r.top.Items), cmp.Or(r.in.Charted, maxCharted))]
 	at := map[int64]*client.TopBucket{}
 	read := func(q fsm.UsageQuery, into func(*client.TopBucket) *int64) error {
-		return r.source.Each(ctx, inBuckets(r.spans, bucket), q, func(row *fsm.UsageRow) error {
+		return r.source.Each(ctx, report.InBuckets(r.spans, bucket), q, func(row *fsm.UsageRow) error {
 			start, _ := bucket.Period(r.zone, row.Bucket)
 			b := at[start]
 			if b == nil {

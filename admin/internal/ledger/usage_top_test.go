@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func TestSpansCoverATimeWithTheLongestBuckets(t *testing.T) {
@@ -30,7 +31,7 @@ func TestSpansCoverATimeWithTheLongestBuckets(t *testing.T) {
 			{Bucket: "hour", From: at("2027-01-02T00"), To: at("2027-01-02T03")}}},
 		{"2026-11-30T23", "2026-12-31T23", "Europe/Berlin", []UsageSpan{{Bucket: "month", From: at("2026-11-30T23"), To: at("2026-12-31T23")}}},
 	} {
-		if diff := cmp.Diff(c.want, usageSpans(at(c.from), at(c.to), period.Newest().Zone(c.zone))); diff != "" {
+		if diff := cmp.Diff(c.want, report.Spans(at(c.from), at(c.to), period.Newest().Zone(c.zone))); diff != "" {
 			t.Errorf("%s to %s in %s (-want +got)\n%s", c.from, c.to, c.zone, diff)
 		}
 	}

@@ -42,15 +42,20 @@ func (f *summaryFlags) print(ctx context.Context, k *kong.Context, title string,
 			}
 			return formatAmount(*n, capability.Decimals)
 		}
-		return table(s, []column[client.Summary]{
+		spendTitle, periods := "THIS MONTH", []column[client.Summary]{}
+		if len(rows) > 0 && rows[0].Period != nil {
+			spendTitle = "IN PERIOD"
+			periods = append(periods, column[client.Summary]{title: "PERIOD", cell: func(r client.Summary) string { return usagePeriodText(r.Period) }})
+		}
+		return table(s, append([]column[client.Summary]{
 			{title: title, cell: func(r client.Summary) string { return r.ID }},
 			{title: "NAME", cell: func(r client.Summary) string { return r.Name }},
 			{title: "POLICIES", cell: func(r client.Summary) string { return strings.Join(r.Policies, ",") }},
-			{title: "THIS MONTH", number: true, cell: func(r client.Summary) string { return amount(r.Spend) }},
+			{title: spendTitle, number: true, cell: func(r client.Summary) string { return amount(r.Spend) }},
 			{title: "BALANCE", number: true, cell: func(r client.Summary) string { return amount(r.Balance) }},
 			{title: "UNIT", cell: func(client.Summary) string { return capability.Unit }},
 			{title: "USED %", number: true, cell: func(r client.Summary) string { return percent(r.Utilization) }},
-		}).part(rows, cut, nil)
+		}, periods...)).part(rows, cut, nil)
 	})
 }
 
@@ -66,12 +71,13 @@ type entitySummaryCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Type    string `help:"Entities of this type, at any depth. Default: those directly below --subtree." env:"-" placeholder:"TYPE"`
 	Subtree string `help:"Only this entity and its descendants." placeholder:"ENTITY"`
+	Period  string `help:"current or previous: spend in that billing period of each. Default: this month." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
 	summaryFlags
 }
 
 func (c *entitySummaryCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.print(ctx, k, "ENTITY", func(s *Conn, f client.SummaryFilter) iter.Seq2[client.Summary, error] {
-		f.EntityType, f.Subtree = c.Type, c.Subtree
+		f.EntityType, f.Subtree, f.Period = c.Type, c.Subtree, c.Period
 		return s.EntitySummaries(ctx, c.Account, f)
 	})
 }

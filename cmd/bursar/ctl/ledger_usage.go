@@ -27,6 +27,8 @@ type usageCmd struct {
 	Capability string      `help:"Only for this capability." placeholder:"ID"`
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
+	Period     string      `help:"current or previous: exactly that billing period of --entity." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
+	Exact      bool        `help:"Cut the first and the last sum at --from and --to." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 
@@ -79,7 +81,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		f := client.UsageFilter{
 			GroupBy: mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
-			Member: c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability,
+			Member: c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability, Period: c.Period, Exact: c.Exact,
 		}
 		switch {
 		case c.Cache:
@@ -91,7 +93,9 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		if c.Output == outputCSV {
 			return s.ExportUsage(ctx, c.Account, f, s.Out)
 		}
-		c.warnOfPartialSums(ctx, s)
+		if !c.Exact && c.Period == "" {
+			c.warnOfPartialSums(ctx, s)
+		}
 		return c.print(ctx, s, f)
 	})
 }
@@ -108,6 +112,7 @@ func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (er
 				yield(client.UsageSum{}, err)
 				return
 			}
+			out.Period = page.Period
 			out.Remainder = append(out.Remainder, page.Remainder...)
 			for _, sum := range page.Items {
 				if !yield(sum, nil) {
@@ -126,10 +131,20 @@ func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (er
 		out.Items = append([]client.UsageSum{}, out.Items...)
 		return WriteJSON(s.Out, out)
 	}
+	if out.Period != nil {
+		fmt.Fprintf(s.warnings, "Billing period of %s: %s\n", out.Period.Customer, usagePeriodText(out.Period))
+	}
 	rows := slices.Concat(out.Items, out.Remainder)
 	slices.SortStableFunc(rows, func(a, b client.UsageSum) int { return a.Bucket.Compare(b.Bucket) })
 	row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
 	return tableOf(s, c.columns(), row).list(rows, nil)
+}
+
+func usagePeriodText(p *client.UsagePeriod) string {
+	if p == nil {
+		return ""
+	}
+	return p.Start.Format(time.RFC3339) + " to " + p.End.Format(time.RFC3339)
 }
 
 // warnOfPartialSums warns of a range that begins or ends within a day or a month. A sum is shown whole or not at all.

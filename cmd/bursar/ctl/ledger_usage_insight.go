@@ -26,9 +26,12 @@ type insightFlags struct {
 // checkReport refuses flags that the chosen report would ignore.
 func (c *usageCmd) checkReport(hasEvery bool) error {
 	isReport, hasBase := c.Cache || c.Why, c.BaseFrom != moment{} || c.BaseTo != moment{}
+	cutsHours := c.Period != "" || c.Exact
 	switch {
 	case !c.Cache && (c.Misses != 0 || slices.Contains(c.By, "cause")):
 		return errors.New("--misses and --by cause need --cache")
+	case isReport && cutsHours:
+		return errors.New("--cache and --why take neither --period nor --exact; use --from and --to")
 	case !c.Why && hasBase:
 		return errors.New("--base-from and --base-to need --why")
 	case isReport && (hasEvery || c.Capability != "" || c.Output == outputCSV):

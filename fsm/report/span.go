@@ -1,0 +1,129 @@
+package report
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
+)
+
+// Span is a span of time in whole buckets of one length: those that begin in [From, To).
+type Span struct {
+	Bucket   fsm.Bucket
+	From, To int64
+}
+
+// edge is the Bucket of a span that is a part of one hour, to the millisecond. Only lines can tell its sums.
+const edge fsm.Bucket = "edge"
+
+func (s Span) isEdge() bool { return s.Bucket == edge }
+
+// Spans covers [from, to) with the longest buckets that fit. So a month is one row for each
+// group instead of 720. The order is: hours up to midnight, days up to the first, months, days,
+// hours.
+func Spans(from, to int64, zone period.Zone) (spans []Span) {
+	const day, month = fsm.EveryDay, fsm.EveryMonth
+	next := func(every fsm.Every, at int64) int64 {
+		start, end := zone.Period(every, at)
+		if start == at {
+			return at
+		}
+		return end
+	}
+	last := func(every fsm.Every, at int64) int64 { start, _ := zone.Period(every, at); return start }
+	add := func(b fsm.Bucket, from, to int64) {
+		if from < to {
+			spans = append(spans, Span{Bucket: b, From: from, To: to})
+		}
+	}
+	firstDay, lastDay := next(day, from), last(day, to)
+	firstMonth, lastMonth := next(month, from), last(month, to)
+	if firstDay > lastDay { // within one day
+		add(fsm.BucketHour, from, to)
+		return spans
+	}
+	add(fsm.BucketHour, from, firstDay)
+	if firstMonth <= lastMonth {
+		add(fsm.BucketDay, firstDay, firstMonth)
+		add(fsm.BucketMonth, firstMonth, lastMonth)
+		add(fsm.BucketDay, lastMonth, lastDay)
+	} else {
+		add(fsm.BucketDay, firstDay, lastDay)
+	}
+	add(fsm.BucketHour, lastDay, to)
+	return spans
+}
+
+// hourAtOrAfter returns the first start of an hour that is not before a time.
+func hourAtOrAfter(at int64, zone period.Zone) int64 {
+	_, end := fsm.BucketHour.Period(zone, at-1)
+	return end
+}
+
+// ExactSpans is Spans for exactly [from, to), also where those are no whole hours.
+func ExactSpans(from, to int64, zone period.Zone) []Span {
+	firstHour := min(hourAtOrAfter(from, zone), to)
+	lastHour, _ := fsm.BucketHour.Period(zone, to)
+	lastHour = max(lastHour, firstHour)
+	spans := slices.Concat([]Span{{edge, from, firstHour}}, Spans(firstHour, lastHour, zone), []Span{{edge, lastHour, to}})
+	return slices.DeleteFunc(spans, func(s Span) bool { return s.From >= s.To })
+}
+
+// InBuckets returns spans of the same time, none of whose rows is longer than a bucket.
+func InBuckets(spans []Span, bucket fsm.Bucket) []Span {
+	spans = slices.Clone(spans)
+	for i := range spans {
+		if spans[i].isEdge() {
+			continue
+		}
+		if bucket == fsm.BucketHour || spans[i].Bucket == fsm.BucketMonth {
+			spans[i].Bucket = bucket
+		}
+	}
+	return spans
+}
+
+// ExactPage is a page of a Source and its Remainder, for a query whose first and last bucket are cut at its times.
+func (r *Reader) ExactPage(ctx context.Context, account string, zone period.Zone, q fsm.UsageQuery) (rows, remainder []fsm.UsageRow, next string, err error) {
+	first, err := start(&q)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	wanted := func(of fsm.UsageQuery, into func(fsm.SumKey) (fsm.SumTarget, error)) want {
+		return wantedBy(of, true, func(k fsm.SumKey) (fsm.SumTarget, error) {
+			k.Start, _ = q.Bucket.Period(zone, k.Start)
+			return into(k)
+		})
+	}
+	groups, left, grouped := sumsByKey{}, sumsByKey{}, sumsByKey{}
+	wants := []want{wanted(q, groups.of)}
+	if HasRemainder(q) {
+		wants = append(wants, wanted(q, grouped.ofAllValues), wanted(Overall(q), left.of))
+	}
+	spans := InBuckets(ExactSpans(max(q.From, first.Start), q.To, zone), q.Bucket)
+	if err := r.gather(ctx, account, spans, wants...); err != nil {
+		return nil, nil, "", err
+	}
+	q.Model = "" // the sums have passed the filters
+	p := &page{plan: &plan{q: &q, account: account, selected: true}}
+	if err := p.plan.group(); err != nil {
+		return nil, nil, "", err
+	}
+	if q.After == "" {
+		first.Start, _ = q.Bucket.Period(zone, first.Start)
+	}
+	if next, err = p.read(&tableSums{groups, slices.SortedFunc(maps.Keys(groups), fsm.SumKey.Compare)}, first); err != nil {
+		return nil, nil, "", err
+	}
+	left.subtract(grouped)
+	last, hasNext := fsm.ParseSumCursor(next)
+	maps.DeleteFunc(left, func(k fsm.SumKey, _ *fsm.Sum) bool {
+		isOfEarlierPage := q.After != "" && k.Start == first.Start
+		isOfLaterPage := hasNext && k.Start > last.Start
+		return isOfEarlierPage || isOfLaterPage
+	})
+	remainder, err = left.rows(account, Overall(q))
+	return p.rows, remainder, next, err
+}
