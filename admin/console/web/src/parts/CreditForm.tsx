@@ -84,7 +84,7 @@ export function LowBalanceForm({ budget: b, close }: { budget: Balance; close: (
       <TextInput
         mt={8}
         label="Alert at"
-        description="Percentages used of the live grants. They start anew at each grant and renewal."
+        description="Percentages used of the live grants. They start again at each grant and renewal."
         placeholder="e.g. 50, 80"
         rightSection="%"
         value={alerts ?? stored?.alert_thresholds?.join(", ") ?? ""}
