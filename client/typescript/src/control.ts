@@ -1096,12 +1096,15 @@ export type Kin = {
   "children": Integer;
   "created_at"?: string;
   "depth": Integer;
+  "events"?: Integer;
   "events_this_month"?: Integer;
   "id": string;
   "name": string;
   "parent": string | null;
+  "period"?: UsagePeriod;
   "this_month": Record<string, Integer>;
   "type": string;
+  "usage"?: Record<string, Integer>;
 };
 
 export type Leaver = {
@@ -1510,6 +1513,7 @@ export type ListTrust = {
 export type ListUsageSum = {
   "items": Array<UsageSum>;
   "next": string | null;
+  "period"?: UsagePeriod;
   "remainder"?: Array<UsageSum> | null;
 };
 
@@ -2577,6 +2581,7 @@ export type Summary = {
   "frozen"?: boolean;
   "id": string;
   "name": string;
+  "period"?: UsagePeriod;
   "policies": Array<string>;
   "spend": Integer | null;
   "type": string;
@@ -2662,6 +2667,7 @@ export type Top = {
   "movers"?: Array<TopItem> | null;
   "next": string | null;
   "overall"?: TopItem;
+  "period"?: UsagePeriod;
   "remainder"?: TopItem;
   "rest": TopItem;
   "series": Array<TopBucket>;
@@ -2808,6 +2814,14 @@ export type UsageChange = {
   "from": string;
   "to": string;
   "usd": Integer;
+};
+
+export type UsagePeriod = {
+  "cadence"?: Cadence;
+  "customer"?: string;
+  "end": string;
+  "of_plan"?: boolean;
+  "start": string;
 };
 
 export type UsageSubjects = {

@@ -261,7 +261,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total. */
-  downloadUsageCsv(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "capability"?: string; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string }, accept: "text/csv" = "text/csv"): AsyncGenerator<Uint8Array, void> {
+  downloadUsageCsv(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "capability"?: string; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "period"?: "current" | "previous"; "exact"?: boolean; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string }, accept: "text/csv" = "text/csv"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/usage/export", ids: { "account": account }, query, accept });
   }
 
@@ -406,7 +406,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Get an entity and its ancestors, root first, with every budget that its calls are charged to. */
-  getChain(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListKin> {
+  getChain(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "period"?: "current" }): Promise<c.ListKin> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/chain", ids: { "account": account, "id": id }, query });
   }
 
@@ -731,7 +731,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included. */
-  iterChildren(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Kin, void> {
+  iterChildren(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "period"?: "current"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Kin, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/children", ids: { "account": account, "id": id }, query });
   }
 
@@ -781,7 +781,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted. */
-  iterEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
+  iterEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entity-summaries", ids: { "account": account }, query });
   }
 
@@ -951,7 +951,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to. */
-  iterSumUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.UsageSum, void> {
+  iterSumUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "period"?: "current" | "previous"; "exact"?: boolean; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.UsageSum, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/usage", ids: { "account": account }, query });
   }
 
@@ -1056,7 +1056,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List an entity's children by id, with or without budgets; archived entities are included. */
-  listChildren(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListKin> {
+  listChildren(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "period"?: "current"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListKin> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/children", ids: { "account": account, "id": id }, query });
   }
 
@@ -1106,7 +1106,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted. */
-  listEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListSummary> {
+  listEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListSummary> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entity-summaries", ids: { "account": account }, query });
   }
 
@@ -1671,7 +1671,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to. */
-  sumUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListUsageSum> {
+  sumUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: Array<string> | null; "bucket"?: "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "period"?: "current" | "previous"; "exact"?: boolean; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListUsageSum> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage", ids: { "account": account }, query });
   }
 
@@ -1716,7 +1716,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Rank the top spenders in a time range, with the rest summed, and their time series. */
-  topUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: string; "capability"?: string; "bucket"?: "none" | "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "limit"?: c.Integer; "charted"?: c.Integer; "before_from"?: string | Date; "before_to"?: string | Date }): Promise<c.Top> {
+  topUsage(account: string, query?: { "consistency"?: "linearizable" | "stale"; "group_by"?: string; "capability"?: string; "bucket"?: "none" | "minute" | "hour" | "day" | "month"; "from"?: string | Date; "to"?: string | Date; "period"?: "current" | "previous"; "exact"?: boolean; "entity"?: string; "entity_type"?: string; "member"?: string; "subject"?: string; "model"?: string; "limit"?: c.Integer; "charted"?: c.Integer; "before_from"?: string | Date; "before_to"?: string | Date }): Promise<c.Top> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/top", ids: { "account": account }, query });
   }
 

@@ -217,9 +217,9 @@ class Operations(ControlPlane):
         """Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
         return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format}))
 
-    def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> Iterator[bytes]:
+    def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> Iterator[bytes]:
         """Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/usage/export", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}, accept=accept))
+        return self._download(Operation("GET", "/v1/accounts/{account}/usage/export", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}, accept=accept))
 
     def download_verify_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress."""
@@ -333,9 +333,9 @@ class Operations(ControlPlane):
         """The limits of the cluster and its accounts that are at least 80% reached, such as a default's subjects."""
         return self._json(Operation("GET", "/v1/cluster/capacity", query={"consistency": consistency}))
 
-    def get_chain(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKin:
+    def get_chain(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None) -> c.ListKin:
         """Get an entity and its ancestors, root first, with every budget that its calls are charged to."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/chain", ids={"account": account, "id": id}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/chain", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period}))
 
     def get_channel(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Channel:
         """Get a channel, without its secret."""
@@ -593,9 +593,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's alert channels."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Kin]:
+    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Kin]:
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
     def iter_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.CostReportRun]:
         """Iterates over the items of all pages. List the last 30 runs of a cost report, newest first; for the cluster's providers."""
@@ -633,9 +633,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
+    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.EntityType]:
         """Iterates over the items of all pages. List entity types."""
@@ -769,9 +769,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.UsageSum]:
+    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.UsageSum]:
         """Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
     def iter_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.TeamMember]:
         """Iterates over the items of all pages. List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it."""
@@ -853,9 +853,9 @@ class Operations(ControlPlane):
         """List an account's alert channels."""
         return self._json(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
 
-    def list_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListKin:
+    def list_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListKin:
         """List an entity's children by id, with or without budgets; archived entities are included."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
     def list_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListCostReportRun:
         """List the last 30 runs of a cost report, newest first; for the cluster's providers."""
@@ -893,9 +893,9 @@ class Operations(ControlPlane):
         """List an account's entities by id, the root and archived ones included."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
+    def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def list_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListEntityType:
         """List entity types."""
@@ -1345,9 +1345,9 @@ class Operations(ControlPlane):
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
         return self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_}))
 
-    def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
+    def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
         """Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
     def suspend_member(self, account: str, id: str) -> c.Member:
         """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept."""
@@ -1381,9 +1381,9 @@ class Operations(ControlPlane):
         """Test the connection to a provider, stored or not yet saved, and name the cause of a failure."""
         return self._json(Operation("POST", "/v1/providers/{id}/test", ids={"id": id}, body=body, repeatable=False))
 
-    def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None, charted: int | None = None, before_from: str | datetime | None = None, before_to: str | datetime | None = None) -> c.Top:
+    def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None, charted: int | None = None, before_from: str | datetime | None = None, before_to: str | datetime | None = None) -> c.Top:
         """Rank the top spenders in a time range, with the rest summed, and their time series."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit, "charted": charted, "before_from": before_from, "before_to": before_to}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit, "charted": charted, "before_from": before_from, "before_to": before_to}))
 
     def transfer_leadership(self, body: c.TransferLeadership) -> c.Cluster:
         """Transfer leadership to another node."""
@@ -1635,9 +1635,9 @@ class AsyncOperations(AsyncControlPlane):
         """Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
         return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format}))
 
-    def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> AsyncIterator[bytes]:
+    def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> AsyncIterator[bytes]:
         """Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/usage/export", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}, accept=accept))
+        return self._download(Operation("GET", "/v1/accounts/{account}/usage/export", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}, accept=accept))
 
     def download_verify_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. Recompute balances, sums, statements and the hash chain from the account's lines on this node; Accept: application/x-ndjson streams progress."""
@@ -1751,9 +1751,9 @@ class AsyncOperations(AsyncControlPlane):
         """The limits of the cluster and its accounts that are at least 80% reached, such as a default's subjects."""
         return await self._json(Operation("GET", "/v1/cluster/capacity", query={"consistency": consistency}))
 
-    async def get_chain(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKin:
+    async def get_chain(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None) -> c.ListKin:
         """Get an entity and its ancestors, root first, with every budget that its calls are charged to."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/chain", ids={"account": account, "id": id}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/chain", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period}))
 
     async def get_channel(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Channel:
         """Get a channel, without its secret."""
@@ -2011,9 +2011,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's alert channels."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
 
-    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Kin]:
+    def iter_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Kin]:
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
     def iter_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.CostReportRun]:
         """Iterates over the items of all pages. List the last 30 runs of a cost report, newest first; for the cluster's providers."""
@@ -2051,9 +2051,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
+    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.EntityType]:
         """Iterates over the items of all pages. List entity types."""
@@ -2187,9 +2187,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. Count and sum unattributed events, by the unknown entities that they named."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/unattributed", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "after": after}))
 
-    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.UsageSum]:
+    def iter_sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.UsageSum]:
         """Iterates over the items of all pages. Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
     def iter_team_members(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.TeamMember]:
         """Iterates over the items of all pages. List the members who hold a role at a team or a project, by id, each with their own keys that spend outside it."""
@@ -2271,9 +2271,9 @@ class AsyncOperations(AsyncControlPlane):
         """List an account's alert channels."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/channels", ids={"account": account}, query={"consistency": consistency}))
 
-    async def list_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListKin:
+    async def list_children(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, period: Literal["current"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListKin:
         """List an entity's children by id, with or without budgets; archived entities are included."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
     async def list_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListCostReportRun:
         """List the last 30 runs of a cost report, newest first; for the cluster's providers."""
@@ -2311,9 +2311,9 @@ class AsyncOperations(AsyncControlPlane):
         """List an account's entities by id, the root and archived ones included."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    async def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
+    async def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     async def list_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListEntityType:
         """List entity types."""
@@ -2763,9 +2763,9 @@ class AsyncOperations(AsyncControlPlane):
         """Recent events whose cost may be wrong, by model and reason, and the models that were called without a price."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/uncertain", ids={"account": account}, query={"consistency": consistency, "entity": entity, "from": from_}))
 
-    async def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
+    async def sum_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListUsageSum:
         """Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/usage", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "capability": capability, "limit": limit, "after": after}))
 
     async def suspend_member(self, account: str, id: str) -> c.Member:
         """Suspend a member and stop their own API keys, on every node when the call returns; their roles are kept."""
@@ -2799,9 +2799,9 @@ class AsyncOperations(AsyncControlPlane):
         """Test the connection to a provider, stored or not yet saved, and name the cause of a failure."""
         return await self._json(Operation("POST", "/v1/providers/{id}/test", ids={"id": id}, body=body, repeatable=False))
 
-    async def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None, charted: int | None = None, before_from: str | datetime | None = None, before_to: str | datetime | None = None) -> c.Top:
+    async def top_usage(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: str | None = None, capability: str | None = None, bucket: Literal["none", "minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, limit: int | None = None, charted: int | None = None, before_from: str | datetime | None = None, before_to: str | datetime | None = None) -> c.Top:
         """Rank the top spenders in a time range, with the rest summed, and their time series."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit, "charted": charted, "before_from": before_from, "before_to": before_to}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/top", ids={"account": account}, query={"consistency": consistency, "group_by": group_by, "capability": capability, "bucket": bucket, "from": from_, "to": to, "period": period, "exact": exact, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model, "limit": limit, "charted": charted, "before_from": before_from, "before_to": before_to}))
 
     async def transfer_leadership(self, body: c.TransferLeadership) -> c.Cluster:
         """Transfer leadership to another node."""

@@ -186,6 +186,14 @@ TopItem = TypedDict("TopItem", {
     "usage": dict[str, int],
 })
 
+UsagePeriod = TypedDict("UsagePeriod", {
+    "cadence": NotRequired[Cadence],
+    "customer": NotRequired[str],
+    "end": str,
+    "of_plan": NotRequired[bool],
+    "start": str,
+})
+
 TopBucket = TypedDict("TopBucket", {
     "amounts": list[int],
     "bucket": str,
@@ -200,6 +208,7 @@ Top = TypedDict("Top", {
     "movers": NotRequired[list[TopItem] | None],
     "next": str | None,
     "overall": NotRequired[TopItem],
+    "period": NotRequired[UsagePeriod],
     "remainder": NotRequired[TopItem],
     "rest": TopItem,
     "series": list[TopBucket],
@@ -1365,12 +1374,15 @@ Kin = TypedDict("Kin", {
     "children": int,
     "created_at": NotRequired[str],
     "depth": int,
+    "events": NotRequired[int],
     "events_this_month": NotRequired[int],
     "id": str,
     "name": str,
     "parent": str | None,
+    "period": NotRequired[UsagePeriod],
     "this_month": dict[str, int],
     "type": str,
+    "usage": NotRequired[dict[str, int]],
 })
 
 LeftKey = TypedDict("LeftKey", {
@@ -2127,6 +2139,7 @@ Summary = TypedDict("Summary", {
     "frozen": NotRequired[bool],
     "id": str,
     "name": str,
+    "period": NotRequired[UsagePeriod],
     "policies": list[str],
     "spend": int | None,
     "type": str,
@@ -2244,6 +2257,7 @@ UsageSum = TypedDict("UsageSum", {
 ListUsageSum = TypedDict("ListUsageSum", {
     "items": list[UsageSum],
     "next": str | None,
+    "period": NotRequired[UsagePeriod],
     "remainder": NotRequired[list[UsageSum] | None],
 })
 
