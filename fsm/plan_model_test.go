@@ -278,7 +278,10 @@ func (l *planLife) send(w planWish, anchor time.Time) {
 	if isNew {
 		l.model.anchor = anchor
 	}
-	l.model.become(w.by(l.now), l.now, isNew)
+	if w = w.by(l.now); w.plan == "" && w.thenAt == 0 && l.model.wanted.paused {
+		w.paused = true
+	}
+	l.model.become(w, l.now, isNew)
 }
 
 // wait lets time pass without an entry, as if the cluster were down.

@@ -53,6 +53,9 @@ func (s *Subscription) Set(r Request, zones period.Rules, now int64) Step {
 	if r.Then != nil && r.Then.At <= s.At { // so a repeated request starts no second trial
 		r.Choice, r.Then = r.Then.Choice, nil
 	}
+	if cancels := r.Choice.Plan == "" && r.Then == nil; cancels && s.Paused { // what was not paid for stays withheld
+		r.Paused = true
+	}
 	s.Then, s.Paused, s.OverageLimit = r.Then, r.Paused, r.OverageLimit
 	return s.choose(r.Choice, r.Anchor, zones)
 }

@@ -15,7 +15,6 @@ from bursar.control import CreditGrant, EntityPlan, PlanPeriod
 
 CREDIT = 100  # the API counts in hundredths
 OVERAGE_LIMIT = 1000 * CREDIT
-OVERAGE_CENTS = 2  # for one credit
 PACK_SECONDS = 365 * 24 * 3600
 
 
@@ -78,6 +77,7 @@ class Billing:
     def grant_pack(self, payment: stripe.PaymentIntent, grant_id: str, cents: int) -> None:
         if amount := credits_for(payment, cents):
             grant: CreditGrant = {"amount": amount, "expires_at": moment(payment.created + PACK_SECONDS)}
+            grant["price"] = cents / 100
             self.admin.put_credit_grant(self.account, self.budget_of(payment), grant_id, grant)
 
     def take_back(self, reversal: stripe.Refund | stripe.Dispute) -> None:
@@ -96,7 +96,7 @@ class Billing:
 
     def on_period_closed(self, customer: str, period: PlanPeriod) -> None:
         """Takes the entity and the details of a verified credit.period_closed."""
-        cents = period["overage"] * OVERAGE_CENTS // CREDIT
+        cents = round(period["overage_charge"] * 100) if period["overage"] else 0  # the plan needs an overage_price
         if not cents:
             return
         items = self.payments.v1.invoice_items

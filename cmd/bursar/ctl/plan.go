@@ -87,7 +87,7 @@ type entityPlanCmd struct {
 	Then         *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
 	ThenCancel   bool      `names:"then" xor:"then" help:"Cancel at --at."`
 	NoThen       bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
-	ThenQuantity int64     `names:"then" help:"Seats from --at on. Default: as before." placeholder:"N"`
+	ThenQuantity int64     `names:"then" help:"Seats from --at on. Default: 1, or --quantity for a later start." placeholder:"N"`
 	At           string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
 	Paused       bool      `negatable:"" help:"Withhold the allowance, renewals and overage. Packs can still be spent."`
 	OverageLimit string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
@@ -121,9 +121,6 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 			s.changes.named = append(s.changes.named, "plan")
 		}
 		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil()})
-		if c.Keep {
-			want.Quantity = stored.Quantity
-		}
 		if !namesPlan {
 			want.Plan = stored.Plan
 		}
@@ -190,7 +187,10 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	}
 	want.Then = &client.PlanChange{At: *changesAt}
 	if !c.ThenCancel {
-		want.Then.Plan, want.Then.Quantity = *cmp.Or(c.Then, &want.Plan), cmp.Or(c.ThenQuantity, want.Quantity)
+		want.Then.Plan, want.Then.Quantity = *cmp.Or(c.Then, &want.Plan), c.ThenQuantity
+	}
+	if startsLater := want.Plan == ""; startsLater {
+		want.Then.Quantity = cmp.Or(c.ThenQuantity, want.Quantity)
 	}
 	return nil
 }

@@ -57,7 +57,9 @@ export function useChildTypes(parent?: Pick<Kin, "type">) {
   const all = useTypes();
   const types = all.filter((t) => !t.parents?.length || t.parents.includes(parent?.type ?? ""));
   const depth = all.find((t) => t.id === parent?.type)?.depth ?? -1;
-  return { types, usual: types.find((t) => t.depth > depth) ?? types[0] };
+  const deeper = types.filter((t) => t.depth > depth);
+  const common = deeper.find((t) => t.id !== "customer" && t.id !== "department"); // every setup has those two, and few use them
+  return { types, usual: common ?? deeper[0] ?? types[0] };
 }
 
 export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" | "type">; close: () => void }) {

@@ -9,7 +9,7 @@ import { useAccount, useAsk } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
 import { useUndecided } from "../pages/Requests";
 import { noAccount } from "../place";
-import { useTypes } from "./useTypes";
+import { useFirstOfType } from "./EntityField";
 
 type Section = { name: string; icon: Icon; pages: PageEntry[]; personal?: boolean };
 
@@ -32,7 +32,7 @@ function useUsedPages(): string[] {
   const requests = useAsk(["requests", "any"], (account) => take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1 } } })), { ...rarely, enabled: exists && me.sees("requests") });
   const statements = useAsk(["statements"], (account) => take(api.GET("/v1/accounts/{account}/statements", { params: { path: { account } } })), { ...rarely, enabled: exists && me.holds("statement:read") });
   const undecided = useUndecided().length > 0;
-  const sells = useTypes().some((t) => t.id === "customer") || page === "customers"; // otherwise the search leads there
+  const sells = useFirstOfType(exists ? "customer" : undefined).items.length > 0 || page === "customers"; // otherwise the search leads there
   return [(undecided || !!requests.data?.items.length) && "requests", sells && "customers", !!statements.data?.items.length && "statements"].filter((p) => p !== false);
 }
 
