@@ -536,6 +536,7 @@ export type CreditGrant = {
   "granted"?: Integer;
   "id"?: string;
   "of_plan"?: boolean;
+  "price"?: number;
   "priority"?: Integer;
   "reason"?: string;
   "remaining"?: Integer;
@@ -545,6 +546,17 @@ export type CreditGrant = {
   "used"?: Integer;
   "voided"?: Integer;
   "warning"?: string;
+};
+
+export type CreditRevenue = {
+  "by": string;
+  "currency": string;
+  "items": Array<RevenueRow>;
+  "month": string;
+  "next": string | null;
+  "rows": Integer;
+  "total": RevenueRow;
+  "warnings"?: Array<string> | null;
 };
 
 export type CreditStatement = {
@@ -1839,6 +1851,7 @@ export type PlanAllowance = {
   "amount": Integer;
   "cadence": Cadence;
   "capability": string;
+  "overage_price"?: number;
   "price"?: number;
   "roll_over"?: Integer;
 };
@@ -1857,6 +1870,7 @@ export type PlanPeriod = {
   "granted": Integer;
   "id": string;
   "overage": Integer;
+  "overage_charge"?: number;
   "plan": string;
   "price"?: number;
   "quantity": Integer;
@@ -2266,6 +2280,34 @@ export type Retention = {
   "last_seq"?: Integer;
   "paused"?: boolean;
   "require_export"?: boolean;
+};
+
+export type RevenueCredits = {
+  "capability": string;
+  "closing": Integer;
+  "expired": Integer;
+  "granted": Integer;
+  "opening": Integer;
+  "taken_back": Integer;
+  "used": Integer;
+  "used_free": Integer;
+  "used_unpriced": Integer;
+};
+
+export type RevenueRow = {
+  "cost"?: number;
+  "credits"?: RevenueCredits;
+  "customer"?: string;
+  "deferred"?: number;
+  "earned"?: number;
+  "id": string;
+  "lapsed"?: number;
+  "margin"?: number;
+  "name"?: string;
+  "opening"?: number;
+  "prices": "known" | "partly_unknown" | "unknown";
+  "sold"?: number;
+  "taken_back"?: number;
 };
 
 export type Review = {

@@ -245,6 +245,11 @@ export class Operations extends ControlPlane {
     return this._download({ method: "GET", path: "/v1/cluster/backup/segment", query, accept });
   }
 
+  /** Streams the response as a file. CSV with every row of a month's credit revenue; the last is the total. */
+  downloadCreditRevenueCsv(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "by"?: string; "entity"?: string; "capability"?: string }, accept: "text/csv" = "text/csv"): AsyncGenerator<Uint8Array, void> {
+    return this._download({ method: "GET", path: "/v1/accounts/{account}/credit-revenue/export", ids: { "account": account }, query, accept });
+  }
+
   /** Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
   downloadLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "after"?: string; "spreadsheet"?: boolean }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query, accept });
@@ -433,6 +438,11 @@ export class Operations extends ControlPlane {
   /** Get a credit grant with what remains of it. */
   getCreditGrant(account: string, id: string, grant: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.CreditGrant> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids: { "account": account, "id": id, "grant": grant }, query });
+  }
+
+  /** A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first. */
+  getCreditRevenue(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "by"?: string; "entity"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.CreditRevenue> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/credit-revenue", ids: { "account": account }, query });
   }
 
   /** Get a default. */
@@ -753,6 +763,11 @@ export class Operations extends ControlPlane {
   /** Iterates over the items of all pages. List all credit grants that a budget has had, newest first. */
   iterCreditGrants(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditGrant, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants", ids: { "account": account, "id": id }, query });
+  }
+
+  /** Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first. */
+  iterCreditRevenue(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "by"?: string; "entity"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.RevenueRow, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-revenue", ids: { "account": account }, query });
   }
 
   /** Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance. */

@@ -205,6 +205,10 @@ class Operations(ControlPlane):
         """Streams the response as a file. Download one segment that a backup lists; 409 if it is lost; needs a backup or root token."""
         return self._download(Operation("GET", "/v1/cluster/backup/segment", query={"consistency": consistency, "ledger": ledger, "through": through}, accept=accept))
 
+    def download_credit_revenue_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, accept: Literal["text/csv"] = "text/csv") -> Iterator[bytes]:
+        """Streams the response as a file. CSV with every row of a month's credit revenue; the last is the total."""
+        return self._download(Operation("GET", "/v1/accounts/{account}/credit-revenue/export", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability}, accept=accept))
+
     def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
@@ -356,6 +360,10 @@ class Operations(ControlPlane):
     def get_credit_grant(self, account: str, id: str, grant: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CreditGrant:
         """Get a credit grant with what remains of it."""
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids={"account": account, "id": id, "grant": grant}, query={"consistency": consistency}))
+
+    def get_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.CreditRevenue:
+        """A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
 
     def get_default(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Default:
         """Get a default."""
@@ -612,6 +620,10 @@ class Operations(ControlPlane):
     def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditGrant]:
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.RevenueRow]:
+        """Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
 
     def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditStatement]:
         """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
@@ -1623,6 +1635,10 @@ class AsyncOperations(AsyncControlPlane):
         """Streams the response as a file. Download one segment that a backup lists; 409 if it is lost; needs a backup or root token."""
         return self._download(Operation("GET", "/v1/cluster/backup/segment", query={"consistency": consistency, "ledger": ledger, "through": through}, accept=accept))
 
+    def download_credit_revenue_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, accept: Literal["text/csv"] = "text/csv") -> AsyncIterator[bytes]:
+        """Streams the response as a file. CSV with every row of a month's credit revenue; the last is the total."""
+        return self._download(Operation("GET", "/v1/accounts/{account}/credit-revenue/export", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability}, accept=accept))
+
     def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
@@ -1774,6 +1790,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_credit_grant(self, account: str, id: str, grant: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.CreditGrant:
         """Get a credit grant with what remains of it."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants/{grant}", ids={"account": account, "id": id, "grant": grant}, query={"consistency": consistency}))
+
+    async def get_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> c.CreditRevenue:
+        """A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
 
     async def get_default(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Default:
         """Get a default."""
@@ -2030,6 +2050,10 @@ class AsyncOperations(AsyncControlPlane):
     def iter_credit_grants(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditGrant]:
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.RevenueRow]:
+        """Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
 
     def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditStatement]:
         """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""

@@ -53,6 +53,7 @@ CreditGrant = TypedDict("CreditGrant", {
     "granted": NotRequired[int],
     "id": NotRequired[str],
     "of_plan": NotRequired[bool],
+    "price": NotRequired[float],
     "priority": NotRequired[int],
     "reason": NotRequired[str],
     "remaining": NotRequired[int],
@@ -816,6 +817,45 @@ CreditDebit = TypedDict("CreditDebit", {
     "reason": NotRequired[str],
 })
 
+RevenueCredits = TypedDict("RevenueCredits", {
+    "capability": str,
+    "closing": int,
+    "expired": int,
+    "granted": int,
+    "opening": int,
+    "taken_back": int,
+    "used": int,
+    "used_free": int,
+    "used_unpriced": int,
+})
+
+RevenueRow = TypedDict("RevenueRow", {
+    "cost": NotRequired[float],
+    "credits": NotRequired[RevenueCredits],
+    "customer": NotRequired[str],
+    "deferred": NotRequired[float],
+    "earned": NotRequired[float],
+    "id": str,
+    "lapsed": NotRequired[float],
+    "margin": NotRequired[float],
+    "name": NotRequired[str],
+    "opening": NotRequired[float],
+    "prices": Literal["known", "partly_unknown", "unknown"],
+    "sold": NotRequired[float],
+    "taken_back": NotRequired[float],
+})
+
+CreditRevenue = TypedDict("CreditRevenue", {
+    "by": str,
+    "currency": str,
+    "items": list[RevenueRow],
+    "month": str,
+    "next": str | None,
+    "rows": int,
+    "total": RevenueRow,
+    "warnings": NotRequired[list[str] | None],
+})
+
 CreditStatement = TypedDict("CreditStatement", {
     "assignment": str,
     "capability": str,
@@ -962,6 +1002,7 @@ PlanPeriod = TypedDict("PlanPeriod", {
     "granted": int,
     "id": str,
     "overage": int,
+    "overage_charge": NotRequired[float],
     "plan": str,
     "price": NotRequired[float],
     "quantity": int,
@@ -1829,6 +1870,7 @@ PlanAllowance = TypedDict("PlanAllowance", {
     "amount": int,
     "cadence": Cadence,
     "capability": str,
+    "overage_price": NotRequired[float],
     "price": NotRequired[float],
     "roll_over": NotRequired[int],
 })
