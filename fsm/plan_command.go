@@ -261,7 +261,7 @@ func (t *txn) putClosedPeriods(r *record, b *cachedBudget, closed []ClosedPeriod
 		a := t.alertOfBudget(r, b, EventPeriodClosed)
 		a.Budget.Start, a.Budget.End = row.Start, row.End
 		a.Budget.Limit, a.Budget.Used = row.RolledIn+row.Granted, row.Used
-		a.Target, a.Details = row.ID(), t.document(row.document())
+		a.Target, a.Details = row.ID(), t.document(row.document(&b.Budget))
 		t.alert(a)
 	}
 }

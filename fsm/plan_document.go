@@ -50,6 +50,8 @@ func (p *CustomerPlan) document() any {
 }
 
 type closedPeriodDocument struct {
+	creditDetails // as in every alert about credits
+
 	ID         string `json:"id"`
 	Capability string `json:"capability"`
 	Start      string `json:"start"`
@@ -65,8 +67,9 @@ type closedPeriodDocument struct {
 	OverageCharge json.Number `json:"overage_charge,omitempty"`
 }
 
-func (p *ClosedPeriod) document() closedPeriodDocument {
+func (p *ClosedPeriod) document(b *Budget) closedPeriodDocument {
 	return closedPeriodDocument{
+		creditDetails:  creditDetails{}.withBalance(b),
 		ID:             p.ID(),
 		Capability:     p.Capability,
 		Start:          timestamp(p.Start),

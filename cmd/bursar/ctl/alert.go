@@ -48,8 +48,11 @@ func (r alertRow) says() string {
 	if x := new(client.CapacityLimit); strings.HasPrefix(r.Event, "capacity.") && json.Unmarshal(r.Details, x) == nil {
 		return x.Summary
 	}
-	if x := new(client.CreditAlert); r.Assignment != "" && json.Unmarshal(r.Details, x) == nil {
-		amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }
+	amount := func(n int64) string { return formatAmount(n, r.capability.Decimals) + " " + r.Capability }
+	if x := new(client.PlanPeriod); r.Event == fsm.EventPeriodClosed && json.Unmarshal(r.Details, x) == nil {
+		return fmt.Sprintf("%s: %s used, %s of overage", x.Plan, amount(x.Used), amount(x.Overage))
+	}
+	if x := new(client.CreditAlert); r.Assignment != "" && r.Threshold == 0 && json.Unmarshal(r.Details, x) == nil {
 		words := describeCredits(client.CreditBalance{CreditRemaining: &x.CreditRemaining, Overdraft: &x.Overdraft}, amount)
 		if x.Grant != "" {
 			words = fmt.Sprintf("%s of %s expired; %s", amount(x.Expired), x.Grant, words)
@@ -63,7 +66,7 @@ func (r alertRow) says() string {
 		return r.Target
 	}
 	words := fmt.Sprintf("%s of %s %s", formatAmount(*r.Used, r.capability.Decimals), formatAmount(*r.Limit, r.capability.Decimals), r.Capability)
-	if r.Cadence != nil {
+	if r.Cadence != nil && r.Details == nil { // credits have a period of their own
 		words += ", " + describeCadence(*r.Cadence)
 		if r.ResetsAt != nil && !r.ResetsAt.After(r.At) {
 			words += " from " + at(r.PeriodStart)

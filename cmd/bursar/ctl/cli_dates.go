@@ -181,7 +181,8 @@ func (s *Conn) readDates(ctx context.Context, k *kong.Context) error {
 }
 
 // timeColumns are the titles of the columns that hold a time.
-var timeColumns = []string{"AT", "FROM", "UNTIL", "EXPIRES", "RESETS", "RENEWS", "CREATED", "FINALIZED", "LAST CALL", "LAST USED", "LAST RUN", "NEXT", "FIRST", "PURGE AT"}
+var timeColumns = []string{"PERIOD STARTED", "PERIOD ENDED", "PERIOD ENDS",
+	"AT", "FROM", "UNTIL", "EXPIRES", "RESETS", "RENEWS", "CREATED", "FINALIZED", "LAST CALL", "LAST USED", "LAST RUN", "NEXT", "FIRST", "PURGE AT"}
 
 // inZone returns columns that show their times in the zone of the command's account.
 func inZone[R any](s *Conn, columns []column[R]) []column[R] {

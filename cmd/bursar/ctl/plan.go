@@ -226,7 +226,8 @@ func (s *Conn) planColumns(ctx context.Context) []column[client.EntityPlan] {
 			if p.Then == nil {
 				return ""
 			}
-			return cmp.Or(withSeats(p.Then.Plan, p.Then.Quantity), "cancelled") + " at " + at(&p.Then.At)
+			zone, _ := s.zoneOf(ctx, s.account) // a time says its offset, so UTC is right, too
+			return cmp.Or(withSeats(p.Then.Plan, p.Then.Quantity), "cancelled") + " at " + p.Then.At.In(zone.Location()).Format(time.RFC3339)
 		}},
 	}
 }
@@ -251,8 +252,8 @@ func (c *entityPeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
 			return column[row]{title: title, number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, of(p)) }}
 		}
 		return table(s, []column[row]{
-			{title: "START", cell: func(p row) string { return at(&p.Start) }},
-			{title: "END", cell: func(p row) string { return at(&p.End) }},
+			{title: "PERIOD STARTED", cell: func(p row) string { return at(&p.Start) }},
+			{title: "PERIOD ENDED", cell: func(p row) string { return at(&p.End) }},
 			{title: "PLAN", cell: func(p row) string { return withSeats(p.Plan, p.Quantity) }},
 			amount("GRANTED", func(p row) int64 { return p.Granted }),
 			amount("USED", func(p row) int64 { return p.Used }),
@@ -260,7 +261,7 @@ func (c *entityPeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
 			amount("EXPIRED", func(p row) int64 { return p.Expired }),
 			amount("OVERAGE", func(p row) int64 { return p.Overage }),
 			{title: "CHARGE", number: true, optional: true, cell: func(p row) string { return string(p.OverageCharge) }},
-			{title: "PERIOD", cell: func(p row) string { return p.ID }},
+			{title: "ID", cell: func(p row) string { return p.ID }},
 		}).all(s.PlanPeriods(ctx, c.Account, c.Entity))
 	})
 }

@@ -1,5 +1,5 @@
 // A month's credits in money: what was sold, earned and is still deferred, against what the calls cost.
-import { Button, SegmentedControl, Text } from "@mantine/core";
+import { Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
@@ -46,10 +46,10 @@ export function CreditRevenue({ month }: { month: string }) {
     void download(path, "text/csv", `${account}-${month}-revenue-by-${by}.csv`).then(() => setProblem(undefined), setProblem);
   }
   const tools = (
-    <>
+    <Group gap={8}>
       <SegmentedControl size="xs" aria-label="Group revenue by" value={by} onChange={setBy} data={groupings} />
       <Button variant="default" onClick={save}>Export revenue</Button>
-    </>
+    </Group>
   );
   return (
     <Card title="Revenue and margin" note="Lowest margin first" tools={tools} wide>

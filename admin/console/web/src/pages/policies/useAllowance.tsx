@@ -15,15 +15,17 @@ export function useAllowance(was?: PlanAllowance) {
   const [amount, setAmount] = useState(was ? typed(was.capability, was.amount) : "");
   const [rollOver, setRollOver] = useState(was?.roll_over ? typed(was.capability, was.roll_over) : "");
   const [price, setPrice] = useState(String(was?.price ?? ""));
+  const [overagePrice, setOveragePrice] = useState(String(was?.overage_price ?? ""));
   const [every, setEvery] = useState(periodOf(was?.cadence ?? "month"));
   const capability = chosen ?? capabilities.find((c) => !c.builtin)?.id ?? "usd";
   const parsed = (text: string) => parseAmount(capability, text) as number | undefined;
   const errorOf = (text: string) => (parsed(text) === undefined ? "Enter a number, such as 1000" : undefined);
-  const isPlan = amount + rollOver + price !== "";
+  const isPlan = amount + rollOver + price + overagePrice !== "";
   const errors = {
     amount: isPlan && errorOf(amount),
     rollOver: rollOver && errorOf(rollOver),
     price: priceError(price),
+    overagePrice: priceError(overagePrice),
   };
   const newCadence = { ...periodParts(every), timezone: zoneOf(was) } as PlanAllowance["cadence"];
   const allowance: PlanAllowance = {
@@ -32,6 +34,7 @@ export function useAllowance(was?: PlanAllowance) {
     cadence: was && periodOf(was.cadence) === every ? was.cadence : newCadence,
     roll_over: parsed(rollOver),
     price: priceOf(price),
+    overage_price: priceOf(overagePrice),
   };
   const fields = (
     <>
@@ -70,9 +73,18 @@ export function useAllowance(was?: PlanAllowance) {
           error={errors.price}
           onChange={(e) => setPrice(e.currentTarget.value)}
         />
+        <TextInput
+          label="Overage rate"
+          description="What one further credit costs"
+          placeholder="Unknown"
+          inputMode="decimal"
+          value={overagePrice}
+          error={errors.overagePrice}
+          onChange={(e) => setOveragePrice(e.currentTarget.value)}
+        />
       </SimpleGrid>
       <Text size="xs" c="dimmed">
-        All are for one seat and period. A customer gets them when you set its plan, not by a binding. An edit takes
+        Amounts are for one seat and period. A customer gets them when you set its plan, not by a binding. An edit takes
         effect at each customer’s next renewal.
       </Text>
     </>
@@ -85,5 +97,6 @@ export const allowanceFlags = (a: PlanAllowance) => ({
   allowance: `${a.capability}=${typed(a.capability, a.amount)}/${periodOf(a.cadence)}`,
   "roll-over": !!a.roll_over && typed(a.capability, a.roll_over),
   price: a.price?.toString(),
+  "overage-price": a.overage_price?.toString(),
   "allowance-timezone": zoneOf(a) !== "UTC" && zoneOf(a),
 });
