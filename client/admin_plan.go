@@ -23,9 +23,9 @@ type PlanAllowance struct {
 // EntityPlan is a customer's plan. A write states the wanted result: what it leaves out is undone, but for the anchor.
 type EntityPlan struct {
 	Entity       string      `json:"entity,omitempty" doc:"the customer; required in a list"`
-	Plan         string      `json:"plan" doc:"the id of a policy with an allowance. Empty cancels: no further allowance comes, and packs stay"`
+	Plan         string      `json:"plan" empty:"meant" doc:"the id of a policy with an allowance. Empty cancels: no further allowance comes, and packs stay"`
 	Quantity     int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
-	Anchor       *time.Time  `json:"anchor,omitempty" omitted:"stays" doc:"any boundary of the customer's periods, past or future. A new one closes the period and opens a full one. Absent: the stored one, or when the plan begins"`
+	Anchor       *time.Time  `json:"anchor,omitempty" omitted:"stays" empty:"meant" doc:"any boundary of the customer's periods, past or future. A new one closes the period and opens a full one. Absent: the stored one, or when the plan begins"`
 	Then         *PlanChange `json:"then,omitempty" label:"next change" merge:"whole" doc:"one pending change. One in the past counts as applied"`
 	Paused       bool        `json:"paused,omitempty" doc:"withholds the allowance's rest, renewals and overage. Packs can still be spent"`
 	OverageLimit int64       `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"how far the balance may go below zero in each period, in the capability's smallest unit"`
@@ -52,6 +52,8 @@ type PlanChange struct {
 	Plan     string      `json:"plan" doc:"empty cancels"`
 	Quantity int64       `json:"quantity,omitempty" unset:"1" label:"seats" minimum:"1" maximum:"1000000" doc:"seats; default 1"`
 	Price    json.Number `json:"price,omitempty" doc:"the customer's own price from then on. Default: the request's, unless that is for another plan"`
+
+	OverageLimit *int64 `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"from then on; default: the request's"`
 }
 
 // EntityPlans are the plans of several customers.

@@ -52,6 +52,24 @@ func (x *creditChange) adoptGrants() {
 	}
 }
 
+// checkBillingDay refuses a first plan without an anchor beside a grant that looks like an invoice's: it is spent before
+// packs, and expires within a period. Only the anchor tells whether that is this period's allowance.
+func (t *txn) checkBillingDay(r *record, put *PlanPut) *Error {
+	if r.credits() == nil || put.Request.Anchor != nil || put.Request.Choice.Plan == "" {
+		return nil
+	}
+	start, end := t.s.period(put.terms().Cadence, t.s.now)
+	for _, g := range scanAll[CreditGrant](t, creditPrefix(r.account(), t.s.assignmentID(r), creditGrants)) {
+		expiresSoon := g.Renews == nil && g.ExpiresAt > t.s.now && g.ExpiresAt-t.s.now <= end-start
+		isAllowance := g.Priority >= planPriority && g.Priority < DefaultCreditPriority
+		if expiresSoon && isAllowance && g.Ended != CreditVoided {
+			return conflict("%q needs an anchor, since its grant %q may be this period's allowance; give %s if it is, and otherwise the billing day",
+				r.of.ID, g.ID, timestamp(g.ExpiresAt))
+		}
+	}
+	return nil
+}
+
 // prepareFirstPeriod looks for what a customer has had so far. It returns the usage of a policy's budget that the plan
 // replaces.
 func (t *txn) prepareFirstPeriod(r *record, x *creditChange, terms *plan.Allowance) (used int64) {

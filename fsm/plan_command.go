@@ -109,6 +109,7 @@ func (t *txn) checkPlanPut(f *faults, field string, tn *tenant, put *PlanPut) {
 	t.checkChoice(f, field, tn, &r.Choice)
 	if r.Then != nil {
 		checkTime("then.at", r.Then.At)
+		checkAmount("then.overage_limit", *cmp.Or(r.Then.OverageLimit, new(int64)))
 		t.checkChoice(f, below(field, "then"), tn, &r.Then.Choice)
 		if first, later := r.Choice.Terms.Capability, r.Then.Choice.Terms.Capability; first != "" && later != "" && first != later {
 			f.add(below(field, "then.plan"), "has an allowance of %s, and plan has one of %s; a customer's plans need one metric", later, first)
@@ -128,7 +129,7 @@ func (t *txn) checkPlanPut(f *faults, field string, tn *tenant, put *PlanPut) {
 
 func (t *txn) checkChoice(f *faults, field string, tn *tenant, c *plan.Choice) {
 	if c.Plan == "" {
-		*c = plan.Choice{}
+		c.Terms = plan.Allowance{} // the seats and the price stay for an edit that undoes the cancellation
 		return
 	}
 	terms := t.s.allowances(tn.ID)(c.Plan)
@@ -170,7 +171,7 @@ func (t *txn) checkTakesPlan(tn *tenant, put *PlanPut) *Error {
 		return nil
 	}
 	if r := m.prepaidRecord(terms.Capability); r != nil {
-		return t.checkTakesCredits(r)
+		return cmp.Or(t.checkTakesCredits(r), t.checkBillingDay(r, put))
 	}
 	// A new budget would become the pool of what is allocated below it.
 	for _, a := range tn.carved[newPrepaid(m, terms.Capability).meter()] {

@@ -9,7 +9,6 @@ import (
 // This file has plans in the form of the API, for the audit trail and for alerts.
 
 type choiceDocument struct {
-	At       string      `json:"at,omitempty"`
 	Plan     string      `json:"plan"`
 	Quantity int64       `json:"quantity,omitempty"`
 	Price    json.Number `json:"price,omitempty"`
@@ -19,11 +18,17 @@ func choiceDocumentOf(c *plan.Choice) choiceDocument {
 	return choiceDocument{Plan: c.Plan, Quantity: c.Quantity, Price: c.Price.Number()}
 }
 
+type changeDocument struct {
+	At string `json:"at"`
+	choiceDocument
+	OverageLimit *int64 `json:"overage_limit,omitempty"`
+}
+
 type planDocument struct {
 	choiceDocument
 	Capability   string          `json:"capability,omitempty"`
 	Anchor       string          `json:"anchor"`
-	Then         *choiceDocument `json:"then,omitempty"`
+	Then         *changeDocument `json:"then,omitempty"`
 	Paused       bool            `json:"paused,omitempty"`
 	OverageLimit int64           `json:"overage_limit,omitempty"`
 	Used         int64           `json:"used,omitempty"`
@@ -43,8 +48,7 @@ func (p *CustomerPlan) document() any {
 		Used:           p.Opening,
 	}
 	if p.Then != nil {
-		d.Then = new(choiceDocumentOf(&p.Then.Choice))
-		d.Then.At = timestamp(p.Then.At)
+		d.Then = &changeDocument{timestamp(p.Then.At), choiceDocumentOf(&p.Then.Choice), p.Then.OverageLimit}
 	}
 	return d
 }

@@ -240,3 +240,28 @@ func TestAPlansBudgetTakesTheAlertsOfALaterDefault(t *testing.T) {
 		t.Errorf("no alert at 80%% of %+v", s.a)
 	}
 }
+
+func TestAnInvoicesGrantNeedsAnAnchorToTheSecond(t *testing.T) {
+	s, put := newSubscriber(t), onPlan("pro")
+	ends := s.now + 9*dayMS
+	s.grant(CreditTerms{ID: "in_1", Amount: 1000, Priority: 20, ExpiresAt: ends})
+	s.pay(1000)
+	s.refused(CodeConflict, PutPlans{Account: "acme", Items: []PlanPut{put}})
+	for _, off := range []int64{0, 500, -999} {
+		put.Request.Anchor = new(ends + off)
+		s.put(put)
+		s.offers(0)
+	}
+}
+
+func TestAPendingChangeCanEndOverage(t *testing.T) {
+	s, put := newSubscriber(t), onPlan("pro")
+	put.Request.OverageLimit = 500
+	put.Request.Then = &plan.Change{At: s.now + 30*dayMS, Choice: onPlan("free").Request.Choice, OverageLimit: new(int64)}
+	s.put(put)
+	s.offers(1500)
+	s.renew()
+	s.offers(30)
+	s.put(put)
+	s.offers(30)
+}

@@ -212,7 +212,7 @@ func (c Scope) Losses(s *Setting, before, after, given Object) (all []Loss) {
 			}
 		case setting.Shape == Map && !d.To.exists():
 			loss.Kind = LostEntry
-		case !loss.Omitted:
+		case !loss.Omitted, setting.Tag("empty") == "meant":
 			continue
 		}
 		all = append(all, loss)

@@ -11,6 +11,7 @@
 //	unset:"hard"           what the server gives it if a write leaves it out. "=limit" is the field beside it, "=account"
 //	                       the account's id, and "kind: bedrock=drain cancel" goes by the field kind
 //	omitted:"stays"        a PUT that leaves it out keeps it
+//	empty:"meant"          a change that follows from its empty value is what the write is for, and gets no warning
 //	merge:"add"            an edit adds to the list, and does not replace it. "whole": an edit replaces the object
 //	since:"8"              programs for an earlier cluster version do not know it; see KeepUnknown
 //	shownBy:"header_names" it is a secret, of which responses have only that other field

@@ -69,7 +69,7 @@ func checkSubscribers(v fsm.ModuleView, old *Policy, next *plan.Allowance) *fsm.
 	for _, choice := range v.Subscribers(old.Account, old.ID) {
 		if !keepsMetric {
 			return conflict("customers are on plan %q or will move to it, so it must keep an allowance of %s; "+
-				"edit it with --keep, or move them first with `bursar entity plan`", old.ID, old.Allowance.Capability)
+				"move them first with `bursar entity plan`, or repeat the allowance in an edit", old.ID, old.Allowance.Capability)
 		}
 		choice.Terms = *next
 		if choice.Quantity > fsm.MostSeats(&choice) {

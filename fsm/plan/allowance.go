@@ -30,7 +30,7 @@ func (a *Allowance) Equal(b *Allowance) bool {
 	return undated == *b
 }
 
-// Choice is a plan with a number of seats. The zero Choice is no plan.
+// Choice is a plan with a number of seats. Without a Plan it has no Terms, and gives nothing.
 type Choice struct {
 	Plan     string    `msgpack:"i,omitempty"` // a policy's id
 	Quantity int64     `msgpack:"q,omitempty"`
@@ -60,4 +60,6 @@ func (c *Choice) is(plan string, quantity int64) bool {
 type Change struct {
 	At     int64  `msgpack:"t"`
 	Choice Choice `msgpack:"c"`
+
+	OverageLimit *int64 `msgpack:"o,omitempty"` // nil: it stays
 }

@@ -5,6 +5,9 @@ import "github.com/bursar-dev/bursar/fsm/period"
 // SameLength reports whether two cadences have periods of one length, whenever those begin.
 func SameLength(a, b period.Cadence) bool { return a.Every == b.Every && a.Count == b.Count }
 
+// secondMS is the precision of an anchor: people and payment providers name whole seconds.
+const secondMS = 1000
+
 func isBoundary(c period.Cadence, at int64, zones period.Rules) bool {
 	start, _ := zones.Period(c, at)
 	return start == at
@@ -16,7 +19,11 @@ func (s *Subscription) hasBoundary(anchor int64, zones period.Rules) bool {
 	if s.Anchor != nil && *s.Anchor == anchor {
 		return true
 	}
-	return s.Cadence.Anchored && isBoundary(s.Cadence, anchor, zones)
+	if !s.Cadence.Anchored {
+		return false
+	}
+	start, end := zones.Period(s.Cadence, anchor)
+	return min(anchor-start, end-anchor) < secondMS
 }
 
 // schedule sets the cadence of the next period, while none is open.
@@ -38,7 +45,7 @@ func (s *Subscription) schedule(anchor *int64, isNewAnchor bool, zones period.Ru
 		next.Anchor = *anchor
 	case hasBillingDay && isBoundary(next, begins, zones): // so the 31st outlasts a change in February
 	default:
-		next.Anchor = begins - begins%1000 // people and payment providers name whole seconds
+		next.Anchor = begins - begins%secondMS
 	}
 	s.Cadence = next
 }

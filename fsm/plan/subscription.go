@@ -1,6 +1,10 @@
 package plan
 
-import "github.com/bursar-dev/bursar/fsm/period"
+import (
+	"cmp"
+
+	"github.com/bursar-dev/bursar/fsm/period"
+)
 
 // Request states the result that a vendor wants for one customer.
 type Request struct {
@@ -9,6 +13,14 @@ type Request struct {
 	Then         *Change `msgpack:"x,omitempty"`
 	Paused       bool    `msgpack:"z,omitempty"`
 	OverageLimit int64   `msgpack:"o,omitempty"`
+}
+
+// by returns the request with its pending change made, if that is due by a time.
+func (r Request) by(at int64) Request {
+	if then := r.Then; then != nil && then.At <= at {
+		r.Choice, r.OverageLimit, r.Then = then.Choice, *cmp.Or(then.OverageLimit, &r.OverageLimit), nil
+	}
+	return r
 }
 
 // Period is a customer's billing period, [Start, End).
@@ -24,7 +36,7 @@ type Period struct {
 	Price     Price  `msgpack:"p,omitempty"` // of one seat
 	Allowance int64  `msgpack:"a,omitempty"`
 
-	OveragePrice UnitPrice `msgpack:"u,omitempty"` // of that choice's plan
+	OveragePrice UnitPrice `msgpack:"u,omitempty"` // of that choice's plan, or else of one that permitted overage
 
 	Granted    int64 `msgpack:"g,omitempty"` // less than Allowance only during a pause
 	HadOverage bool  `msgpack:"v,omitempty"` // overage was permitted at some time, so the close clears the overdraft
@@ -50,9 +62,7 @@ type Step struct {
 // Set makes a request the subscription's state. The caller has made the changes that are Due by now.
 func (s *Subscription) Set(r Request, zones period.Rules, now int64) Step {
 	s.At = max(s.At, now)
-	if r.Then != nil && r.Then.At <= s.At { // so a repeated request starts no second trial
-		r.Choice, r.Then = r.Then.Choice, nil
-	}
+	r = r.by(s.At)                                                            // so a repeated request starts no second trial
 	if cancels := r.Choice.Plan == "" && r.Then == nil; cancels && s.Paused { // what was not paid for stays withheld
 		r.Paused = true
 	}
@@ -75,11 +85,9 @@ func (s *Subscription) Due() int64 {
 // Advance makes the change that is Due. If at is later than that, the periods in between are passed over.
 func (s *Subscription) Advance(zones period.Rules, at int64) Step {
 	s.At = max(s.At, at)
-	next := s.Choice
-	if s.Then != nil && s.Then.At <= s.At {
-		next, s.Then = s.Then.Choice, nil
-	}
-	return s.choose(next, nil, zones)
+	r := s.by(s.At)
+	s.Then, s.OverageLimit = r.Then, r.OverageLimit
+	return s.choose(r.Choice, nil, zones)
 }
 
 // choose makes next the plan. anchor is nil unless a request names one.
@@ -111,6 +119,7 @@ func (s *Subscription) choose(next Choice, anchor *int64, zones period.Rules) (s
 	}
 	if s.Overage() > 0 {
 		s.Period.HadOverage = true
+		s.Period.OveragePrice = cmp.Or(s.Period.OveragePrice, next.Terms.OveragePrice)
 	}
 	return step
 }
@@ -158,7 +167,7 @@ func (p *Period) adopt(c *Choice) {
 	p.Allowance = c.Amount()
 	if c.Plan != "" { // a period that is cancelled keeps the name of its plan
 		p.Plan, p.Quantity, p.Price = c.Plan, c.Quantity, c.SeatPrice()
-		p.OveragePrice = c.Terms.OveragePrice
+		p.OveragePrice = cmp.Or(c.Terms.OveragePrice, p.OveragePrice)
 	}
 }
 
@@ -208,7 +217,8 @@ func (s *Subscription) FollowEdits(termsOf func(plan string) *Allowance, before 
 		s.BeforePause = new(follow(*s.BeforePause))
 	}
 	if s.Then != nil {
-		s.Then = &Change{At: s.Then.At, Choice: follow(s.Then.Choice)}
+		s.Then = new(*s.Then)
+		s.Then.Choice = follow(s.Then.Choice)
 	}
 	return changed
 }

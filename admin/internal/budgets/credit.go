@@ -88,17 +88,25 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 	return out, err
 }
 
-// CreditCapWarnings names the policies whose budgets may keep an entity from spending its credits. Beside a plan, a budget
-// with another length of period is meant as such a cap.
+// CreditCapWarnings names the budgets that may keep an entity from spending its credits: those of policies and, beside
+// a plan, all of the plan's length. One of another length is meant as a cap.
 func CreditCapWarnings(v *fsm.View, account, entity, capability string) (warnings []string) {
-	const caps = "policy %q limits %q to %s in each period, whatever credits it has; " +
-		"unbind it, or give the policy an allowance in place of that budget"
+	const caps = "%s %q limits %q to %s in each period, whatever credits it has; unless that is meant, %s"
 	customer := v.PlanOf(account, entity)
 	for _, a := range v.Assignments(account, entity) {
-		limitsAll := a.Capability == capability && a.Leased() && len(a.Models) == 0
+		limitsAll := a.Capability == capability && a.Leased() && len(a.Models)+len(a.Scope) == 0
 		isMeant := customer != nil && !plan.SameLength(a.Cadence, customer.Cadence)
-		if a.Policy != "" && limitsAll && !isMeant {
-			warnings = append(warnings, fmt.Sprintf(caps, a.Policy, entity, v.AmountText(capability, a.Limit)))
+		switch limit := v.AmountText(capability, a.Limit); {
+		case !limitsAll || isMeant:
+		case a.Policy == "" && customer == nil:
+		case a.Policy == "":
+			warnings = append(warnings, fmt.Sprintf(caps, "budget", a.ID, entity, limit, "delete it"))
+		case customer == nil:
+			warnings = append(warnings, fmt.Sprintf(caps, "policy", a.Policy, entity, limit, "use a plan with an allowance instead"))
+		case customer.Bound == a.Policy:
+			warnings = append(warnings, fmt.Sprintf(caps, "policy", a.Policy, entity, limit, "remove that budget once all its customers are on the plan"))
+		default:
+			warnings = append(warnings, fmt.Sprintf(caps, "policy", a.Policy, entity, limit, "unbind it"))
 		}
 	}
 	return warnings

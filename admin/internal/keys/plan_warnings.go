@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
@@ -28,6 +27,9 @@ func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (w
 		if !countsAll || a.Cadence.Every != fsm.EveryNever || a.Policy != "" {
 			continue
 		}
+		if a.Enforcement == fsm.Soft {
+			warn("plan: the prepaid budget %q is soft, so calls go on without credits; make it hard to stop them", a.ID)
+		}
 		if a.Limit > 0 && given.OverageLimit == 0 {
 			warn("overage_limit: the prepaid budget permitted an overdraft of %s, and now permits none", v.AmountText(a.Capability, a.Limit))
 		}
@@ -37,12 +39,28 @@ func firstPlanWarnings(v *fsm.View, account string, given *client.EntityPlan) (w
 			case g.WillRenew() && !plan.SameLength(*g.Renews, terms.Cadence):
 				warn("plan: grant %q renews at another interval, and goes on beside the plan; `bursar credit end` stops it", g.ID)
 			case mayBeOfInvoice && given.Anchor == nil:
-				warn("anchor: grant %q counts as this period's allowance only if the period ends with it, at %s",
-					g.ID, api.Moment(g.Until).Format(time.RFC3339))
+				warn("anchor: grant %q counts as a pack. If it was this period's allowance, debit %s", g.ID, v.AmountText(a.Capability, g.Amount))
 			}
 		}
 	}
+	if a := limitBelow(v, account, given.Entity, terms); a != nil {
+		warn("anchor: stored limits, such as %q of %q, keep their own periods; to have one follow the plan, delete it and set it again", a.ID, a.Entity)
+	}
 	return warnings
+}
+
+// limitBelow returns a budget below a customer that would have its period if it were new, or nil. A large customer is not searched.
+func limitBelow(v *fsm.View, account, customer string, terms *plan.Allowance) *fsm.Assignment {
+	below, _ := v.SmallPart(account, fsm.PartAt(customer))
+	for _, id := range below {
+		for _, a := range v.Assignments(account, id) {
+			isOwn := a.Policy == "" && a.Default == ""
+			if id != customer && isOwn && !a.Cadence.Anchored && plan.SameLength(a.Cadence, terms.Cadence) {
+				return a
+			}
+		}
+	}
+	return nil
 }
 
 // planWarnings names what a write has done otherwise than its author may expect.
@@ -53,6 +71,11 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 	}
 	if then := given.Then; then != nil && then.Plan != "" && then.Quantity == 0 && given.Quantity > 1 {
 		warn("then.quantity: it is left out, so the change leaves 1 of %d seats", given.Quantity)
+	}
+	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
+		if swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan; swaps {
+			warn("then.overage_limit: it is left out, so plan %q will permit the same overage; give 0 to end it", then.Plan)
+		}
 	}
 	if given.Anchor != nil && stored.Cadence != nil {
 		zone, err := period.Location(cmp.Or(stored.Cadence.Timezone, "UTC"))
@@ -74,7 +97,7 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 
 // bindingWarnings says which of some policies have an allowance that an ordinary binding does not give to the entities.
 func (h *Handlers) bindingWarnings(account string, policies, entities []string) (warnings []string) {
-	const noCredits = "allowance: a binding gives %q the rules of plan %q, but none of its credits; use `bursar entity plan`"
+	const noCredits = "allowance: a binding gives %q the rules of plan %q, but its allowance neither pays for calls nor limits them; use `bursar entity plan`"
 	h.Machine().View(func(v *fsm.View) {
 		for _, policy := range policies {
 			if access.Of(v).Allowance(account, policy) == nil {

@@ -63,7 +63,7 @@ func domainPlan(field string, x *client.EntityPlan) (fsm.PlanPut, error) {
 	if isOnlyPlan := x.Plan == "" || x.Plan == later.Plan; isOnlyPlan {
 		later.Price = cmp.Or(later.Price, price)
 	}
-	put.Request.Then = &plan.Change{At: x.Then.At.UnixMilli(), Choice: later}
+	put.Request.Then = &plan.Change{At: x.Then.At.UnixMilli(), Choice: later, OverageLimit: x.Then.OverageLimit}
 	return put, err
 }
 
@@ -99,6 +99,7 @@ func wirePlan(v *fsm.View, account, entity string) client.EntityPlan {
 	if p.Then != nil {
 		later := &p.Then.Choice
 		x.Then = &client.PlanChange{At: api.Moment(p.Then.At), Plan: later.Plan, Quantity: later.Quantity, Price: later.Price.Number()}
+		x.Then.OverageLimit = p.Then.OverageLimit
 	}
 	if p.Next.Grant > 0 {
 		x.NextRenewal = &client.CreditEvent{At: api.Moment(p.Next.GrantAt), Amount: p.Next.Grant, Timezone: b.Credits.ZoneAt(p.Next.GrantAt)}

@@ -36,7 +36,7 @@ def plan_of(subscription: stripe.Subscription) -> EntityPlan:
         wanted["paused"] = subscription.status != "active"  # past_due, unpaid or paused
     ends = item.current_period_end if subscription.cancel_at_period_end else subscription.cancel_at
     if ends and ends <= item.current_period_end:  # a later end is set by the event of the last renewal
-        wanted["then"] = {"at": moment(ends), "plan": "free"}
+        wanted["then"] = {"at": moment(ends), "plan": "free", "overage_limit": 0}
     return wanted
 
 

@@ -1858,6 +1858,7 @@ export type PlanAllowance = {
 
 export type PlanChange = {
   "at": string;
+  "overage_limit"?: Integer;
   "plan": string;
   "price"?: number;
   "quantity"?: Integer;

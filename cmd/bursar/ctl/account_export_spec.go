@@ -438,7 +438,7 @@ func (b *specBuilder) plans(ctx context.Context, entities []string) {
 		}
 	})
 	if len(plans) > 0 {
-		b.notApplied("customers' plans (%d): records/plans.ndjson has them, for PUT …/entity-plans", len(plans))
+		b.notApplied("customers' plans (%d): records/plans.ndjson has each one's terms, period and balance", len(plans))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -78,22 +77,23 @@ func (s *Conn) parseAllowance(ctx context.Context, text, where string) (*client.
 const periodEnd = "period-end"
 
 type entityPlanCmd struct {
-	Account      string    `arg:"" help:"ID of the account."`
-	Entity       string    `arg:"" help:"ID of the customer."`
-	Plan         *string   `arg:"" optional:"" help:"ID of a policy with an allowance. Without it and without flags, the plan is shown."`
-	Cancel       bool      `names:"plan" help:"Have no plan: no further allowance comes. What remains lasts until the period ends, and packs stay."`
-	Quantity     *int64    `names:"quantity" help:"Seats. Default: 1." placeholder:"N"`
-	Anchor       string    `names:"anchor" help:"Any boundary of the customer's periods. A new one starts a full period. Default: the stored one, or now." placeholder:"TIME"`
-	Then         *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
-	ThenCancel   bool      `names:"then" xor:"then" help:"Cancel at --at."`
-	NoThen       bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
-	ThenQuantity int64     `names:"then" help:"Seats from --at on. Default: 1, or --quantity for a later start." placeholder:"N"`
-	At           string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
-	Paused       bool      `negatable:"" help:"Withhold the allowance, renewals and overage. Packs can still be spent."`
-	OverageLimit string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
-	Price        priceFlag `help:"This customer's price of a seat, in place of the plan's." placeholder:"PRICE"`
-	Used         string    `names:"used" help:"What the customer has used so far in its period. It counts once, with the first plan." placeholder:"AMOUNT"`
-	AsOf         moment    `names:"as_of" help:"The time of your event. An older one than the latest changes nothing." placeholder:"TIME"`
+	Account          string    `arg:"" help:"ID of the account."`
+	Entity           string    `arg:"" help:"ID of the customer."`
+	Plan             *string   `arg:"" optional:"" help:"ID of a policy with an allowance. Without it and without flags, the plan is shown."`
+	Cancel           bool      `names:"plan" help:"Have no plan: no further allowance comes. What remains lasts until the period ends, and packs stay."`
+	Quantity         *int64    `names:"quantity" help:"Seats. Default: 1." placeholder:"N"`
+	Anchor           string    `names:"anchor" help:"Any boundary of the customer's periods. A new one starts a full period. Default: the stored one, or now." placeholder:"TIME"`
+	Then             *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
+	ThenCancel       bool      `names:"then" xor:"then" help:"Cancel at --at."`
+	NoThen           bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
+	ThenQuantity     int64     `names:"then" help:"Seats from --at on. Default: 1, or --quantity for a later start." placeholder:"N"`
+	ThenOverageLimit string    `names:"then" help:"The overage limit from --at on. Default: as before." placeholder:"AMOUNT"`
+	At               string    `names:"then" help:"When the pending change happens: a time, or period-end, which is the default." placeholder:"TIME"`
+	Paused           bool      `negatable:"" help:"Withhold the allowance, renewals and overage. Packs can still be spent."`
+	OverageLimit     string    `names:"overage_limit" help:"How far the balance may go below zero in each period." placeholder:"AMOUNT"`
+	Price            priceFlag `help:"This customer's price of a seat, in place of the plan's." placeholder:"PRICE"`
+	Used             string    `names:"used" help:"What the customer has used so far in its period. It counts once, with the first plan." placeholder:"AMOUNT"`
+	AsOf             moment    `names:"as_of" help:"The time of your event. An older one than the latest changes nothing." placeholder:"TIME"`
 	AdminFlags
 	keepFlag
 }
@@ -117,8 +117,8 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil || onlyShows {
 			return table(s, s.planColumns(ctx)).one(stored, err)
 		}
-		if namesPlan && !slices.Contains(s.changes.named, "plan") {
-			s.changes.named = append(s.changes.named, "plan")
+		if namesPlan {
+			s.changes.named = append(s.changes.named, c.replacedFields(&stored)...)
 		}
 		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil()})
 		if !namesPlan {
@@ -131,6 +131,19 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 		s.printWarnings(stored.Warnings...)
 		return table(s, s.planColumns(ctx)).one(stored, err)
 	})
+}
+
+// replacedFields returns what --keep does not keep once a plan is named: a pending change would undo another plan or a
+// cancellation, and a price was agreed for one plan.
+func (c *entityPlanCmd) replacedFields(stored *client.EntityPlan) []string {
+	last := cmp.Or(stored.Plan, cmp.Or(stored.Period, &client.PlanPeriod{}).Plan)
+	switch {
+	case c.Cancel:
+		return []string{"plan", "then"}
+	case *c.Plan != last:
+		return []string{"plan", "then", "price"}
+	}
+	return []string{"plan"}
 }
 
 // complete reads the flags that depend on the plan: amounts are in its metric, and dates in its time zone.
@@ -147,11 +160,15 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	if want.OverageLimit, err = s.flagAmount(ctx, terms.Capability, "--overage-limit", c.OverageLimit); err != nil {
 		return err
 	}
-	if c.Used != "" {
-		want.Used = new(int64)
-		if *want.Used, err = s.flagAmount(ctx, terms.Capability, "--used", c.Used); err != nil {
-			return err
+	optional := func(flag, text string) (*int64, error) {
+		if text == "" {
+			return nil, nil
 		}
+		n, err := s.flagAmount(ctx, terms.Capability, flag, text)
+		return &n, err
+	}
+	if want.Used, err = optional("--used", c.Used); err != nil {
+		return err
 	}
 	if c.Quantity != nil {
 		if want.Quantity = *c.Quantity; want.Quantity < 1 {
@@ -172,20 +189,23 @@ func (c *entityPlanCmd) complete(ctx context.Context, s *Conn, want, stored *cli
 	}
 	var changesAt *time.Time
 	switch hasChange := c.Then != nil || c.ThenCancel || c.ThenQuantity != 0; {
-	case !hasChange && c.At == "":
+	case !hasChange && c.At+c.ThenOverageLimit == "":
 		return nil
 	case !hasChange:
-		return UsageError{errors.New("--at needs the change that happens then; add --then, --then-quantity or --then-cancel")}
+		return UsageError{errors.New("--at and --then-overage-limit need the change that happens then; add --then, --then-quantity or --then-cancel")}
 	case cmp.Or(c.At, periodEnd) != periodEnd:
 		if changesAt, err = readTime("--at", c.At); err != nil {
 			return err
 		}
 	case stored.Period == nil || want.Anchor != nil:
-		return UsageError{errors.New("the period is not known before a first plan or a new anchor is set; give --at a time")}
+		return UsageError{errors.New("with a first plan or --anchor, give --at a time, such as the anchor")}
 	default:
 		changesAt = &stored.Period.End
 	}
 	want.Then = &client.PlanChange{At: *changesAt}
+	if want.Then.OverageLimit, err = optional("--then-overage-limit", c.ThenOverageLimit); err != nil {
+		return err
+	}
 	if !c.ThenCancel {
 		want.Then.Plan, want.Then.Quantity = *cmp.Or(c.Then, &want.Plan), c.ThenQuantity
 	}
@@ -221,6 +241,7 @@ func (s *Conn) planColumns(ctx context.Context) []column[client.EntityPlan] {
 		{title: "BALANCE", number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, p.Balance) }},
 		{title: "USED", number: true, cell: ofPeriod(func(p *client.PlanPeriod) string { return s.cellAmount(ctx, p.Capability, p.Used) })},
 		{title: "OVERAGE LIMIT", number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, p.OverageLimit) }},
+		{title: "OWN PRICE", number: true, optional: true, cell: func(p row) string { return string(p.Price) }},
 		{title: "PERIOD ENDS", cell: ofPeriod(func(p *client.PlanPeriod) string { return at(&p.End) })},
 		{title: "THEN", cell: func(p row) string {
 			if p.Then == nil {
@@ -233,7 +254,7 @@ func (s *Conn) planColumns(ctx context.Context) []column[client.EntityPlan] {
 }
 
 func withSeats(plan string, quantity int64) string {
-	if quantity <= 1 {
+	if quantity <= 1 || plan == "" {
 		return plan
 	}
 	return plan + " (" + strconv.FormatInt(quantity, 10) + " seats)"

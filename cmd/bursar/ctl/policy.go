@@ -143,6 +143,9 @@ func (*policySetCmd) Help() string {
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.Allowance != "" && len(c.Budget) == 0 && isGiven(k, "timezone") {
+		return UsageError{errors.New("--timezone is for --budget; an allowance takes --allowance-timezone")}
+	}
 	return c.With(k, func(s *Conn) error {
 		p := copyFlags(k, client.Policy{ID: c.ID, WaitForApprovalMS: c.WaitForApproval.Milliseconds()})
 		for _, text := range c.Fallback {

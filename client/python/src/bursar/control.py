@@ -1014,6 +1014,7 @@ PlanPeriod = TypedDict("PlanPeriod", {
 
 PlanChange = TypedDict("PlanChange", {
     "at": str,
+    "overage_limit": NotRequired[int],
     "plan": str,
     "price": NotRequired[float],
     "quantity": NotRequired[int],

@@ -33,7 +33,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
   const isOverageWrong = overage !== "" && overageLimit === undefined;
   const body: Plan = {
     plan,
-    quantity: plan ? seats : undefined,
+    quantity: seats,
     anchor,
     then,
     paused,
@@ -46,7 +46,8 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
   function chooseNext(choice: string | null) {
     const at = then?.at ?? was.period?.end ?? "";
     if (choice === cancel) setThen({ at, plan: "" });
-    else setThen(choice && choice !== stay ? { at, plan: choice, quantity: then?.quantity ?? seats } : undefined);
+    else if (!choice || choice === stay) setThen(undefined);
+    else setThen({ at, plan: choice, quantity: then?.quantity ?? seats, overage_limit: then?.overage_limit });
   }
   return (
     <Modal
@@ -132,6 +133,13 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
               />
             )}
           </SimpleGrid>
+          {then?.plan && !!overageLimit && (
+            <Checkbox
+              label="End overage with that change"
+              checked={then.overage_limit === 0}
+              onChange={(e) => setThen({ ...then, overage_limit: e.currentTarget.checked ? 0 : undefined })}
+            />
+          )}
           {was.period && anchor !== was.anchor && (
             <Text size="sm" role="status" className="warm">
               A new billing day closes the present period, and opens one with a whole allowance.
@@ -213,6 +221,7 @@ function commandOf(p: Plan, capability: string): string {
     then: p.then?.plan,
     "then-cancel": p.then?.plan === "",
     "then-quantity": !!p.then?.plan && p.then.quantity,
+    "then-overage-limit": p.then?.overage_limit === 0 && "0",
     at: p.then?.at,
     paused: p.paused,
     "overage-limit": !!p.overage_limit && typed(capability, p.overage_limit),
