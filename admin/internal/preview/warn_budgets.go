@@ -258,7 +258,8 @@ func (p *run) warnOfTerms(ctx context.Context, before, after, given object) {
 		name := p.scope.BudgetWords(change.Budget{Capability: b.Capability, Cadence: periods, Models: b.Models})
 		byCalendar := !slices.Contains([]fsm.Every{fsm.EveryMinute, fsm.EveryHour, fsm.EveryNever}, fsm.Every(b.Cadence.Every))
 		inOtherZone := byCalendar && b.Cadence.Timezone != p.scope.Zone.String()
-		if isNew && inOtherZone && change.At(sent, "cadence.timezone") == nil {
+		followsCustomer := b.Cadence.Anchor != nil && change.At(sent, "cadence.anchor") == nil
+		if isNew && inOtherZone && !followsCustomer && change.At(sent, "cadence.timezone") == nil {
 			p.warn(client.WriteWarning{Code: "other_zone"}, "The new %s resets in %s, but the account's reports are in %s. %s", name, b.Cadence.Timezone, p.scope.Zone, p.zoneAdvice())
 		}
 		if isNew && p.kind == kindDefault && b.Cadence.Every != string(fsm.EveryNever) {

@@ -31,6 +31,12 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
   const capability = terms?.capability ?? was.capability ?? "usd";
   const overageLimit = parseAmount(capability, overage) as number | undefined;
   const isOverageWrong = overage !== "" && overageLimit === undefined;
+  // A pending change would undo the choice, and an own price was agreed for one plan.
+  function choosePlan(next: string) {
+    setPlan(next);
+    setThen(next === was.plan ? was.then : undefined);
+    if (next && next !== (was.plan || was.period?.plan)) setPrice("");
+  }
   const body: Plan = {
     plan,
     quantity: seats,
@@ -70,7 +76,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
               label="Plan"
               allowDeselect={false}
               value={plan || cancel}
-              onChange={(v) => v && setPlan(v === cancel ? "" : v)}
+              onChange={(v) => v && choosePlan(v === cancel ? "" : v)}
               data={[...plans, { value: cancel, label: was.plan ? "None: cancel now" : "None yet" }]}
             />
             {plan && <Seats label="Seats" value={seats} onChange={setSeats} />}
