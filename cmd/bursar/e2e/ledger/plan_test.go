@@ -15,7 +15,7 @@ func TestThePlanCommandKeepsWhatStillFits(t *testing.T) {
 	e2e.NotShort(t)
 	c := e2e.StartCluster(t, 1, func(*e2e.Node) {})
 	run := func(line string) string { return c.MustBursar(0, strings.Fields(line)...) }
-	run("account set shop --name Shop")
+	run("account create shop Shop")
 	run("policy set shop pro --allowance requests=1000/month --price 25")
 	run("policy set shop max --allowance requests=1/month")
 	run("policy set shop max --keep --allowance requests=2000/month")
