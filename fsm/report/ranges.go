@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
@@ -25,13 +26,7 @@ type EntityRange struct {
 func RangeSums(ctx context.Context, m *fsm.Machine, account string, ranges []EntityRange) ([]fsm.Sum, error) {
 	sums, ofEdgeHours := make([]fsm.Sum, len(ranges)), make([]fsm.Sum, len(ranges))
 	err := m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
-		err := addHours(l, ranges, func(i int, isEdge bool) fsm.SumTarget {
-			if isEdge {
-				return &ofEdgeHours[i]
-			}
-			return &sums[i]
-		})
-		if err != nil {
+		if err := addHours(l, ranges, sums, ofEdgeHours); err != nil {
 			return err
 		}
 		readings := map[fsm.LedgerFilter]map[string]*fsm.Sum{}
@@ -68,14 +63,32 @@ func addLines(l *fsm.Ledger, f *fsm.LedgerFilter, byEntity map[string]*fsm.Sum) 
 	})
 }
 
-// Bounds are what the stored sums tell of an amount in a range: without the hours of its edges, and with them.
+// Bounds are what the stored sums tell of an amount in a range: without the days of its edges, and with them.
 type Bounds struct{ Least, Most int64 }
 
-// RangeBounds is RangeSums for one capability, without reading a line.
+// RangeBounds is RangeSums for one capability, in one walk through the sums of days. The entities must ascend.
 func RangeBounds(ctx context.Context, m *fsm.Machine, account, capability string, ranges []EntityRange) ([]Bounds, error) {
-	bounds := make([]Bounds, len(ranges))
+	bounds, index := make([]Bounds, len(ranges)), make(map[string]int, len(ranges))
+	days := fsm.SumRange{Bucket: fsm.BucketDay, From: period.MaxTime, Dimension: fsm.SumByEntity, PerBucket: true}
+	days.Values = make([]string, len(ranges))
+	for i, r := range ranges {
+		index[r.Entity], days.Values[i] = i, r.Entity
+		days.From, days.To = min(days.From, r.From), max(days.To, r.To)
+	}
 	err := m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
-		return addHours(l, ranges, func(i int, isEdge bool) fsm.SumTarget { return &boundsTarget{&bounds[i], capability, isEdge} })
+		var start, end int64 // of the day that is being read
+		days.From, _ = fsm.BucketDay.Period(l.Zone(), days.From)
+		return l.AddSums(days, func(k fsm.SumKey) (fsm.SumTarget, error) {
+			if k.Start != start {
+				start, end = fsm.BucketDay.Period(l.Zone(), k.Start)
+			}
+			i := index[k.Value]
+			if end <= ranges[i].From || start >= ranges[i].To {
+				return nil, nil
+			}
+			isEdge := start < ranges[i].From || end > ranges[i].To
+			return &boundsTarget{&bounds[i], capability, isEdge}, nil
+		})
 	})
 	return bounds, err
 }
@@ -110,8 +123,8 @@ func AmountOf(s *fsm.Sum, capability string) int64 {
 	return 0
 }
 
-// addHours adds the stored sums of each hour that a range touches to what into returns for its index.
-func addHours(l *fsm.Ledger, ranges []EntityRange, into func(i int, isEdge bool) fsm.SumTarget) error {
+// addHours adds the stored sums of each range's whole hours, and apart from those the sums of its edges' hours.
+func addHours(l *fsm.Ledger, ranges []EntityRange, whole, ofEdgeHours []fsm.Sum) error {
 	zone := l.Zone()
 	droppedUntil, hasDropped := l.DroppedUntil()
 	index, entities := make(map[string]int, len(ranges)), map[Span][]string{}
@@ -133,10 +146,11 @@ func addHours(l *fsm.Ledger, ranges []EntityRange, into func(i int, isEdge bool)
 	for s, ids := range entities {
 		slices.Sort(ids)
 		stored := fsm.SumRange{Bucket: s.Bucket, From: s.From, To: s.To, Dimension: fsm.SumByEntity, Values: ids}
+		into := whole
 		if s.isEdge() {
-			stored.Bucket = fsm.BucketHour
+			stored.Bucket, into = fsm.BucketHour, ofEdgeHours
 		}
-		target := func(k fsm.SumKey) (fsm.SumTarget, error) { return into(index[k.Value], s.isEdge()), nil }
+		target := func(k fsm.SumKey) (fsm.SumTarget, error) { return &into[index[k.Value]], nil }
 		if err := l.AddSums(stored, target); err != nil {
 			return err
 		}
