@@ -61,6 +61,7 @@ func TestAConflictShowsNoAmountOfAMetricThatAViewDoesNotName(t *testing.T) {
 	w.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"gpu_time","limit":900,"cadence":"month"},
 		{"entity":"zebra-user","capability":"gpu_time","limit":765,"cadence":"month","mode":"allocated"}]}`)
 	w.Must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"other","type":"org"}]}`)
+	w.Must("DELETE", "/v1/accounts/acme/policies/zebra-policy", "") // no view moves an entity out from under a plan
 	all, _ := json.Marshal(people.Permissions)
 	for capability, shown := range map[string]bool{"gpu_time": true, "usd": false} {
 		view := w.Must("POST", "/v1/accounts/acme/embeds", `{"entity":"acme","permissions":`+string(all)+`,"capabilities":["`+capability+`"]}`).JSON["token"].(string)

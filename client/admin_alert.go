@@ -39,6 +39,10 @@ type Alert struct {
 
 	TargetName string `json:"target_name,omitempty" doc:"name of the member or the key that is the target; of a request, of its requester"`
 	URL        string `json:"url,omitempty" doc:"in a delivery of request.created: the console's page on which it is decided, after signing in"`
+
+	Ancestors    []string `json:"ancestors,omitempty" doc:"the entities that are above entity now, nearest first"`
+	Customer     string   `json:"customer,omitempty" doc:"the highest entity of type customer at or above entity; without one, the highest below the account that has had credits"`
+	CustomerName string   `json:"customer_name,omitempty"`
 }
 
 // Spike is the Details of the alert spend.spike. Amounts are of usd.

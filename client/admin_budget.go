@@ -107,6 +107,7 @@ type Balance struct {
 	Forfeited int64 `json:"forfeited,omitempty" doc:"the part of used that no ledger line has charged: leases of a lost node that were counted as used"`
 
 	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it"`
+	Assigned    *int64 `json:"assigned,omitempty" doc:"of a prepaid budget at the top of an embedded view, in its chain: the sum of the highest limits below it that are as long as its billing period, or else monthly. They are caps, so it may exceed the credits"`
 
 	GuaranteeAllocations bool   `json:"guarantee_allocations,omitempty" doc:"calls without an allocation share only the unallocated rest"`
 	UnallocatedUsed      *int64 `json:"unallocated_used,omitempty" doc:"with guarantee_allocations, in an entity's chain: the part of used that no allocation covers"`

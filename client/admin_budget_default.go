@@ -25,6 +25,8 @@ type Default struct {
 	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" unit:"key" label:"approval limit" maxProperties:"16" doc:"with the subject member, by capability: how much a member's leads may add to that member's budget in a period. A lead has request:approve where the member has a role"`
 
 	TeamLimits []TeamLimit `json:"team_limits,omitempty" since:"8" item:"per-member" nullable:"false" maxItems:"1000" doc:"with the subject member: teams whose members get another limit. A member keeps one budget, whose limit is their own exception, else their team's, else the default's"`
+
+	CustomerManaged bool `json:"customer_managed,omitempty" cleared:"Embedded views can no longer change it or go beyond it." doc:"embedded views at or above under may change it, and go beyond it. What a view writes always has it. Any other default is a ceiling for views"`
 }
 
 // TeamLimit is the limit that one budget of a default has for each member of a team.

@@ -53,9 +53,9 @@ func (e *Enforcer) tryWithoutPlace(ctx context.Context, call *Call, d *Decision,
 	}
 	*d, sc.targets = *answer, append(sc.targets, trial.targets...)
 	e.m.View(func(v *fsm.View) { // a gateway shows no dollars to a caller who has a budget of credits
-		for _, def := range v.Defaults(string(c.Account)) {
-			if slices.ContainsFunc(sc.behind, func(sp fsm.Spender) bool { return sp.Entity == def.Under && sp.SubjectName() == def.Subject }) {
-				for i := range def.Budgets {
+		for _, sp := range sc.behind {
+			for _, def := range v.DefaultsUnder(string(c.Account), sp.Entity) {
+				for i := 0; i < len(def.Budgets) && def.Subject == sp.SubjectName(); i++ {
 					sc.unmet = append(sc.unmet, def.Budgets[i].Capability)
 				}
 			}

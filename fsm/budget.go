@@ -55,6 +55,7 @@ type Assignment struct {
 	Guarantee   bool        `msgpack:"guarantee,omitempty"`   // what is allocated from it is kept for those allocations
 	RestOf      uint64      `msgpack:"rest_of,omitempty"`     // it is the unallocated rest of the assignment with this number; see budget_allocation_guarantee.go
 	LowBalance  int64       `msgpack:"low_balance,omitempty"` // credits at which credit.low is raised; 0: it is not
+	OfView      bool        `msgpack:"of_view,omitempty"`     // an embedded view has written it last; from Version9 on
 	// BirthFrom is a time. Nodes are born with slices of each period that starts after it, without
 	// a log entry. It is the time of creation. It moves forward when a change gives the assignment
 	// leases that it did not have before (soft to hard, unlimited to limited).

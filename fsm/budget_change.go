@@ -67,6 +67,7 @@ func (t *txn) changeAssignment(tn *tenant, old, next *Assignment) {
 	if next.Default == "" {
 		t.audit(actionAssignmentPut, tn.ID, next.ID, old.document(), next.document())
 	}
+	t.endViewRaises(tn, r, next)
 }
 
 func (t *txn) storeAssignment(a *Assignment) *record {

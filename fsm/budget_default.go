@@ -25,11 +25,14 @@ type Default struct {
 	ApprovalLimits []Quantity `msgpack:"approval_limits,omitempty"`
 
 	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"` // ascending by entity and budget; from Version8 on
+
+	// CustomerManaged lets embedded views change it and go beyond it; see embed_ceiling.go. From Version9 on.
+	CustomerManaged bool `msgpack:"customer_managed,omitempty"`
 }
 
 // Limits of defaults, and what they have unless they say otherwise.
 const (
-	MaxDefaults       = 1_000 // of one account
+	MaxDefaults       = 1_000 // under one entity; before Version9, of one account
 	MaxDefaultBudgets = 16
 	MaxValues         = 10_000_000
 	MaxIdleDays       = 3_650
@@ -53,6 +56,9 @@ func (DeleteDefault) kind() kind { return kindDeleteDefault }
 
 // Needs implements Versioned.
 func (c PutDefault) Needs() Version {
+	if c.Default.CustomerManaged {
+		return Version9
+	}
 	if AnyCarries(c.Default.Budgets) || len(c.Default.TeamLimits) > 0 {
 		return Version8
 	}
@@ -72,13 +78,20 @@ type defaults struct {
 	typed   int                   // how many have a Type
 	changed uint64                // index of the last entry that may have left spenders behind; not replicated
 
-	withTeams int // how many have team limits
+	withTeams int                 // how many have team limits
+	ofVendor  map[string]*Default // byID without the CustomerManaged ones, of which there may be very many
+	subjects  map[string]int      // how many each subject has
 }
 
 func (ds *defaults) add(d *Default) {
 	if ds.byID == nil {
 		ds.byID, ds.under = map[string]*Default{}, map[string][]*Default{}
+		ds.ofVendor, ds.subjects = map[string]*Default{}, map[string]int{}
 	}
+	if !d.CustomerManaged {
+		ds.ofVendor[d.ID] = d
+	}
+	ds.subjects[d.Subject]++
 	ds.byID[d.ID] = d
 	at, _ := slices.BinarySearchFunc(ds.under[d.Under], d.ID, func(d *Default, id string) int { return cmp.Compare(d.ID, id) })
 	ds.under[d.Under] = slices.Insert(ds.under[d.Under], at, d)
@@ -92,6 +105,10 @@ func (ds *defaults) add(d *Default) {
 
 func (ds *defaults) remove(d *Default) {
 	delete(ds.byID, d.ID)
+	delete(ds.ofVendor, d.ID)
+	if ds.subjects[d.Subject]--; ds.subjects[d.Subject] == 0 {
+		delete(ds.subjects, d.Subject)
+	}
 	if ds.under[d.Under] = slices.DeleteFunc(ds.under[d.Under], func(o *Default) bool { return o == d }); len(ds.under[d.Under]) == 0 {
 		delete(ds.under, d.Under)
 	}
@@ -110,7 +127,7 @@ func (t *txn) applyPutDefault(c PutDefault) *Error {
 		return err
 	}
 	d.normalize()
-	if err := cmp.Or(t.checkDefault(tn, d), tn.defaults.admit(d)); err != nil {
+	if err := cmp.Or(t.checkDefault(tn, d), tn.defaults.admit(t.s.version(), d)); err != nil {
 		return err
 	}
 	if err := t.checkStrandsNoCredits(tn, d); err != nil {
@@ -119,7 +136,8 @@ func (t *txn) applyPutDefault(c PutDefault) *Error {
 	slices.SortFunc(d.TeamLimits, compareTeamLimits)
 	var from any
 	d.CreatedAt, d.UpdatedAt = t.s.now, t.s.now
-	if old := tn.defaults.byID[d.ID]; old != nil {
+	old := tn.defaults.byID[d.ID]
+	if old != nil {
 		if old.equal(d) {
 			return nil
 		}
@@ -128,7 +146,10 @@ func (t *txn) applyPutDefault(c PutDefault) *Error {
 	}
 	tn.defaults.add(d)
 	t.put(defaultKey(tn.ID, d.ID), d)
-	t.defaultsChanged(tn)
+	t.defaultChanged(tn, d)
+	if old != nil && !old.coversSame(d) {
+		t.defaultChanged(tn, old)
+	}
 	t.audit(actionDefaultPut, tn.ID, d.ID, from, d.document())
 	return nil
 }
@@ -144,7 +165,7 @@ func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
 	}
 	tn.defaults.remove(d)
 	t.del(defaultKey(tn.ID, d.ID))
-	t.defaultsChanged(tn)
+	t.defaultChanged(tn, d)
 	t.audit(actionDefaultDelete, tn.ID, d.ID, d.document(), nil)
 	return nil
 }
@@ -153,6 +174,52 @@ func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
 func (t *txn) defaultsChanged(tn *tenant) {
 	tn.defaults.changed = t.index
 	t.changes.account(tn.ID)
+}
+
+// defaultChanged is defaultsChanged for one default. Customers write theirs at any time, which must not disturb the
+// other customers. So its spenders follow within this entry, if they are few.
+func (t *txn) defaultChanged(tn *tenant, d *Default) {
+	if !d.CustomerManaged {
+		t.defaultsChanged(tn)
+		return
+	}
+	spenders, areFew := tn.fewSpendersOf(d)
+	if !areFew {
+		t.defaultsChanged(tn)
+		return
+	}
+	t.changes.tree(tn.ID, d.Under)
+	for _, sp := range spenders {
+		t.newcomers = append(t.newcomers, newcomer{tn, sp})
+		t.changes.spender(tn.ID, sp)
+	}
+}
+
+// fewSpendersOf returns those to whom a default gives budgets, unless that takes a look at more than MaxBulk.
+func (tn *tenant) fewSpendersOf(d *Default) (all []Spender, areFew bool) {
+	if d.Subject != "" {
+		values := tn.pools[Spender{Entity: d.Under, Subject: d.Subject + ":"}.pool()]
+		if len(values) > MaxBulk {
+			return nil, false
+		}
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			all = append(all, Spender{Entity: d.Under, Subject: values[key].subject})
+		}
+		return all, true
+	}
+	visits := 0
+	tn.walk(d.Under, func(e *Entity, _ int) bool {
+		if e.Type == d.Type {
+			all = append(all, Spender{Entity: e.ID})
+		}
+		visits++
+		return visits <= MaxBulk
+	})
+	return all, visits <= MaxBulk
+}
+
+func (d *Default) coversSame(o *Default) bool {
+	return d.Under == o.Under && d.Type == o.Type && d.Subject == o.Subject
 }
 
 func (d *Default) normalize() {
@@ -173,7 +240,7 @@ func (d *Default) normalize() {
 }
 
 func (d *Default) equal(o *Default) bool {
-	return d.Under == o.Under && d.Type == o.Type && d.Subject == o.Subject && d.Max == o.Max && d.IdleDays == o.IdleDays &&
+	return d.coversSame(o) && d.CustomerManaged == o.CustomerManaged && d.Max == o.Max && d.IdleDays == o.IdleDays &&
 		slices.Equal(d.ApprovalLimits, o.ApprovalLimits) && slices.Equal(d.TeamLimits, o.TeamLimits) &&
 		slices.EqualFunc(d.Budgets, o.Budgets, func(a, b Assignment) bool { return a.measuresSame(&b) && a.limitsAs(&b) })
 }
@@ -222,6 +289,7 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 		}
 	}
 	t.checkTeamLimits(&f, tn, d)
+	d.checkCustomerManaged(&f)
 	p := assignmentPut{t: t, tn: tn, list: "budgets"}
 	for i := range d.Budgets {
 		b := &d.Budgets[i]
@@ -235,12 +303,15 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 }
 
 // admit refuses a default that is one too many, or that leaves it open which of two limits applies.
-func (ds *defaults) admit(d *Default) *Error {
-	if ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
+func (ds *defaults) admit(version Version, d *Default) *Error {
+	if beside := ds.under[d.Under]; version >= Version9 && len(beside) >= MaxDefaults && !slices.Contains(beside, ds.byID[d.ID]) {
+		return conflict("entity %q has %d defaults, the most that it can have; delete one first", d.Under, MaxDefaults)
+	}
+	if version < Version9 && ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
 		return conflict("account %q has %d defaults, the most that it can have; delete one first", d.Account, MaxDefaults)
 	}
 	for _, other := range ds.under[d.Under] {
-		if other.ID == d.ID || other.Type != d.Type || other.Subject != d.Subject {
+		if other.ID == d.ID || !other.coversSame(d) || other.CustomerManaged != d.CustomerManaged {
 			continue
 		}
 		for i := range d.Budgets {
@@ -270,6 +341,27 @@ func (v *View) Defaults(account string) []*Default {
 	return slices.SortedFunc(maps.Values(tn.defaults.byID), func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
 }
 
+// DefaultsUnder returns the defaults that are set at an entity, ascending by id. The caller must not change the list.
+func (v *View) DefaultsUnder(account, entity string) []*Default {
+	if tn := v.s.accounts[account]; tn != nil {
+		return tn.defaults.under[entity]
+	}
+	return nil
+}
+
+// DefaultsNear is Defaults, but may leave out those that are outside a part of the account.
+func (v *View) DefaultsNear(account string, part Subtrees) (all []*Default) {
+	ids, isSmall := v.SmallPart(account, part)
+	if !isSmall {
+		return v.Defaults(account)
+	}
+	for _, id := range ids {
+		all = append(all, v.DefaultsUnder(account, id)...)
+	}
+	slices.SortFunc(all, func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
 // ApprovalLimit returns how much a member's leads may add to that member's budget in a period, or 0. It also counts
 // for an exception from the default.
 func (v *View) ApprovalLimit(a *Assignment) (limit int64) {
@@ -292,8 +384,9 @@ type defaultDocument struct {
 	Max      int                     `json:"max,omitempty"`
 	IdleDays int                     `json:"idle_days,omitempty"`
 
-	ApprovalLimits map[string]int64    `json:"approval_limits,omitempty"`
-	TeamLimits     []teamLimitDocument `json:"team_limits,omitempty"`
+	ApprovalLimits  map[string]int64    `json:"approval_limits,omitempty"`
+	TeamLimits      []teamLimitDocument `json:"team_limits,omitempty"`
+	CustomerManaged bool                `json:"customer_managed,omitempty"`
 }
 
 type defaultBudgetDocument struct {
@@ -320,6 +413,6 @@ func (d *Default) document() any {
 		}
 		doc.Budgets = append(doc.Budgets, x)
 	}
-	doc.TeamLimits = d.teamLimitDocuments()
+	doc.TeamLimits, doc.CustomerManaged = d.teamLimitDocuments(), d.CustomerManaged
 	return doc
 }

@@ -92,9 +92,11 @@ type due struct {
 	from *Default
 	*Assignment
 	team string // whose team limit it has; empty: none
+
+	ceiling *Assignment // what the nearest of the vendor's defaults gives; may be nil
 }
 
-// dues returns what the defaults give a spender. Of several with one meter, the nearest counts.
+// dues returns what the defaults give a spender. Of several with one meter, the nearest counts; but see due.meet.
 func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 	m := tn.entities[sp.Entity]
 	team := ""
@@ -105,8 +107,14 @@ func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 		for _, d := range tn.defaults.under[under] {
 			for i := 0; i < len(d.Budgets) && d.Type == kind && d.Subject == subject; i++ {
 				b, limitedBy := tn.budgetForTeam(d, i, team)
-				if !slices.ContainsFunc(all, func(x due) bool { return x.measuresSame(b) }) {
-					all = append(all, due{d, b, limitedBy})
+				next := due{from: d, Assignment: b, team: limitedBy}
+				if !d.CustomerManaged {
+					next.ceiling = b
+				}
+				if nearer := slices.IndexFunc(all, func(x due) bool { return x.measuresSame(b) }); nearer >= 0 {
+					all[nearer] = all[nearer].meet(next)
+				} else {
+					all = append(all, next)
 				}
 			}
 		}
@@ -168,6 +176,8 @@ func (s *state) steps(tn *tenant, sp Spender) (steps []step) {
 		switch {
 		case i >= 0 && s.awaitsDefault(r, dues[i]):
 			steps = append(steps, step{r, dues[i]})
+		case i >= 0 && s.hasOutgrown(r, dues[i].ceiling):
+			steps = append(steps, step{r, dues[i]})
 		case r.terms.Default == "":
 		case i < 0:
 			steps = append(steps, step{r: r})
@@ -220,6 +230,9 @@ func (t *txn) follow(tn *tenant, sp Spender) {
 			gone = append(gone, s.r) // last, so that a value keeps its place
 		default:
 			old := t.s.assignment(s.r)
+			if old.OfView { // it has outgrown its ceiling, and may be an allocation
+				tn.forgetGiven()
+			}
 			t.changeAssignment(tn, old, s.to.assignment(sp, old, t.s.now))
 		}
 	}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
@@ -76,7 +77,18 @@ func (v *View) BudgetsMeantBy(a *Assignment) [][]*Assignment {
 // DefaultBudgetsFor returns the budgets that an account's defaults give to a type, or to the values of a subject.
 // It leaves out those that are in the billing period of a customer to which an entity does not belong.
 func (v *View) DefaultBudgetsFor(account, entity, entityType, subject string) (all []*Assignment) {
-	for _, d := range v.Defaults(account) {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return nil
+	}
+	relevant := maps.Clone(tn.defaults.ofVendor) // what other customers have set is none of the entity's business
+	for m := tn.entities[entity]; m != nil; m = tn.entities[m.Parent] {
+		for _, d := range tn.defaults.under[m.ID] {
+			relevant[d.ID] = d
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(relevant)) {
+		d := relevant[id]
 		if d.Type != entityType || d.Subject != subject {
 			continue
 		}

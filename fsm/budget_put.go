@@ -45,6 +45,9 @@ func (t *txn) checkAssignments(tn *tenant, items []AssignmentPut, list string, m
 	if err := p.plan(); err != nil {
 		return nil, err
 	}
+	if err := p.checkView(); err != nil {
+		return nil, err
+	}
 	would := p.prospect()
 	division := t.redivide(would, p.dividedMeters())
 	if err := division.checkAuthority(); err != nil {
@@ -246,6 +249,9 @@ func (p *assignmentPut) plan() *Error {
 		now := p.t.s.now
 		follows := next.Default // a list that is sent back unchanged makes no exceptions
 		next.Default = ""
+		if _, onlyDivides := p.t.cmd.Body.(SetGuarantee); !onlyDivides { // which leaves a budget whose it is
+			next.OfView = p.t.isByView() && next.Policy == ""
+		}
 		if old := p.existing(&next); old != nil {
 			// One that a default has made counts from when it was made, and cannot be made again.
 			if p.items[i].Backfill && !old.Backfill && old.ID != followerID(old.CreatedAt, old.Num) {
@@ -260,7 +266,9 @@ func (p *assignmentPut) plan() *Error {
 			}
 			next.ID, next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = old.ID, old.Num, old.BirthFrom, old.CreatedAt, now
 			next.Backfill, next.Raises = old.Backfill, old.Raises
-			if !old.limitsAs(&next) || old.Mode != next.Mode || old.Guarantee != next.Guarantee || old.Default != "" && follows == "" {
+			becomesException := old.Default != "" && follows == ""
+			isTakenFromView := old.OfView && !next.OfView && old.isLifetime() // so that it takes credits
+			if !old.limitsAs(&next) || old.Mode != next.Mode || old.Guarantee != next.Guarantee || becomesException || isTakenFromView {
 				p.changes = append(p.changes, assignmentChange{old: old, next: &next})
 			}
 			continue
@@ -357,6 +365,11 @@ func (t *txn) applyDeleteAssignment(c DeleteAssignment) *Error {
 	}
 	if a.Default != "" {
 		return conflict("budget %q comes from default %q; change the default, or make an exception with the same capability, cadence and models", a.ID, a.Default)
+	}
+	if t.isByView() {
+		if err := t.s.checkNotVendors(tn, a); err != nil {
+			return err
+		}
 	}
 	would := prospect{s: t.s, tn: tn, put: map[uint64]*Assignment{num: nil}}
 	if _, err := t.checkDivision(would, map[meter]bool{a.meter(): true}); err != nil {

@@ -34,6 +34,7 @@ type Raise struct {
 	CreatedAt int64  `msgpack:"c"`
 
 	Unasked bool `msgpack:"n,omitempty"` // an approver has given it without a request; from Version8 on
+	OfView  bool `msgpack:"v,omitempty"` // an embedded view has made it; from Version9 on
 }
 
 // approved reports whether a raise was made by the right to approve requests, and not by the right to set budgets.
@@ -151,7 +152,7 @@ func (t *txn) checkRaise(c *RaiseLimit) (write func(), err *Error) {
 		return nil, err
 	}
 	a, g := t.s.assignment(r), c.Raise
-	g.CreatedAt = t.s.now
+	g.CreatedAt, g.OfView = t.s.now, t.isByView()
 	if err := g.check(t.s.now); err != nil {
 		return nil, err
 	}
@@ -168,6 +169,11 @@ func (t *txn) checkRaise(c *RaiseLimit) (write func(), err *Error) {
 	}
 	next := *a
 	next.Raises = append(slices.Clone(a.Raises), g)
+	if g.OfView {
+		if err := t.s.checkViewWrite(tn, a, &next); err != nil {
+			return nil, err
+		}
+	}
 	var merged Raise // into another, to make room
 	if len(next.Raises) > MaxRaises {
 		var ok bool
@@ -233,6 +239,9 @@ func (t *txn) applyEndRaise(c EndRaise) *Error {
 	i := slices.IndexFunc(a.Raises, func(g Raise) bool { return g.ID == c.Raise })
 	if i < 0 {
 		return notFound("assignment %q has no raise %q; it may have ended", c.Assignment, c.Raise)
+	}
+	if t.isByView() && !a.Raises[i].OfView && t.s.isGoverned(tn, r) {
+		return setFromAbove("raise %q", c.Raise)
 	}
 	next := *a
 	next.Raises = slices.Delete(slices.Clone(a.Raises), i, i+1)
@@ -429,6 +438,7 @@ func mergeApproved(raises []Raise) (merged []Raise, gone Raise, ok bool) {
 	}
 	merged, gone = slices.Clone(raises), raises[from]
 	merged[into].Amount, merged[into].Until = merged[into].Amount+gone.Amount, gone.Until
+	merged[into].OfView = merged[into].OfView || gone.OfView
 	return slices.Delete(merged, from, from+1), gone, true
 }
 

@@ -243,12 +243,8 @@ func (v *View) LimitsSubject(account, name string) bool {
 	if tn == nil {
 		return false
 	}
-	for _, defaults := range tn.defaults.under {
-		for _, d := range defaults {
-			if d.Subject == name {
-				return true
-			}
-		}
+	if tn.defaults.subjects[name] > 0 {
+		return true
 	}
 	for _, names := range tn.poolNames {
 		if slices.Contains(names, name) {

@@ -156,6 +156,8 @@ func (r *hotReader) assignment(a *Assignment) {
 			a.RestOf = uint64(r.number())
 		case "low_balance":
 			a.LowBalance = r.number()
+		case "of_view":
+			a.OfView = r.flag()
 		case "birth_from":
 			a.BirthFrom = r.number()
 		case "created_at":

@@ -80,6 +80,9 @@ func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
 	if typ := t.s.types[e.Type]; typ != nil && !typ.allowsParent(p.Type) {
 		return conflict("entity %q cannot be moved under %q, of type %q: type %q hangs under %q only; choose another parent, or widen the parents of the type", e.ID, parent, p.Type, e.Type, typ.Parents)
 	}
+	if err := t.checkViewMove(tn, e, parent); err != nil {
+		return err
+	}
 	var levels int
 	cycle := false
 	moved := map[string]bool{}

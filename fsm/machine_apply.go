@@ -219,6 +219,9 @@ func (t *txn) dispatch() ([][]Grant, *Error) {
 	if err := t.checkRevision(); err != nil {
 		return nil, err
 	}
+	if err := t.checkViewCommand(); err != nil {
+		return nil, err
+	}
 	return nil, commands[t.cmd.Body.kind()].apply(t, t.cmd.Body)
 }
 

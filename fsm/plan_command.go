@@ -195,9 +195,12 @@ func (t *txn) planBudget(tn *tenant, m *treeNode, capability string) *record {
 		t.createUnnamedBudget(tn, newPrepaid(m, capability))
 		return m.prepaidRecord(capability)
 	}
-	if old := t.s.assignment(r); old.Limit != 0 || old.Unlimited {
+	if old := t.s.assignment(r); old.Limit != 0 || old.Unlimited || old.OfView {
 		next := old.detached(t.s.now)
 		next.Limit, next.Unlimited = 0, false
+		if old.OfView { // the customer must not choose how its plan is enforced
+			next.Enforcement, next.OfView = Hard, false
+		}
 		t.changeAssignment(tn, old, next)
 	}
 	return r

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
 
@@ -177,4 +178,24 @@ func (m *Machine) PlanAsOf(account, entity string) (asOf int64, err error) {
 // start. next is 0 at the end.
 func (m *Machine) ListClosedPeriods(account, entity string, after uint64, limit int) (items []ClosedPeriod, next uint64, err error) {
 	return listNewestFirst(m, closedPeriodPrefix(account, entity), after, limit, (*ClosedPeriod).Position)
+}
+
+// TypeCustomer is the entity type of a vendor's customers.
+const TypeCustomer = "customer"
+
+// CustomerOf returns the customer to which an entity belongs, or nil: the highest entity at or above it with the type
+// customer, or else the highest below the account that has had credits.
+func (v *View) CustomerOf(account, entity string) *Entity {
+	var typed, credited *Entity
+	for e := v.Entity(account, entity); e != nil && e.Parent != ""; e = v.Entity(account, e.Parent) {
+		if e.Type == TypeCustomer {
+			typed = e
+		}
+		for r := range v.s.accounts[account].records(Spender{Entity: e.ID}) {
+			if r.credits() != nil {
+				credited = e
+			}
+		}
+	}
+	return cmp.Or(typed, credited)
 }

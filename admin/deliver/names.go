@@ -59,6 +59,9 @@ func (r *run) names(a *fsm.Alert, reader string) Names {
 			n.Decimals = int(c.Decimals)
 		}
 		n.nameHolder(v, a, subject)
+		if customer := v.CustomerOf(a.Account, a.Entity); customer != nil && customer.ID != a.Entity {
+			n.Entity += " (" + cmp.Or(customer.Name, customer.ID) + ")"
+		}
 		if m := people.Of(v).MemberByEmail(a.Account, reader); m != nil && n.Request != nil {
 			n.Reader = n.Request.AskedBy(m.ID)
 		} else if m != nil {

@@ -26,7 +26,7 @@ const (
 var (
 	subjects       = limit{"default_subjects", "subjects", 0, "run `bursar default set ACCOUNT ID --keep --max N`; subjects beyond the limit are refused"}
 	teamLimits     = limit{"default_team_limits", "team limits", fsm.MaxTeamLimits, "remove those that equal the default"}
-	defaults       = limit{"defaults", "defaults", fsm.MaxDefaults, "share one default among customers, or " + anotherAccount}
+	defaults       = limit{"defaults", "defaults", fsm.MaxDefaults, "set them under the entities that they concern, and " + deleteUnused}
 	keys           = limit{"keys", "API keys, revoked ones included", access.MaxKeys, "rotate keys in place of replacing them, or " + anotherAccount}
 	policies       = limit{"policies", "policies", access.MaxPolicies, "bind one policy to many entities, and " + deleteUnused}
 	members        = limit{"members", "members, removed ones included", people.MaxMembers, "give new members another account"}
@@ -56,8 +56,14 @@ func (n *finder) ofCluster(v *fsm.View) {
 
 func (n *finder) ofAccount(v *fsm.View) {
 	allDefaults := v.Defaults(n.account)
-	n.add(defaults, len(allDefaults))
+	countsByEntity := v.Version() >= fsm.Version9
+	if !countsByEntity {
+		n.add(defaults, len(allDefaults))
+	}
 	for _, d := range allDefaults {
+		if beside := v.DefaultsUnder(n.account, d.Under); countsByEntity && beside[0] == d {
+			n.addOf("entity", d.Under, defaults, len(beside))
+		}
 		n.addOf("default", d.ID, teamLimits, len(d.TeamLimits))
 		if d.Subject != "" {
 			own := subjects

@@ -223,7 +223,7 @@ func (s *State) make(v fsm.ModuleView, k *Token) (fsm.Plan, *fsm.Error) {
 		f.Add("permissions", "is empty; name at least one, such as assignment:read")
 	}
 	for i, p := range k.Only {
-		if !p.Valid() {
+		if !p.ExistsAt(v.Version()) {
 			f.Add(fmt.Sprintf("permissions[%d]", i), "is %q; use a resource and what is done to it, such as assignment:write", p)
 		}
 	}

@@ -50,6 +50,16 @@ func (s *State) Judge(v fsm.ModuleView, r *Rights, p Permission, entity string) 
 	return j
 }
 
+// JudgeBudget is Judge for a budget. Those of end users and other subjects are stored at the top of an embedded view,
+// but count as below it, unless the vendor has written one. The state machine holds the view to the vendor's defaults.
+func (s *State) JudgeBudget(v fsm.ModuleView, r *Rights, p Permission, a *fsm.Assignment) Judgement {
+	isOpenToView := a.OfView || a.Default != ""
+	if r.Within == a.Entity && a.Subject != "" && isOpenToView && v.Version() >= fsm.Version9 {
+		return s.JudgeBelow(v, r, p, a.Entity)
+	}
+	return s.Judge(v, r, p, a.Entity)
+}
+
 // limitsItself reports whether somebody who is confined to an entity could lift its own limits with a
 // permission: its budgets, and the policies that are bound to it.
 func limitsItself(p Permission) bool { return p.above() || p == Write("policy") }
@@ -83,7 +93,7 @@ func (s *State) judge(v fsm.ModuleView, r *Rights, p Permission, path, from []*f
 // holds reports whether a permission is held at a tier, which is the first entity of from. The rest of
 // from are those above it.
 func (s *State) holds(v fsm.ModuleView, r *Rights, p Permission, from []*fsm.Entity) bool {
-	if r.Only != nil && !slices.Contains(r.Only, p) {
+	if r.Only != nil && !p.IsAmong(r.Only) {
 		return false
 	}
 	if !p.Reads() {
@@ -126,9 +136,9 @@ func (s *State) Rules(v fsm.ModuleView, r *Rights) bool {
 
 // holdsEverywhere reports whether a permission is held at every tier of the account.
 func (s *State) holdsEverywhere(r *Rights, p Permission) bool {
-	return r.Within == "" && (r.Only == nil || slices.Contains(r.Only, p)) && slices.ContainsFunc(r.Grants, func(g Grant) bool {
+	return r.Within == "" && (r.Only == nil || p.IsAmong(r.Only)) && slices.ContainsFunc(r.Grants, func(g Grant) bool {
 		role := s.Role(r.Account, g.Role)
-		return role != nil && role.everywhere() && slices.Contains(role.Permissions, p)
+		return role != nil && role.everywhere() && p.IsAmong(role.Permissions)
 	})
 }
 

@@ -32,7 +32,7 @@ func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Err
 		f.Add("permissions", "is empty; name what the token may do, as [\"ledger:read\"]")
 	}
 	for i, permission := range x.Permissions {
-		if !permission.Valid() {
+		if !permission.ExistsAt(v.Version()) {
 			f.Add(fmt.Sprintf("permissions[%d]", i), "is %q, which is no permission", permission)
 		}
 	}

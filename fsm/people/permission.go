@@ -3,6 +3,8 @@ package people
 import (
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // Permission is a resource and an action on it: "key:write".
@@ -15,6 +17,9 @@ const (
 	LedgerCorrect     Permission = "ledger:correct"
 	StatementFinalize Permission = "statement:finalize"
 )
+
+// UsageRead opens sums of usage, but no single calls. ledger:read includes it.
+const UsageRead Permission = "usage:read"
 
 // Resources are what can be read and written.
 var Resources = []string{
@@ -32,11 +37,25 @@ func allPermissions() (all []Permission) {
 	for _, r := range Resources {
 		all = append(all, Read(r), Write(r))
 	}
-	return append(all, KeyOwn, RequestApprove, LedgerCorrect, StatementFinalize)
+	return append(all, KeyOwn, RequestApprove, LedgerCorrect, StatementFinalize, UsageRead)
 }
 
 // Valid reports whether a permission exists.
 func (p Permission) Valid() bool { return slices.Contains(Permissions, p) }
+
+// permissionSince has the cluster version of each permission that was added later.
+var permissionSince = map[Permission]fsm.Version{UsageRead: fsm.Version9}
+
+// ExistsAt is Valid for a cluster of some version.
+func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && v >= permissionSince[p] }
+
+// IsAmong reports whether a list has the permission, or the older one of which it is a part.
+func (p Permission) IsAmong(list []Permission) bool {
+	if p == UsageRead && slices.Contains(list, Read("ledger")) {
+		return true
+	}
+	return slices.Contains(list, p)
+}
 
 // Reads reports whether the permission changes nothing.
 func (p Permission) Reads() bool { return strings.HasSuffix(string(p), ":read") }

@@ -76,7 +76,7 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 		f.Add("permissions", "is empty; name what the role allows, as key:read")
 	}
 	for _, p := range r.Permissions {
-		if !p.Valid() {
+		if !p.ExistsAt(v.Version()) {
 			f.Add("permissions", "has %q; use a resource and what is done to it, as key:write", p)
 		}
 	}

@@ -51,18 +51,18 @@ var Builtin = []*Role{
 	{ID: Auditor, Name: "Auditor", Tier: TierAccount, Permissions: reads()},
 	{ID: OrgAdmin, Name: "Org admin", Tier: TierOrg, Permissions: []Permission{
 		"entity:read", "entity:write", "assignment:read", "assignment:write", "member:read", "member:write", "role:read",
-		"ledger:read", "statement:read", "alert:read", "alert:write", "request:read", "request:write", RequestApprove,
+		"ledger:read", UsageRead, "statement:read", "alert:read", "alert:write", "request:read", "request:write", RequestApprove,
 	}},
 	{ID: ProjectAdmin, Name: "Project admin", Tier: TierProject, Permissions: []Permission{
 		"entity:read", "entity:write", "assignment:read", "assignment:write", "key:read", "key:write", "policy:read", "policy:write",
-		"member:read", "member:write", "role:read", "ledger:read", "alert:read", "alert:write", "request:read", "request:write", KeyOwn, RequestApprove,
+		"member:read", "member:write", "role:read", "ledger:read", UsageRead, "alert:read", "alert:write", "request:read", "request:write", KeyOwn, RequestApprove,
 	}},
 	{ID: Ordinary, Name: "Member", Tier: TierProject, Permissions: []Permission{"request:write", KeyOwn}},
 	{ID: Finance, Name: "Finance", Tier: TierAccount, Permissions: []Permission{
-		"entity:read", "assignment:read", "ledger:read", "statement:read", "statement:write", StatementFinalize,
+		"entity:read", "assignment:read", "ledger:read", UsageRead, "statement:read", "statement:write", StatementFinalize,
 	}},
 	{ID: TeamLead, Name: "Team lead", Tier: TypeTeam, Permissions: []Permission{
-		"entity:read", "assignment:read", "key:read", "member:read", "member:write", "role:read", "ledger:read", "alert:read",
+		"entity:read", "assignment:read", "key:read", "member:read", "member:write", "role:read", "ledger:read", UsageRead, "alert:read",
 		"request:read", "request:write", KeyOwn, RequestApprove,
 	}},
 }
@@ -94,8 +94,8 @@ func (r *Role) Allows(v fsm.Version, p Permission) bool {
 	if p == PersonErase {
 		return r.Account == "" && r.ID == Owner
 	}
-	return slices.ContainsFunc(r.Permissions, func(has Permission) bool {
-		return has == p || v >= fsm.Version6 && has.Includes(p)
+	return p.IsAmong(r.Permissions) || slices.ContainsFunc(r.Permissions, func(has Permission) bool {
+		return v >= fsm.Version6 && has.Includes(p)
 	})
 }
 

@@ -30,7 +30,11 @@ func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority 
 	if v.Entity(r.Account, entity) == nil {
 		entity = r.Account
 	}
-	if j := s.Judge(v, rights, people.RequestApprove, entity); j.Allowed() && mayGiveOfPool(v, rights, r) {
+	j := s.Judge(v, rights, people.RequestApprove, entity)
+	if a := v.AssignmentByNum(r.Number); a != nil && rights.Within != "" {
+		j = s.JudgeBudget(v, rights, people.RequestApprove, a)
+	}
+	if j.Allowed() && mayGiveOfPool(v, rights, r) {
 		return Authority{Full: true}
 	}
 	m, left := Delegated(v, r)

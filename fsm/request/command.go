@@ -135,7 +135,8 @@ func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 	if status := old.StatusAt(v.Now()); status != Pending {
 		return fsm.Plan{}, conflict("request %q is %s, and only a pending one can be decided", c.ID, status)
 	}
-	if mine := old.AskedBy(c.By); mine != (c.To == Withdrawn) {
+	decidesForOutsider := c.To != Withdrawn && old.IsOfOutsider(v)
+	if mine := old.AskedBy(c.By) && !decidesForOutsider; mine != (c.To == Withdrawn) {
 		if mine {
 			return fsm.Plan{}, conflict("whoever asks for more does not decide on it; ask somebody else who may approve requests")
 		}

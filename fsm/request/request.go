@@ -74,6 +74,12 @@ func (r *Request) StatusIn(v fsm.ModuleView, now int64) Status {
 	return r.StatusAt(now)
 }
 
+// IsOfOutsider reports whether it was asked in an embedded view that an access token has made. By is then that token,
+// which all of a vendor's views share, so it says nothing of who has asked.
+func (r *Request) IsOfOutsider(v fsm.ModuleView) bool {
+	return r.ByType == fsm.ActorEmbed && v.Version() >= fsm.Version9 && v.Token(r.By) != nil
+}
+
 // AskedBy reports whether somebody is the requester, himself or by his own key.
 func (r *Request) AskedBy(id string) bool { return id == r.By || id != "" && id == r.KeyOwner }
 

@@ -73,6 +73,9 @@ func (i Identity) Rights() []*people.Rights { return i.rights }
 // Screen returns what is hidden from the caller. It may be nil, which hides nothing.
 func (i Identity) Screen() *Screen { return i.screen }
 
+// IsView reports whether the caller is an embedded view.
+func (i Identity) IsView() bool { return i.actor.Type == fsm.ActorEmbed }
+
 // Actor returns the caller as the audit trail names them.
 func (i Identity) Actor() fsm.Actor { return i.actor }
 

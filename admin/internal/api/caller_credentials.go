@@ -141,7 +141,7 @@ func embedToken(v *fsm.View, secret string) (who Identity, ok bool) {
 	if rights == nil {
 		return who, false
 	}
-	return Identity{rights: []*people.Rights{rights}, screen: screenOf(token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
+	return Identity{rights: []*people.Rights{rights}, screen: screenOf(v, token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
 }
 
 // KeyCaller recognises an API key. It opens only the routes that say so: those to ask for more, and

@@ -51,10 +51,14 @@ func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) erro
 		if a.asksForOwnCalls(who, rights, rt, r) {
 			return nil
 		}
-		return a.judgeFilter(rights, rt, r, strings.Split(names, ","))
+		if err := a.judgeFilter(rights, rt, r, strings.Split(names, ",")); err != nil || !rt.isOfSums() {
+			return err
+		}
+		return a.judgeSums(who, rights, *rt, r.URL.Query())
 	}
 	for _, id := range entities {
-		if !a.may(rights, rt, id) {
+		isLeftToHandler := rt.AtTop && who.IsView() && id == rights.Within
+		if !isLeftToHandler && !a.may(rights, rt, id) {
 			return MayNot(rt.Needs, id)
 		}
 	}
@@ -65,8 +69,14 @@ func (a *API) judge(who *Identity, rt *Route, r *http.Request, body []byte) erro
 // may reports whether rights allow a route for an entity.
 func (a *API) may(rights *people.Rights, rt *Route, id string) (ok bool) {
 	entity := a.EntityOf(rights.Account, id)
+	budget := fsm.Assignment{Entity: entity}
+	if entity == rights.Within && entity != id {
+		if stored, err := a.machine.Assignment(rights.Account, id); err == nil {
+			budget = stored
+		}
+	}
 	a.machine.View(func(v *fsm.View) {
-		j := people.Of(v).Judge(v, rights, rt.Needs, entity)
+		j := people.Of(v).JudgeBudget(v, rights, rt.Needs, &budget)
 		ok = j.Allowed() || rt.Own != "" && owns(v, rights, rt, id) || rt.orAll(func(p people.Permission) bool {
 			other := people.Of(v).Judge(v, rights, p, entity)
 			return other.Allowed()
@@ -139,7 +149,11 @@ func (a *API) judgeFilter(rights *people.Rights, rt *Route, r *http.Request, nam
 		return nil
 	}
 	var places []string
-	a.machine.View(func(v *fsm.View) { places = people.Of(v).Places(v, rights, rt.Needs) })
+	a.machine.View(func(v *fsm.View) {
+		if places = people.Of(v).Places(v, rights, rt.Needs); len(places) == 0 && rt.isOfSums() {
+			places = people.Of(v).Places(v, rights, people.UsageRead)
+		}
+	})
 	if len(places) == 0 && rt.Mine {
 		return Forbidden("this needs %s, and none of your roles grants it; for your own calls, give your email as member", rt.Needs)
 	}

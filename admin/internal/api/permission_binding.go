@@ -19,11 +19,24 @@ func WritesPoliciesAt(v *fsm.View, rights *people.Rights, entities []string) boo
 	})
 }
 
+// IsVendorsPlan reports whether rights are those of an embedded view, and a policy with budgets or an allowance was not
+// made within it. p may be nil.
+func IsVendorsPlan(v *fsm.View, rights *people.Rights, p *access.Policy) bool {
+	if rights.Within == "" || p == nil || !p.IsPlan() {
+		return false
+	}
+	isOutside := func(id string) bool { return !v.Within(rights.Account, id, rights.Within) }
+	return p.Allowance != nil || len(p.Home) == 0 || slices.ContainsFunc(p.Home, isOutside)
+}
+
 // MayUnbind refuses rights that stand lower than those of whoever has bound a policy to an entity.
 func MayUnbind(v *fsm.View, rights *people.Rights, policy, entity string) error {
 	b, found := access.Of(v).Binding(rights.Account, policy, entity)
 	if !found {
 		return nil
+	}
+	if IsVendorsPlan(v, rights, access.Of(v).Policy(rights.Account, policy)) {
+		return Forbidden("plan %q of %q is your vendor's, so this view cannot change or leave it; ask them", policy, entity)
 	}
 	chain := access.Chain(v, rights.Account, entity)
 	if from := chain[b.Rank(chain):]; !WritesPoliciesAt(v, rights, from) {

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
@@ -21,10 +22,14 @@ import (
 type Screen struct {
 	named []string // the capabilities that the token names; empty: all
 	costs bool     // it has ledger:read
+	usage bool     // it has usage:read, or ledger:read
+
+	creatorOnly []people.Permission // as Only in the rights of who has made it
 }
 
-func screenOf(t *embed.Token) *Screen {
+func screenOf(v *fsm.View, t *embed.Token) *Screen {
 	s := &Screen{named: t.Capabilities, costs: slices.Contains(t.Only, "ledger:read")}
+	s.usage, s.creatorOnly = people.UsageRead.IsAmong(t.Only), creatorOnly(v, t)
 	if s.costs && len(s.named) == 0 {
 		return nil
 	}
@@ -50,6 +55,17 @@ func (s *Screen) Hides(capability string) bool {
 	return capability == fsm.CapUSD
 }
 
+// LacksLedger reports whether the caller must learn no cost.
+func (s *Screen) LacksLedger() bool { return s != nil && !s.costs }
+
+// AllowUsage refuses a caller who may know present balances, but no earlier usage.
+func (s *Screen) AllowUsage() error {
+	if s != nil && !s.usage {
+		return Forbidden("this shows usage, so an embedded view needs usage:read for it")
+	}
+	return nil
+}
+
 // A view without ledger:read may use only routes whose answers have their amounts where prune finds them.
 // The others have prices, or amounts in texts and files.
 var (
@@ -57,7 +73,9 @@ var (
 	screenedRoutes    = []string{ // of those that need no permission
 		"create-embed", "explain", "get-account", "get-health", "get-me", "get-member", "get-session",
 		"list-accounts", "list-capabilities", "list-entity-types", "list-names",
+		"edit-resource", // its read and its write each pass the screen
 	}
+	usageRoutes = []string{"list-alerts", "list-plan-periods"} // need usage:read beside their own permission
 )
 
 func (s *Screen) opens(rt *Route) bool {
@@ -70,6 +88,9 @@ func (a *API) screenRequest(who *Identity, rt *Route, body []byte) error {
 	s := who.screen
 	if s == nil {
 		return nil
+	}
+	if rt.isOfSums() || slices.Contains(usageRoutes, rt.ID) {
+		return s.AllowUsage()
 	}
 	if !s.opens(rt) {
 		return Forbidden("this can show costs, so an embedded view needs ledger:read for it")
@@ -167,7 +188,7 @@ func (s *Screen) prune(doc any) (hidden bool) {
 		case []any:
 			object[key] = slices.DeleteFunc(x, s.prune)
 		case map[string]any:
-			if key == "this_month" || key == "usage" {
+			if key == "this_month" || key == "usage" || key == "approval_limits" {
 				for id := range x {
 					if s.Hides(id) {
 						delete(x, id)

@@ -29,6 +29,7 @@ type Route struct {
 	Mine  bool                // Own is also enough if the query's filter member names the caller; the handler must apply that filter
 	Or    []people.Permission // that are enough together, at the same entities; may be empty
 	At    string              // the entities at which it is needed; see permission.go
+	AtTop bool                // the handler judges what an embedded view writes at its own top
 	Keys  bool                // API keys may use it, too; its handler shows them only what is their own
 	Backs bool                // backup tokens may use it, too
 	Parts bool                // a list: its handler leaves out what the caller may not read

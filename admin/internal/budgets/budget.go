@@ -1,6 +1,7 @@
 package budgets
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func (h *Handlers) assignmentRoutes() {
@@ -19,7 +21,7 @@ func (h *Handlers) assignmentRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-assignments", Tag: "assignments",
 		Summary: "List an account's budgets, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, h.listAssignments)
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-assignments", Tag: "assignments",
-		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: api.OfAccount, Needs: "assignment:write", At: "body.assignments.entity"}, h.putAssignments)
+		Summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", Reach: api.OfAccount, Needs: "assignment:write", At: "body.assignments.entity", AtTop: true}, h.putAssignments)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-assignment", Tag: "assignments",
 		Summary: "Get a budget", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.getAssignment)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-assignment", Tag: "assignments",
@@ -85,7 +87,7 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 			FollowBillingPeriod(ctx, v, fsm.EntityID{Account: in.Account, ID: a.Entity}, a, in.Body.Assignments[i].Cadence, slices.Concat(stored...))
 		}
 	})
-	if err := h.allocateFromPools(ctx, &put); err != nil {
+	if err := cmp.Or(h.allowAtTop(ctx, &put), h.allocateFromPools(ctx, &put)); err != nil {
 		return nil, err
 	}
 	var given struct{ Assignments []struct{ Backfill *bool } } // false and a missing field differ
@@ -116,6 +118,27 @@ func (h *Handlers) putAssignments(ctx context.Context, in *putAssignmentsInput) 
 		return nil
 	})
 	return &out, err
+}
+
+// allowAtTop judges the budgets that an embedded view writes at its own top.
+func (h *Handlers) allowAtTop(ctx context.Context, put *fsm.PutAssignments) (err error) {
+	if !api.Caller(ctx).IsView() {
+		return nil
+	}
+	rights := api.Caller(ctx).In(put.Account)
+	h.Machine().View(func(v *fsm.View) {
+		for _, item := range put.Items {
+			fresh := item.Assignment
+			if fresh.Entity != rights.Within {
+				continue
+			}
+			fresh.OfView = true
+			if j := people.Of(v).JudgeBudget(v, rights, "assignment:write", cmp.Or(findAssignment(v, &fresh), &fresh)); !j.Allowed() {
+				err = api.MayNot("assignment:write", fresh.Entity)
+			}
+		}
+	})
+	return err
 }
 
 // findAssignment returns the stored assignment with the identity of want, or nil.

@@ -7,6 +7,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // allocateFromPools makes the budgets that an embedded view writes allocations of their pools, so the state
@@ -84,4 +86,45 @@ func (h *Handlers) addUnallocated(ctx context.Context, account string, items []c
 			}
 		}
 	})
+}
+
+// addAssigned says of each prepaid budget what the shares below it add up to. One within another does not count again.
+func (h *Handlers) addAssigned(account string, balances []client.Balance) {
+	for i := range balances {
+		b := &balances[i]
+		if b.CreditRemaining == nil {
+			continue
+		}
+		length := fsm.Cadence{Every: fsm.EveryMonth}.Normal()
+		h.Machine().View(func(v *fsm.View) {
+			if billing, found := v.BillingPeriod(account, b.Entity, api.Now()); found {
+				length = billing.Cadence
+			}
+		})
+		b.Assigned = new(int64)
+		h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(b.Entity)}, func(v *fsm.View, e *fsm.Entity) bool {
+			share, counts := shareOf(v, e, b.Capability, length)
+			counts = counts && e.ID != b.Entity && !e.Archived
+			for up := v.Entity(account, e.Parent); counts && up != nil && up.ID != b.Entity; up = v.Entity(account, up.Parent) {
+				_, isWithinShare := shareOf(v, up, b.Capability, length)
+				counts = !isWithinShare
+			}
+			if counts {
+				*b.Assigned = saturate.Add(*b.Assigned, share)
+			}
+			return true
+		})
+	}
+}
+
+// shareOf returns an entity's lowest limit on all its use of a capability in periods of some length.
+func shareOf(v *fsm.View, e *fsm.Entity, capability string, length fsm.Cadence) (share int64, found bool) {
+	share = fsm.MaxAmount
+	for _, a := range v.BudgetsOf(e.Account, fsm.Spender{Entity: e.ID}) {
+		limitsAll := a.Capability == capability && !a.Unlimited && len(a.Scope)+len(a.Models) == 0
+		if limitsAll && plan.SameLength(a.Cadence, length) {
+			share, found = min(share, v.LimitOf(a)), true
+		}
+	}
+	return share, found
 }

@@ -47,10 +47,14 @@ func limitsMembersOfCaller(ctx context.Context, v *fsm.View, d *fsm.Default) boo
 
 func (h *Handlers) listDefaults(ctx context.Context, in *listDefaultsInput) (*api.Response[client.List[client.Default]], error) {
 	out := api.Response[client.List[client.Default]]{Body: client.List[client.Default]{Items: []client.Default{}}}
+	var part fsm.Subtrees
+	if api.Caller(ctx).IsView() {
+		part = h.PartSeen(ctx, in.Account, "assignment:read")
+	}
 	var err error
 	out.Index, err = h.View(func(v *fsm.View) error {
 		may := api.Sees(ctx, v, in.Account, "assignment:read")
-		for _, d := range v.Defaults(in.Account) {
+		for _, d := range v.DefaultsNear(in.Account, part) {
 			switch {
 			case d.ID <= in.After:
 			case may != nil && !may(d.Under) && !(in.Inherited && limitsMembersOfCaller(ctx, v, d)):
@@ -90,7 +94,10 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 	}
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
-		Budgets: DomainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays,
+		Budgets: DomainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays, CustomerManaged: x.CustomerManaged,
+	}
+	if who := api.Caller(ctx); who.IsView() {
+		d.Under, d.CustomerManaged = cmp.Or(x.Under, who.In(in.Account).Within), true
 	}
 	for _, capability := range slices.Sorted(maps.Keys(x.ApprovalLimits)) {
 		d.ApprovalLimits = append(d.ApprovalLimits, fsm.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
@@ -116,10 +123,9 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 			})
 		})
 	}
-	if err := h.Propose(ctx, fsm.PutDefault{Default: d}); err != nil {
+	if err := h.changeDefaults(ctx, in.Account, fsm.PutDefault{Default: d}); err != nil {
 		return nil, err
 	}
-	h.TidyDefaults(ctx, in.Account)
 	var out api.Response[client.Default]
 	out.Index, err = h.View(func(v *fsm.View) error {
 		stored := v.Default(in.Account, in.ID)
@@ -130,6 +136,15 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		return nil
 	})
 	return &out, err
+}
+
+// changeDefaults commits a command, and tidies up. An embedded view does not wait for a walk through all other customers.
+func (h *Handlers) changeDefaults(ctx context.Context, account string, command fsm.Body) error {
+	err := h.Propose(ctx, command)
+	if err == nil && !api.Caller(ctx).IsView() {
+		h.TidyDefaults(ctx, account)
+	}
+	return err
 }
 
 // tidyWait is how long a write of a default waits until lists show it. Calls follow it at once.
@@ -150,14 +165,29 @@ type defaultInput struct {
 // allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
 // of a type are below its entity; those of a subject's values are the entity's own.
 func (h *Handlers) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
-	// A default's budgets are no allocations, and it may have some that the view does not show.
-	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed && !needs.Reads() {
-		return api.Forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
+	if api.Caller(ctx).IsView() {
+		return h.allowDefaultInView(ctx, d, needs)
 	}
 	if d.Type != "" {
 		return h.AllowBelow(ctx, d.Account, needs, d.Under)
 	}
 	return h.Allow(ctx, d.Account, needs, d.Under)
+}
+
+// allowDefaultInView is allowDefault for an embedded view. The state machine holds it to the vendor's defaults.
+func (h *Handlers) allowDefaultInView(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+	hasHidden := slices.ContainsFunc(d.Budgets, func(b fsm.Assignment) bool { return api.Caller(ctx).Screen().Hides(b.Capability) })
+	switch {
+	case h.AllowBelow(ctx, d.Account, needs, d.Under) != nil: // its error may name another customer
+		return api.Forbidden("this view has no such default; give a new one an id that is not taken, and an entity of the view as under")
+	case needs.Reads():
+		return nil
+	case h.Machine().Version() < fsm.Version9:
+		return api.Forbidden("an embedded view changes defaults from cluster version 9 on; give each entity a budget of its own")
+	case !d.CustomerManaged || hasHidden:
+		return api.Forbidden("this default was set by your vendor, so this view cannot change it; add a stricter one of your own")
+	}
+	return nil
 }
 
 // defaultFor returns a default if the caller has a permission for it.
@@ -189,10 +219,9 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 	if _, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:write"); err != nil {
 		return nil, err
 	}
-	if err := h.Propose(ctx, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
+	if err := h.changeDefaults(ctx, in.Account, fsm.DeleteDefault{Account: in.Account, ID: in.ID}); err != nil {
 		return nil, err
 	}
-	h.TidyDefaults(ctx, in.Account)
 	return &api.Done{Index: h.Applied()}, nil
 }
 
@@ -277,6 +306,7 @@ func wireDefault(v *fsm.View, d *fsm.Default) client.Default {
 	x := client.Default{
 		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays,
 		CreatedAt: api.MomentOrNull(d.CreatedAt), UpdatedAt: api.MomentOrNull(d.UpdatedAt), TeamLimits: wireTeamLimits(d),
+		CustomerManaged: d.CustomerManaged,
 	}
 	for i := range d.Budgets {
 		x.Budgets = append(x.Budgets, WireBudget(&d.Budgets[i]))

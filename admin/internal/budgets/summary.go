@@ -62,6 +62,9 @@ func (h *Handlers) listAccountSummaries(ctx context.Context, in *accountSummarie
 }
 
 func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesInput) (*api.Response[client.List[client.Summary]], error) {
+	if err := api.Caller(ctx).Screen().AllowUsage(); err != nil && in.Period == api.PeriodPrevious {
+		return nil, err
+	}
 	root := in.Subtree
 	if root == "" {
 		root = in.Account

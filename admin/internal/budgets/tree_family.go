@@ -47,6 +47,9 @@ func (h *Handlers) getChain(ctx context.Context, in *getChainInput) (*api.Respon
 	if err == nil {
 		h.addUnallocated(ctx, in.Account, out.Body.Items)
 	}
+	if who := api.Caller(ctx); err == nil && who.IsView() && who.In(in.Account).Within == in.ID && len(out.Body.Items) > 0 {
+		h.addAssigned(in.Account, out.Body.Items[len(out.Body.Items)-1].Budgets)
+	}
 	return out, err
 }
 

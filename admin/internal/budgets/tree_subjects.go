@@ -18,7 +18,7 @@ const maxRankedValues = 20_000
 func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
 	pools := map[fsm.Spender]int{} // with the depth of their entity
 	h.Machine().View(func(v *fsm.View) {
-		for _, d := range v.Defaults(in.Account) {
+		for _, d := range v.DefaultsNear(in.Account, fsm.PartAt(in.Subtree)) {
 			like := fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}
 			if d.Subject == "" || !v.Within(in.Account, d.Under, in.Subtree) || v.Value(in.Account, like).Values > maxRankedValues {
 				continue

@@ -66,10 +66,9 @@ func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string
 
 // replacedDefault returns the nearest default for an entity's keys that has a budget of x's kind.
 func replacedDefault(v *fsm.View, account, entity string, x *fsm.Assignment) (*fsm.Default, *fsm.Assignment) {
-	defaults := v.Defaults(account)
 	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
-		for _, d := range defaults {
-			if d.Type != fsm.TypeKey || d.Under != e.ID {
+		for _, d := range v.DefaultsUnder(account, e.ID) {
+			if d.Type != fsm.TypeKey {
 				continue
 			}
 			for i := range d.Budgets {

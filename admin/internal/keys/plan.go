@@ -137,6 +137,10 @@ func (h *Handlers) allowAllowance(ctx context.Context, next *access.Policy) erro
 	if api.Caller(ctx).Token() != nil {
 		return nil
 	}
+	isVendors := next.Allowance != nil || next.Default // a new default policy displaces the vendor's
+	if api.Caller(ctx).IsView() && isVendors {
+		return api.Forbidden("an embedded view cannot write an allowance or the default policy; set it from your backend")
+	}
 	var customers []string
 	h.Machine().View(func(v *fsm.View) {
 		if old := access.Of(v).Allowance(next.Account, next.ID); old != nil && !old.Equal(next.Allowance) {

@@ -102,6 +102,11 @@ func (h *Handlers) allowPolicy(ctx context.Context, account, id string, wholeAcc
 		if err == nil && len(home) > 0 && !api.WritesPoliciesAt(v, rights, home) {
 			err = api.Forbidden("policy %q was made from above, at %q; changing it needs policy:write there. Bind a policy of your own to add restrictions", id, home[0])
 		}
+		if p := access.Of(v).Policy(account, id); err == nil && api.IsVendorsPlan(v, rights, p) {
+			if appliesUnbound := p.Default || p.Allowance != nil; appliesUnbound {
+				err = api.Forbidden("plan %q is your vendor's, so this view cannot change it; ask them", id)
+			}
+		}
 		for i := 0; i < len(bound) && err == nil; i++ {
 			err = api.MayUnbind(v, rights, id, bound[i])
 		}
@@ -140,6 +145,9 @@ func choosesPlan(v *fsm.View, rights *people.Rights, c bindingChange) bool {
 		return false
 	}
 	_, removes := access.Of(v).Binding(rights.Account, c.policy, c.entity)
+	if removes && api.IsVendorsPlan(v, rights, p) {
+		return false
+	}
 	return !removes || c.swapped || p.OnlyLimits()
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -18,7 +19,7 @@ import (
 
 func (h *Handlers) usageRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage", ID: "sum-usage", Tag: "ledger",
-		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}, h.sumUsage)
+		Summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", Reach: api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity", Own: people.KeyOwn, Mine: true}, h.sumUsage)
 	h.Describe(func() {
 		h.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "spender", "provider", "model", "capability")
 	})
@@ -54,9 +55,17 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
+// checkShown refuses a capability that a view must not read or sort by. The screen cannot take it out of an order.
+func checkShown(ctx context.Context, capability string) error {
+	if s := api.Caller(ctx).Screen(); s.LacksLedger() && s.Hides(capability) {
+		return api.InvalidField("capability", "is %q, which this view does not show; name one of GET /v1/capabilities", api.Shown(capability))
+	}
+	return nil
+}
+
 func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Response[client.ListUsageSum], error) {
 	from, to, err := api.TimeRange(in.From, in.To)
-	if err != nil {
+	if err = cmp.Or(err, checkShown(ctx, in.Capability)); err != nil {
 		return nil, err
 	}
 	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
@@ -85,7 +94,7 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 		return nil, err
 	}
 	remainder, err := h.reports.Remainder(ctx, in.Account, q, next)
-	out.Body = usagePage(rows, remainder, next, q.GroupBy)
+	out.Body = usagePage(ctx, rows, remainder, next, q.GroupBy)
 	return out, err
 }
 
@@ -93,16 +102,18 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 func (h *Handlers) exactUsage(ctx context.Context, in *sumUsageInput, zone period.Zone, q fsm.UsageQuery) (client.ListUsageSum, error) {
 	spans, billing, err := h.spansIn(in.Account, in.Entity, usageTime{in.From, in.To, in.Period, in.Exact, in.Bucket}, zone)
 	if err != nil || len(spans) == 0 {
-		return usagePage(nil, nil, "", nil), err
+		return usagePage(ctx, nil, nil, "", nil), err
 	}
 	q.From, q.To = spans[0].From, spans[len(spans)-1].To
 	rows, remainder, next, err := h.reports.ExactPage(ctx, in.Account, zone, q)
-	page := usagePage(rows, remainder, next, q.GroupBy)
+	page := usagePage(ctx, rows, remainder, next, q.GroupBy)
 	page.Period = billing
 	return page, err
 }
 
-func usagePage(rows, remainder []fsm.UsageRow, next string, by []fsm.Dimension) client.ListUsageSum {
+func usagePage(ctx context.Context, rows, remainder []fsm.UsageRow, next string, by []fsm.Dimension) client.ListUsageSum {
+	isHidden := func(r fsm.UsageRow) bool { return checkShown(ctx, r.Capability) != nil }
+	rows, remainder = slices.DeleteFunc(rows, isHidden), slices.DeleteFunc(remainder, isHidden)
 	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, by) }
 	list := api.ListOf(rows, next, wire)
 	return client.ListUsageSum{Items: list.Items, Next: list.Next, Remainder: api.ListOf(remainder, "", wire).Items}

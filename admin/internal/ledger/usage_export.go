@@ -32,7 +32,7 @@ const (
 func (h *Handlers) usageExportRoutes() {
 	rt := api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/export", ID: "get-usage-csv", Tag: "ledger",
 		Summary: "CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total",
-		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}
+		Reach:   api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity", Own: people.KeyOwn, Mine: true}
 	op := h.Operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
@@ -43,7 +43,7 @@ func (h *Handlers) usageExportRoutes() {
 
 type exportUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    []string  `query:"group_by" maxItems:"2" doc:"as in …/usage, or tool, or entity:TYPE. A second one divides the first: a model or a tool with any other, or a level of the tree below another"`
+	GroupBy    []string  `query:"group_by" maxItems:"2" doc:"as in …/usage, or tool, or entity:TYPE. A second one divides the first: a model or a tool with any other, a level of the tree below another, or a subject with up to 100 values in a bucket"`
 	Capability string    `query:"capability" default:"usd" doc:"whose amounts the rows have, as decimals"`
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"the first and the last one have only their part of the time"`
 	From       time.Time `query:"from" doc:"as in …/usage/top"`
@@ -130,6 +130,9 @@ func (h *Handlers) exportUsage(ctx context.Context, in *exportUsageInput) (*api.
 
 // capabilityOf returns the capability that a query names, if the caller may know of it.
 func (h *Handlers) capabilityOf(ctx context.Context, id string) (capability *fsm.Capability, err error) {
+	if err := checkShown(ctx, id); err != nil {
+		return nil, err
+	}
 	h.Machine().View(func(v *fsm.View) { capability = v.Capability(id) })
 	if capability == nil || api.Caller(ctx).Screen().Hides(id) {
 		return nil, api.InvalidField("capability", "is %q, which is not defined; choose one such as usd or tokens", api.Shown(id))
@@ -163,10 +166,13 @@ func (x *usageExport) check(ctx context.Context) error {
 	if len(x.levels) < 2 {
 		return nil
 	}
+	if x.dividingSubject() != "" {
+		return nil
+	}
 	first, second := x.levels[0], x.levels[1]
 	oneIsOfModels := (first.by == fsm.ByModel) != (second.by == fsm.ByModel)
 	if !oneIsOfModels && (first.entityType == "" || !second.isOfTree()) {
-		return api.InvalidField("group_by", "has %s and %s; divide a group by model or tool, or a level of the tree by one below it", first.title, second.title)
+		return api.InvalidField("group_by", "has %s and %s; divide a group by model, tool or a subject that you do not filter by, or a level of the tree by one below it", first.title, second.title)
 	}
 	return nil
 }
@@ -265,10 +271,13 @@ func (x *usageExport) isInTree() bool {
 }
 
 // tally returns the groups of the first level, and those of the second by the first.
-func (w *periodWriter) tally(ctx context.Context, pass *report.Pass, spans []UsageSpan) (groups []*report.Group, parts map[groupID][]*report.Group, err error) {
+func (w *periodWriter) tally(ctx context.Context, pass *report.Pass, spans []UsageSpan) (groups []*report.Group, parts map[groupID][]candidate, err error) {
 	var queries []fsm.UsageQuery // the finest first
 	for n := len(w.levels); n >= 0; n-- {
 		queries = append(queries, w.query(w.levels[:n]...))
+	}
+	if w.dividingSubject() != "" {
+		queries = queries[1:]
 	}
 	if w.isInTree() {
 		queries[0] = w.query(w.levels[1])
@@ -286,13 +295,17 @@ func (w *periodWriter) tally(ctx context.Context, pass *report.Pass, spans []Usa
 	if len(w.levels) < 2 {
 		return groups, nil, nil
 	}
-	parts = map[groupID][]*report.Group{}
+	if w.dividingSubject() != "" {
+		parts, err = w.partsBySubject(ctx, pass, spans)
+		return groups, parts, err
+	}
+	parts = map[groupID][]candidate{}
 	for _, part := range w.levels[1].groups(tallies[2]) {
 		parent := groupOf(part.Labels(), w.levels[0].by)
 		if w.isInTree() {
 			parent.id = w.ancestor(parent.id, w.levels[0].entityType)
 		}
-		parts[parent] = append(parts[parent], part)
+		parts[parent] = append(parts[parent], candidateOf(part, w.levels[1].by, w.in.Capability))
 	}
 	return groups, parts, nil
 }
@@ -302,10 +315,10 @@ func (w *periodWriter) writePass(ctx context.Context, pass *report.Pass, spans [
 	if err != nil {
 		return err
 	}
-	for _, c := range w.ranked(groups, 0) {
+	for _, c := range w.ranked(groups) {
 		g := itemOf(c.groupID, c.now)
 		w.name(ctx, g)
-		for _, part := range w.ranked(parts[c.groupID], 1) {
+		for _, part := range inRank(parts[c.groupID]) {
 			if w.divided[c.groupID] == nil {
 				w.divided[c.groupID] = itemOf(groupID{}, c.now)
 			}
@@ -338,11 +351,15 @@ func (x *usageExport) ancestor(id, entityType string) (found string) {
 	return found
 }
 
-func (x *usageExport) ranked(groups []*report.Group, level int) []candidate {
+func (x *usageExport) ranked(groups []*report.Group) []candidate {
 	all := make([]candidate, len(groups))
 	for i, g := range groups {
-		all[i] = candidateOf(g, x.levels[level].by, x.in.Capability)
+		all[i] = candidateOf(g, x.levels[0].by, x.in.Capability)
 	}
+	return inRank(all)
+}
+
+func inRank(all []candidate) []candidate {
 	slices.SortFunc(all, func(a, b candidate) int { return byRank(&a, &b) })
 	return all
 }

@@ -20,7 +20,7 @@ const forecastDays = 14
 func (h *Handlers) forecastRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/forecast", ID: "get-forecast", Tag: "ledger",
 		Summary: "Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest",
-		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn}, h.getForecast)
+		Reach:   api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity", Own: people.KeyOwn}, h.getForecast)
 }
 
 type forecastInput struct {

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,17 +18,22 @@ const maxSubjectNames = 100
 func (h *Handlers) subjectNameRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/subjects", ID: "get-usage-subjects", Tag: "ledger",
 		Summary: "The subjects and tags that calls have named in this month or the last, by which usage can be grouped",
-		Reach:   api.OfAccount, Needs: "ledger:read"}, h.getUsageSubjects)
+		Reach:   api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity"}, h.getUsageSubjects)
 }
 
 type usageSubjectsInput struct {
 	Account string `path:"account"`
+	Entity  string `query:"entity" doc:"only those of the latest 1,000 events of this entity"`
 }
 
 func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput) (*api.Response[client.UsageSubjects], error) {
 	zone, index, err := h.AccountZone(in.Account)
 	if err != nil {
 		return nil, err
+	}
+	if in.Entity != "" && in.Entity != in.Account {
+		names, err := h.subjectNamesOf(ctx, in.Account, in.Entity)
+		return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: names}}, err
 	}
 	thisMonth, _ := fsm.BucketMonth.Period(zone, api.Now())
 	lastMonth, _ := fsm.BucketMonth.Period(zone, thisMonth-1)
@@ -44,6 +50,18 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 	})
 	slices.Sort(names)
 	return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: slices.Compact(names)}}, err
+}
+
+// subjectNamesOf reads an entity's latest lines, because the sums of subjects are those of the whole account.
+func (h *Handlers) subjectNamesOf(ctx context.Context, account, entity string) ([]string, error) {
+	lines, _, err := h.Machine().ListLedger(ctx, account, fsm.LedgerFilter{Entity: entity, SkipWrittenOff: true}, 0, fsm.MaxPage)
+	found := map[string]bool{}
+	for i := 0; i < len(lines) && len(found) < maxSubjectNames; i++ {
+		for name := range lines[i].Event.Subjects.All() {
+			found[string(name)] = true
+		}
+	}
+	return api.OrNone(slices.Sorted(maps.Keys(found))), err
 }
 
 // subjectNames reads one sum of each subject of a month, and leaps over its other values.

@@ -23,7 +23,7 @@ const (
 
 func (h *Handlers) usageTopRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/top", ID: "top-usage", Tag: "ledger",
-		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}, h.TopUsage)
+		Summary: "Rank the top spenders in a time range, with the rest summed, and their time series", Reach: api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity", Own: people.KeyOwn, Mine: true}, h.TopUsage)
 	h.Describe(func() {
 		h.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "spender", "provider", "model", byTool)
 	})
@@ -52,6 +52,9 @@ type TopUsageInput struct {
 
 // TopUsage ranks the groups of an account's usage. The caller's right to read them must have been judged.
 func (h *Handlers) TopUsage(ctx context.Context, in *TopUsageInput) (*api.Response[client.Top], error) {
+	if err := checkShown(ctx, in.Capability); err != nil {
+		return nil, err
+	}
 	return h.TopUsageWithin(ctx, in, nil)
 }
 

@@ -21,7 +21,7 @@ var menus = []struct {
 	{"home", []people.Permission{people.KeyOwn}, nil},
 	{"overview", []people.Permission{"assignment:read", "ledger:read"}, nil},
 	{"budgets", []people.Permission{"assignment:read"}, nil},
-	{"explore", []people.Permission{"ledger:read", people.KeyOwn}, nil},
+	{"explore", []people.Permission{people.UsageRead, people.KeyOwn}, nil},
 	{"ledger", []people.Permission{"ledger:read", people.KeyOwn}, nil},
 	{"refusals", []people.Permission{"ledger:read", people.KeyOwn}, nil},
 	{"keys", []people.Permission{"key:read", people.KeyOwn}, nil},

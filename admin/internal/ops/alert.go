@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/http"
+	"slices"
 
 	"github.com/bursar-dev/bursar/admin/deliver"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -62,6 +63,9 @@ func (h *Handlers) listAlerts(ctx context.Context, in *listAlertsInput) (*api.Re
 			return nil, "", err
 		}
 		page, next, err := h.Machine().ListAlerts(in.Account, filter, seq, limit)
+		if s := api.Caller(ctx).Screen(); s.LacksLedger() { // other alerts have costs in their details
+			page = slices.DeleteFunc(page, func(x fsm.Alert) bool { return x.Budget == nil || s.Hides(x.Budget.Capability) })
+		}
 		return page, api.SeqCursor(next), err
 	})
 	if err != nil {
@@ -83,6 +87,12 @@ func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
 				id = r.By
 			}
 			a.TargetName = api.MemberOrKeyName(v, x.Account, id)
+			for e := v.Entity(x.Account, x.Entity); e != nil && e.Parent != ""; e = v.Entity(x.Account, e.Parent) {
+				a.Ancestors = append(a.Ancestors, e.Parent)
+			}
+			if customer := v.CustomerOf(x.Account, x.Entity); customer != nil {
+				a.Customer, a.CustomerName = customer.ID, customer.Name
+			}
 			if x.Event == fsm.EventWeeklySummary {
 				a.Details = namedSummary(v, x)
 			}

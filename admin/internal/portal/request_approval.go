@@ -67,7 +67,8 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 				who.MarkJudged()
 			}
 		})
-		if !lead {
+		mayAsView := who.IsView() && h.Allow(ctx, account, people.RequestApprove, x.Assignment) == nil
+		if !lead && !mayAsView {
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
 		}
 	}

@@ -93,9 +93,12 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	mine := x.AskedBy(r.who.Actor().ID)
 	out.Review = &client.Review{Approvers: []client.Owner{}, MayWithdraw: mine && r.who.Is(r.who.Actor().ID)}
 	rights := r.who.In(r.account)
-	if !mine {
+	if !mine || x.IsOfOutsider(r.v) {
 		authority := request.AuthorityOf(r.v, rights, x)
 		out.Review.MayDecide, out.Review.ApprovalLimit = authority.Decides(), authority.UpTo
+		if r.who.IsView() && budget != nil && !r.v.ViewMayRaise(budget) {
+			out.Review.MayDecide = false
+		}
 	} else if j := people.Of(r.v).Judge(r.v, rights, people.Write("assignment"), x.Entity); j.Allowed() {
 		out.Review.MayRaise = true
 	}

@@ -147,6 +147,8 @@ type defaultSetCmd struct {
 	IdleDays int           `help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
 
 	ApprovalLimit map[string]string `names:"approval_limits" help:"With --subject member: how much a member's leads may add to that member's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
+
+	CustomerManaged bool `negatable:"" help:"Let embedded views change it, and go beyond it. Otherwise it is their ceiling."`
 	AdminFlags
 	keepFlag
 }

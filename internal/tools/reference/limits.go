@@ -36,7 +36,7 @@ var limits = []struct {
 		{"Raises of a budget at a time", "fsm", "MaxRaises", count},
 		{"A reason", "fsm", "MaxReasonBytes", size},
 		{"Lines that a backfill reads", "fsm", "MaxBackfillLines", count},
-		{"Defaults of an account", "fsm", "MaxDefaults", count},
+		{"Defaults under one entity", "fsm", "MaxDefaults", count},
 		{"Budgets of a default", "fsm", "MaxDefaultBudgets", count},
 		{"A default's `--max`", "fsm", "MaxValues", count},
 		{"Credit grants of a budget that can still be spent", "fsm", "MaxCreditGrants", count},

@@ -1,0 +1,100 @@
+package api
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// OrUsage is the Or of a route that has sums of usage and no single calls.
+var OrUsage = []people.Permission{people.UsageRead}
+
+func (rt *Route) isOfSums() bool { return slices.Equal(rt.Or, OrUsage) }
+
+// typeUser is the type of a person's entity.
+const typeUser = "user"
+
+// The subjects and the entity types that stand for a person.
+var (
+	personalSubjects = []string{fsm.SubjectMember, fsm.SubjectSession, fsm.SubjectEndUser}
+	personalTypes    = []string{typeUser, fsm.TypeKey}
+)
+
+// judgeSums refuses those queries of usage for which usage:read is not enough.
+func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query url.Values) (err error) {
+	rt.Or = nil // which leaves ledger:read, and one's own keys
+	readsLedger := func(r *people.Rights) bool {
+		return a.may(r, &rt, cmp.Or(query.Get("entity"), r.Account))
+	}
+	if readsLedger(rights) {
+		return nil
+	}
+	groups := strings.Split(query.Get("group_by"), ",")
+	if who.screen.LacksLedger() {
+		for _, by := range groups {
+			if _, isMetadata := fsm.Dimension(by).Metadata(); isMetadata || fsm.Dimension(by) == fsm.ByProvider {
+				return Forbidden("sums by %s show the vendor's own settings, so an embedded view needs ledger:read for them", Shown(by))
+			}
+		}
+		creator := *rights
+		creator.Only = who.screen.creatorOnly
+		if readsLedger(&creator) {
+			return nil
+		}
+	}
+	a.machine.View(func(v *fsm.View) {
+		isPersonal := func(by string) bool { return groupsByPerson(v, by, query.Get("entity_type")) }
+		if slices.ContainsFunc(groups, isPersonal) || filtersByPerson(v, rights.Account, query) {
+			err = Forbidden("sums of a person, a key or a session need ledger:read; group by model, or by a level such as team")
+		}
+	})
+	return err
+}
+
+func groupsByPerson(v *fsm.View, by, entityType string) bool {
+	if level, ok := strings.CutPrefix(by, "entity:"); ok {
+		by, entityType = string(fsm.ByEntity), level
+	}
+	switch fsm.Dimension(by) {
+	case fsm.ByMember, fsm.ByKey, fsm.BySpender:
+		return true
+	case fsm.ByEntity:
+		level := v.EntityType(entityType)
+		isBelowPerson := level != nil && slices.Contains(level.Parents, typeUser)
+		return entityType == "" || slices.Contains(personalTypes, entityType) || isBelowPerson
+	}
+	subject, isSubject := fsm.Dimension(by).Subject()
+	return isSubject && slices.Contains(personalSubjects, subject)
+}
+
+func filtersByPerson(v *fsm.View, account string, query url.Values) bool {
+	subject, _, _ := strings.Cut(query.Get("subject"), ":")
+	entity := cmp.Or(query.Get("entity"), account)
+	isUnknown := v.Entity(account, entity) == nil // it has sums too, and may be anybody's
+	if query.Get("member") != "" || slices.Contains(personalSubjects, subject) || isUnknown {
+		return true
+	}
+	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
+		if slices.Contains(personalTypes, e.Type) {
+			return true
+		}
+	}
+	return false
+}
+
+// creatorOnly returns the permissions of the personal token that has made a view's token, or nil if none has.
+func creatorOnly(v *fsm.View, t *embed.Token) []people.Permission {
+	if t.Personal == nil {
+		return nil
+	}
+	personal, _ := people.Of(v).TokenOf(*t.Personal, Now())
+	if personal == nil {
+		return []people.Permission{}
+	}
+	return personal.Permissions
+}

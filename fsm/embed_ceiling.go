@@ -1,0 +1,189 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// The hazard: an embedded view is in the hands of the vendor's customer, and writes budgets below its top. The vendor
+// may have sold credits there, or limited each seat. So from Version9 on these stay the vendor's, at any depth:
+//
+//	prepaid budgets       with their grants, debits, plans, overdraft and enforcement
+//	a policy's budgets    the control plane guards the bindings
+//	defaults              unless CustomerManaged. Each is the ceiling of a view's defaults, exceptions and raises
+//	exceptions            that the vendor has made from those
+//
+// The entry decides that, so no route and no race gets around it. embed_command.go has the checks of whole commands.
+
+// isByView reports whether these rules hold for the entry's author.
+func (t *txn) isByView() bool { return t.cmd.Actor.Type == ActorEmbed && t.s.version() >= Version9 }
+
+func forbidden(format string, args ...any) *Error {
+	return &Error{Code: CodeForbid, Message: fmt.Sprintf(format, args...)}
+}
+
+func setFromAbove(what string, args ...any) *Error {
+	return forbidden(what+" was set by your vendor, so this view cannot change it; ask them", args...)
+}
+
+// awaitsCredits reports whether a budget is of no use without credit grants.
+func (a *Assignment) awaitsCredits() bool { return a.isLifetime() && !a.Unlimited && a.Limit == 0 }
+
+func (s *state) isForCredits(a *Assignment) bool {
+	return a.awaitsCredits() || s.isPrepaid(a)
+}
+
+func (g Raise) isOfView() bool { return g.OfView }
+
+// exceeds reports whether a budget, with the raises of views, may admit what a ceiling refuses. ceiling may be nil.
+func (a *Assignment) exceeds(ceiling *Assignment) bool {
+	if ceiling == nil || !ceiling.Leased() {
+		return false
+	}
+	limit := a.Limit
+	for _, g := range a.Raises {
+		if g.OfView {
+			limit = saturate.Add(limit, max(0, g.Amount)) // a cut may end sooner
+		}
+	}
+	forgetsDebt := ceiling.CarryDebt && !a.CarryDebt
+	return !a.Leased() || limit > ceiling.Limit || a.CarryMax > ceiling.CarryMax || forgetsDebt
+}
+
+// meet returns which of two dues with one meter counts: the nearest of the customer's, unless that exceeds the nearest
+// of the vendor's.
+func (x due) meet(farther due) due {
+	customers, vendors := x, farther
+	switch {
+	case x.from.CustomerManaged == farther.from.CustomerManaged:
+		return x
+	case farther.from.CustomerManaged:
+		customers, vendors = farther, x
+	case x.ceiling != nil:
+		return x
+	}
+	if customers.exceeds(vendors.ceiling) {
+		return vendors
+	}
+	customers.ceiling = vendors.ceiling
+	return customers
+}
+
+// ceilingOf returns what the vendor's defaults give in place of a budget, or nil.
+func (s *state) ceilingOf(tn *tenant, a *Assignment) *Assignment {
+	x, _ := s.dueLike(tn, a)
+	return x.ceiling
+}
+
+// isGoverned reports whether the vendor decides how much a budget admits.
+func (s *state) isGoverned(tn *tenant, r *record) bool {
+	a := s.assignment(r)
+	return s.isForCredits(a) || a.Policy != "" || s.ceilingOf(tn, a) != nil
+}
+
+// checkNotVendors refuses a stored budget of which a view may change nothing.
+func (s *state) checkNotVendors(tn *tenant, a *Assignment) *Error {
+	switch {
+	case s.isForCredits(a):
+		return setFromAbove("the prepaid budget of %q", a.Entity)
+	case a.Policy != "":
+		return forbidden("this budget of %q comes from a plan or a policy, so this view cannot change it; ask your vendor", a.Entity)
+	case a.Default == "" && !a.OfView && s.ceilingOf(tn, a) != nil:
+		return setFromAbove("the exception of %q", cmp.Or(a.Subject, a.Entity))
+	}
+	return nil
+}
+
+// checkViewWrite judges a view's write or raise of a budget. old is nil for a new one.
+func (s *state) checkViewWrite(tn *tenant, old, next *Assignment) *Error {
+	if old != nil {
+		if err := s.checkNotVendors(tn, old); err != nil {
+			return err
+		}
+	}
+	if next.awaitsCredits() {
+		return forbidden("a limit of 0 that never resets is a prepaid budget, which only your vendor sets; to stop calls, use 0 a month")
+	}
+	return s.checkCeiling(next, s.ceilingOf(tn, next))
+}
+
+func (s *state) checkCeiling(a, ceiling *Assignment) *Error {
+	if !a.exceeds(ceiling) {
+		return nil
+	}
+	const format = "your vendor's default allows %s; use a hard limit of at most that, raises included, and keep its carry-over"
+	return forbidden(format, (&View{s: s}).AmountText(ceiling.Capability, ceiling.Limit))
+}
+
+// ViewMayRaise reports whether the vendor has left a view any room to raise a stored budget.
+func (v *View) ViewMayRaise(a *Assignment) bool {
+	next := *a
+	next.Limit++
+	return v.s.version() < Version9 || v.s.checkViewWrite(v.s.accounts[a.Account], a, &next) == nil
+}
+
+// checkView judges the changes that a view makes.
+func (p *assignmentPut) checkView() *Error {
+	newValues := map[poolKey]int{}
+	for _, ch := range p.changes {
+		if !ch.next.OfView || !p.t.isByView() {
+			continue
+		}
+		if err := p.t.s.checkViewWrite(p.tn, ch.old, ch.next); err != nil {
+			return err
+		}
+		if sp := ch.next.Spender(); sp.Subject != "" && p.tn.value(sp) == nil {
+			most, _ := p.tn.bounds(sp.pool())
+			most = cmp.Or(most, DefaultMaxValues)
+			newValues[sp.pool()]++
+			if len(p.tn.pools[sp.pool()])+newValues[sp.pool()] > most {
+				return forbidden("%q may have %d values of %s, and this is one more; ask your vendor", sp.Entity, most, sp.SubjectName())
+			}
+		}
+	}
+	return nil
+}
+
+// isDivided reports whether a budget is a pool with allocations. Only a checked write may change its limit.
+func (s *state) isDivided(a *Assignment) bool {
+	p := prospect{s: s, tn: s.accounts[a.Account]}
+	for _, child := range p.tn.carved[a.meter()] {
+		if from := p.carvedFrom(child); from != nil && from.Num == a.Num {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOutgrown reports whether a view's exception or raise is beyond a ceiling that has come later. The budget then
+// returns to its default.
+func (s *state) hasOutgrown(r *record, ceiling *Assignment) bool {
+	isRaisedFollower := r.terms.Default != "" && slices.ContainsFunc(r.raises(), Raise.isOfView)
+	if !r.terms.OfView && !isRaisedFollower {
+		return false
+	}
+	a := s.assignment(r)
+	return a.exceeds(ceiling) && !s.isDivided(a)
+}
+
+// endViewRaises ends the raises of views, if new terms of their budget leave no room for them.
+func (t *txn) endViewRaises(tn *tenant, r *record, a *Assignment) {
+	if !slices.ContainsFunc(a.Raises, Raise.isOfView) {
+		return
+	}
+	isTakenOver := a.isLifetime() && !a.OfView
+	mustEnd := isTakenOver || a.exceeds(t.s.ceilingOf(tn, a))
+	if !mustEnd || t.s.isDivided(a) {
+		return
+	}
+	tn.forgetGiven()
+	t.changeRaises(r, slices.DeleteFunc(slices.Clone(a.Raises), Raise.isOfView), t.s.now)
+	for _, g := range a.Raises {
+		if g.OfView {
+			t.audit(actionRaiseEnd, tn.ID, a.ID, g.document(), nil)
+		}
+	}
+}

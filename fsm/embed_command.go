@@ -1,0 +1,176 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// checkViewCommand holds a command to the rules of embed_ceiling.go. Writes of budgets, raises and moves are checked where
+// they are applied, because modules make them too.
+func (t *txn) checkViewCommand() *Error {
+	if !t.isByView() {
+		return t.checkGrantsNotToView()
+	}
+	switch c := t.cmd.Body.(type) {
+	case GrantCredits, VoidCredits, EndCredits, DebitCredits, PutPlans, Correct:
+		return forbidden("only your vendor grants, refunds and takes back credits; to share them, set limits")
+	case PutDefault:
+		return t.inAccount(c.Default.Account, func(tn *tenant) *Error { return t.checkViewDefault(tn, c.Default) })
+	case DeleteDefault:
+		return t.inAccount(c.Account, func(tn *tenant) *Error { return tn.defaults.checkNotVendors(c.ID) })
+	case ForgetValues:
+		return t.inAccount(c.Account, func(tn *tenant) *Error { return t.checkViewForgets(tn, c) })
+	case SetGuarantee:
+		return t.inAccount(c.Account, func(tn *tenant) *Error { return t.checkViewGuarantees(tn, c.Assignment) })
+	case ArchiveEntity:
+		return t.inAccount(c.Account, func(tn *tenant) *Error { return tn.checkViewArchives(c.ID) })
+	}
+	return nil
+}
+
+func (t *txn) inAccount(account string, check func(*tenant) *Error) *Error {
+	tn, err := t.account(account)
+	if err != nil {
+		return err
+	}
+	return check(tn)
+}
+
+// checkGrantsNotToView refuses credits for a budget whose overdraft and enforcement the customer has chosen.
+func (t *txn) checkGrantsNotToView() *Error {
+	c, isGrant := t.cmd.Body.(GrantCredits)
+	if !isGrant || t.s.accounts[c.Account] == nil {
+		return nil
+	}
+	r, _ := t.assignmentNamed(t.s.accounts[c.Account], c.Assignment) // the command reports a missing one
+	if r != nil && r.terms.OfView && r.terms.Cadence.Every == EveryNever {
+		return conflict("budget %q was set in an embedded view; set it yourself first, with a limit of 0 that never resets", c.Assignment)
+	}
+	return nil
+}
+
+func (ds *defaults) checkNotVendors(id string) *Error {
+	if ds.ofVendor[id] != nil {
+		return setFromAbove("default %q", id)
+	}
+	return nil
+}
+
+// checkCustomerManaged refuses what a customer must not decide.
+func (d *Default) checkCustomerManaged(f *faults) {
+	if !d.CustomerManaged {
+		return
+	}
+	if len(d.ApprovalLimits)+len(d.TeamLimits) > 0 {
+		f.add("customer_managed", "does not go with approval_limits or team_limits; leave those out")
+	}
+	for i := range d.Budgets {
+		if d.Budgets[i].isLifetime() { // credits could be granted to it
+			f.add(item("budgets", i)+".cadence", "is never, but a default that the customer manages must reset; choose a period such as month")
+		}
+	}
+}
+
+func (t *txn) checkViewDefault(tn *tenant, d Default) *Error {
+	if err := tn.defaults.checkNotVendors(d.ID); err != nil {
+		return err
+	}
+	old := cmp.Or(tn.defaults.byID[d.ID], &Default{Under: d.Under})
+	if old.Under != d.Under { // also where two customers have chosen one id at once
+		return conflict("default %q exists under another entity; choose another id", d.ID)
+	}
+	if most := max(DefaultMaxValues, old.Max); d.Max > most {
+		return invalid("max", "is %d; in an embedded view, use at most %d", d.Max, most)
+	}
+	d.Budgets = slices.Clone(d.Budgets)
+	d.normalize()
+	for i := range d.Budgets {
+		if err := t.s.checkCeiling(&d.Budgets[i], tn.ceilingOfDefault(&d, &d.Budgets[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ceilingOfDefault returns the nearest budget like b that the vendor gives to all spenders of d, or nil.
+func (tn *tenant) ceilingOfDefault(d *Default, b *Assignment) *Assignment {
+	for m := tn.entities[d.Under]; m != nil; m = tn.entities[m.Parent] {
+		for _, o := range tn.defaults.under[m.ID] {
+			i := slices.IndexFunc(Pointers(o.Budgets), b.measuresSame)
+			if i >= 0 && !o.CustomerManaged && o.Type == d.Type && o.Subject == d.Subject {
+				return &o.Budgets[i]
+			}
+		}
+	}
+	return nil
+}
+
+// checkViewGuarantees refuses to make a pool of a prepaid budget, which would then take no grant.
+func (t *txn) checkViewGuarantees(tn *tenant, assignment string) *Error {
+	r, err := t.assignmentNamed(tn, assignment)
+	if err == nil && t.s.isForCredits(t.s.assignment(r)) {
+		return setFromAbove("the prepaid budget of %q", r.of.ID)
+	}
+	return err
+}
+
+// checkViewForgets refuses to give a value a fresh start under the vendor's limits.
+func (t *txn) checkViewForgets(tn *tenant, c ForgetValues) *Error {
+	for _, sp := range c.Spenders {
+		for r := range tn.records(sp) {
+			isVendors := r.terms.Default == "" && !r.terms.OfView
+			if limits := isVendors || t.s.isGoverned(tn, r); limits && c.Force {
+				return setFromAbove("a budget of %q", sp.Subject)
+			}
+		}
+	}
+	return nil
+}
+
+// checkViewArchives refuses to put credits or a plan out of use, or back into it.
+func (tn *tenant) checkViewArchives(id string) (err *Error) {
+	if tn.entities[id] == nil {
+		return nil
+	}
+	tn.walk(id, func(e *Entity, _ int) bool {
+		for r := range tn.records(Spender{Entity: e.ID}) {
+			if r.credits() != nil {
+				err = forbidden("%q has credits from your vendor, so only they archive or restore it; to stop its calls, set a limit of 0", e.ID)
+			}
+		}
+		return err == nil
+	})
+	return err
+}
+
+// checkViewMove refuses a move after which calls would escape the vendor's limits. A default's may be exchanged for
+// another of its kind, as between two departments. Credits were sold for those below them.
+func (t *txn) checkViewMove(tn *tenant, e *Entity, parent string) *Error {
+	if !t.isByView() {
+		return nil
+	}
+	left, leavesDefault := t.s.governedBetween(tn, e.Parent, parent)
+	entered, entersDefault := t.s.governedBetween(tn, parent, e.Parent)
+	escapes := slices.ContainsFunc(left, func(a *Assignment) bool {
+		return t.s.isForCredits(a) || !slices.ContainsFunc(entered, a.HasPeriodsLike)
+	})
+	if escapes || leavesDefault || entersDefault {
+		return forbidden("this move would take %q out from under credits or limits that your vendor has set; ask them", e.ID)
+	}
+	return nil
+}
+
+// governedBetween returns the vendor's hard limits at an entity and above it, short of those that also hold another.
+// hasDefault: the vendor has a default at one of those entities.
+func (s *state) governedBetween(tn *tenant, entity, other string) (limits []*Assignment, hasDefault bool) {
+	for m := tn.entities[entity]; m != nil && !tn.within(other, m.ID); m = tn.entities[m.Parent] {
+		for _, a := range (&View{s: s}).BudgetsOf(tn.ID, Spender{Entity: m.ID}) {
+			isGoverned := s.isForCredits(a) || s.ceilingOf(tn, a) != nil
+			if isGoverned && a.Leased() {
+				limits = append(limits, a)
+			}
+		}
+		hasDefault = hasDefault || slices.ContainsFunc(tn.defaults.under[m.ID], func(d *Default) bool { return !d.CustomerManaged })
+	}
+	return limits, hasDefault
+}
