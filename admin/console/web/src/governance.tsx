@@ -16,6 +16,10 @@ import { Boundary } from "./parts/Boundary";
 import { Freshness } from "./parts/Freshness";
 import { place } from "./place";
 import { theme, variables } from "./theme";
+import { hasPlan, usePlan } from "./api/plans";
+import { Alerts } from "./pages/Alerts";
+import { OwnPlan } from "./pages/customer/OwnPlan";
+import { Usage } from "./pages/customer/Usage";
 
 type Answer = { bursar: "token"; token?: string; error?: string; entity: string | null; look: Record<"primary" | "font" | "scheme", string> };
 
@@ -36,13 +40,34 @@ function ask(): Promise<Answer> {
   });
 }
 
-const pages = [{ id: "budgets", name: "Budgets", component: Budgets }, { id: "refusals", name: "Refusals", component: Refusals }, { id: "requests", name: "Approvals", component: Requests }];
+const pages = [
+  { id: "budgets", name: "Budgets", component: Budgets },
+  { id: "plan", name: "Plan", component: OwnPlan },
+  { id: "usage", name: "Usage", component: Usage },
+  { id: "alerts", name: "Alerts", component: Alerts },
+  { id: "refusals", name: "Refusals", component: Refusals },
+  { id: "requests", name: "Approvals", component: Requests },
+];
+
+/** The pages that the token opens. */
+function usePages() {
+  const { can } = useMe();
+  const opens: Record<string, boolean> = {
+    budgets: can("assignment:read") || !can("usage:read"),
+    plan: hasPlan(usePlan(place.root, can("assignment:read")).data),
+    usage: can("usage:read"),
+    alerts: can("usage:read") && can("alert:read"),
+    refusals: can("ledger:read"),
+    requests: can("request:read") || can("request:write"),
+  };
+  return pages.filter((p) => opens[p.id]);
+}
 
 function Frame() {
   const { page } = useAddress();
   const me = useMe();
   const ready = useCapabilities().length > 0;
-  const shown = pages.filter((p) => p.id === "budgets" || (me.sees(p.id) && me.can(p.id === "refusals" ? "ledger:read" : "request:read")) || (p.id === "requests" && me.can("request:write")));
+  const shown = usePages();
   return (
     <>
       {shown.length > 1 && <nav className="embed-pages" aria-label="Pages">{shown.map((p) => <Link key={p.id} to="/$account/$page" params={{ account, page: p.id }} search={{}} aria-current={p.id === page ? "page" : undefined}>{p.name}</Link>)}</nav>}
@@ -54,7 +79,8 @@ function Frame() {
 
 function Shown() {
   const { page } = useAddress();
-  const Found = pages.find((p) => p.id === page)?.component ?? Budgets;
+  const shown = usePages();
+  const Found = (shown.find((p) => p.id === page) ?? shown[0]!).component;
   return <Boundary name="This page" box="page"><Found /></Boundary>;
 }
 

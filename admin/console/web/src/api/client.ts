@@ -131,7 +131,12 @@ export const session = {
 
 /** Saves an answer as a file, in a format that the node streams. */
 export async function download(path: string, accept: string, name: string) {
-  const answer = await fetch(node + path, { headers: { ...headers(), Accept: accept } });
+  const get = () => fetch(node + path, { headers: { ...headers(), Accept: accept }, credentials: renew && "omit" });
+  let answer = await get();
+  if (answer.status === 401 && renew) {
+    bearer = await renew();
+    answer = await get();
+  }
   if (!answer.ok) throw (await answer.json()) as Problem;
   saveFile(name, await answer.blob());
 }

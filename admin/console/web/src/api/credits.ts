@@ -2,7 +2,8 @@
 import { show, type Amount } from "./amount";
 import { api, take, type Schemas } from "./client";
 import { useAsk } from "./queries";
-import { date, hourMinute } from "./time";
+import { date, hourMinute, periodOf } from "./time";
+import { place } from "../place";
 
 export type CreditGrant = Schemas["CreditGrant"];
 
@@ -11,6 +12,13 @@ export type Credits = Pick<Schemas["Balance"], "capability" | "credit_remaining"
 
 /** Whether a budget has had a credit grant. Its limit and usage are then sums since the first one, so its balance is shown instead. */
 export const hasCredits = (b: { credit_remaining?: Amount }) => b.credit_remaining != null;
+
+/** Whether an embedded view shows a budget that only the vendor changes: a prepaid one, or a plan's. */
+export function isVendors(b: Schemas["Balance"]): boolean {
+  const awaitsCredits = periodOf(b.cadence) === "never" && b.limit === 0;
+  const isSold = hasCredits(b) || awaitsCredits || !!b.policy;
+  return isSold && !!place.root;
+}
 
 /** What the grants add to a budget's limit: those that are spent, remain, or are kept for running calls. A limit of 0 does not show what debits took below it. */
 export const credited = (b: Credits & { used: Amount; limit?: Amount | null; credit_kept?: Amount }) =>

@@ -50,6 +50,13 @@ export function useMay(permission: string, entity: string | undefined): boolean 
   return known ? me.can(permission) : (said?.allowed ?? false);
 }
 
+/** Whether budgets may be written at an entity. In an embedded view, those of its subjects count as below it. */
+export function useMayBudget(entity: string | undefined, subject?: string): boolean {
+  const may = useMay("assignment:write", entity);
+  const maySomewhere = useMe().can("assignment:write");
+  return place.root && subject ? maySomewhere : may;
+}
+
 /** Whether something is allowed for what is still to be made below an entity. */
 export function useMayBelow(permission: string, parent: string | undefined): boolean {
   const me = useMe();

@@ -15,6 +15,7 @@ const others: Record<string, string> = { "key:own": "create their own keys", "re
 /** Every permission with its words: "key:write" is "change keys". */
 export const permissions: Record<string, string> = {
   ...Object.fromEntries(Object.entries(things).flatMap(([id, name]) => [[`${id}:read`, `see ${name}`], [`${id}:write`, `change ${name}`]])), ...others,
+  "usage:read": "see sums of usage",
 };
 
 /** These concern the whole account, so they allow nothing in a role that is held below it. */

@@ -17,6 +17,7 @@ import { Grid, type Column } from "../parts/Grid";
 import { Head } from "../parts/Card";
 import { RefreshPrices } from "../parts/RefreshPrices";
 import { Failure, Waiting } from "../parts/Say";
+import { place } from "../place";
 
 export function Alerts() {
   const { query, set, account } = useAddress();
@@ -33,17 +34,17 @@ export function Alerts() {
   return (
     <div className="page fill">
       <Head title="Alerts">
-        {!channels && <EntityFilter />}
-        {!channels && <Select size="xs" w={190} aria-label="Event" placeholder="All events" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />}
-        <SegmentedControl size="xs" aria-label="View" value={query.view ?? "alerts"} onChange={(v) => set({ view: v === "alerts" ? undefined : v, alert: undefined, channel: undefined })} data={[{ value: "alerts", label: "Events" }, { value: "channels", label: "Channels" }]} />
-        {me.can("alert:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ view: "channels", new: "channel" })}>New channel</Button>}
+        {!channels && !place.root && <EntityFilter />}
+        {!channels && <Select size="xs" w={190} aria-label="Event" placeholder="All events" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(events).filter(([id]) => !place.root || /^(budget|credit)\./.test(id)).map(([value, label]) => ({ value, label }))} />}
+        {!place.root && <SegmentedControl size="xs" aria-label="View" value={query.view ?? "alerts"} onChange={(v) => set({ view: v === "alerts" ? undefined : v, alert: undefined, channel: undefined })} data={[{ value: "alerts", label: "Events" }, { value: "channels", label: "Channels" }]} />}
+        {me.can("alert:write") && !place.root && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ view: "channels", new: "channel" })}>New channel</Button>}
       </Head>
       {channels ? <Channels /> : (
         <div className={open ? "split open" : "split"}>
           <Grid label="Alerts" rows={list.data} error={list.error} columns={columnsOf(zone)} id={(a) => String(a.seq)} more={() => { if (list.hasNextPage && !list.isFetching) void list.fetchNextPage(); }}
             phone={{ second: (a) => moment(a.at, zone), height: 78 }}
             selected={(a) => a === open} onSelect={(a) => set({ alert: a ? String(a.seq) : undefined }, { replace: !!query.alert })}
-            empty={<div className="empty"><IconBell size={30} stroke={1.4} /><b>{query.entity || query.event ? "No alerts match" : "No alerts yet"}</b><span>An alert is raised when a budget reaches a threshold, runs out or is on pace to, and when a member requests more. Channels deliver alerts by email, Slack or webhook.</span></div>} />
+            empty={<div className="empty"><IconBell size={30} stroke={1.4} /><b>{query.entity || query.event ? "No alerts match" : "No alerts yet"}</b><span>An alert is raised when a budget reaches a threshold, runs out or is on pace to{place.root ? "." : ", and when a member requests more. Channels deliver alerts by email, Slack or webhook."}</span></div>} />
           {open && <AlertPanel key={String(open.seq)} of={open} close={() => set({ alert: undefined })} />}
         </div>
       )}
@@ -53,7 +54,11 @@ export function Alerts() {
 
 const spenderOf = (a: Alert) => (a.event === "cache.failing" ? a.target_name : spikeOf(a)?.who);
 
-const Who = ({ of: a }: { of: Alert }) => spenderOf(a) ?? <Holder of={a} />;
+function Who({ of: a }: { of: Alert }) {
+  const namesEntity = a.customer === a.entity && !a.subject;
+  const namesCustomer = !!a.customer && !namesEntity && !place.root;
+  return <>{spenderOf(a) ?? <Holder of={a} />}{namesCustomer && ` (${a.customer_name || a.customer})`}</>;
+}
 
 const columnsOf = (zone: string): Column<Alert>[] => [
   { name: "Time", width: "8.6rem", mid: true, cell: (a) => <time dateTime={a.at}>{moment(a.at, zone)}</time> },

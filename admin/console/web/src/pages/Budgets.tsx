@@ -37,7 +37,8 @@ export function Budgets() {
   const capabilities = useCapabilities();
   const places = place.root || (me.holds("entity:read") ? account : me.places("entity:read").join(","));
   const roots = useMemo(() => places.split(",").filter(Boolean), [places]); // what one may see begins there
-  const defaults = query.view === "defaults" && !place.root;
+  const defaults = query.view === "defaults";
+  const hasDefaults = !place.root || me.can("assignment:write");
   const flat = query.view === "fullest" || !!query.search || !roots.length;
   const only = useOnlyChild(places === account && !flat && !query.open);
   const open = useMemo(() => (query.open ?? only).split(",").filter((id) => id && id !== allClosed), [query.open, only]);
@@ -51,7 +52,7 @@ export function Budgets() {
         {!defaults && capabilities.length !== 1 && <Select size="xs" aria-label="Metric" w={140} clearable placeholder="All metrics" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
-          data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(place.root ? [] : [{ value: "defaults", label: "Defaults" }])]} />
+          data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(hasDefaults ? [{ value: "defaults", label: place.root ? "Limits for everyone" : "Defaults" }] : [])]} />
         {!defaults && roots.length === 1 && <AddBelow id={roots[0]!} />}
         {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: defaults ? "default" : "budget" })}>{defaults ? "New default" : "New budget"}</Button>}
       </Head>
@@ -105,7 +106,7 @@ function Flat({ select }: { select: (entity?: string) => void }) {
   const places = me.holds("assignment:read") ? [undefined] : me.places("assignment:read");
   const { data, error } = useAsk(["tree", query.search, query.capability, places], async (account) => {
     const pages = await Promise.all(places.map((subtree) => take(api.GET("/v1/accounts/{account}/tree", {
-      params: { path: { account }, query: { subtree, subjects: !place.root, live_keys: true, search: query.search, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } },
+      params: { path: { account }, query: { subtree, subjects: true, live_keys: true, search: query.search, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } },
     }))));
     return { items: [...new Map(pages.flatMap((p) => p.items).map((r) => [r.assignment, r])).values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1)) };
   });

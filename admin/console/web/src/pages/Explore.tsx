@@ -4,7 +4,7 @@ import { useMemo } from "react";
 import { tidy, To, useAddress } from "../address";
 import { brief, decimalsOf, dollars, nameOf } from "../api/amount";
 import { previous } from "../api/compare";
-import { useOwnCalls, useScope } from "../api/me";
+import { useMe, useOwnCalls, useScope } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { bucketsFor } from "../api/time";
 import { allGroups, byModel, byRank, toChart, top, topQuery, totalOf, type TopQuery } from "../api/top";
@@ -21,6 +21,7 @@ import { CacheMisses } from "./explore/CacheMisses";
 import { Drivers } from "./explore/Drivers";
 import { grouping, ofSubject, useGroups } from "./explore/groups";
 import { GroupTable, labelOf } from "./explore/GroupTable";
+import { Usage } from "./customer/Usage";
 
 const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" };
 
@@ -28,6 +29,13 @@ const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" }
 const charted = 8;
 
 export function Explore() {
+  const { query } = useAddress();
+  const { can } = useMe();
+  const hasSumsOnly = can("usage:read") && !can("ledger:read");
+  return hasSumsOnly && !query.member ? <Usage /> : <ExploreCalls />;
+}
+
+function ExploreCalls() {
   return useAddress().query.view === "cache" ? <CacheMisses /> : <Spend />;
 }
 

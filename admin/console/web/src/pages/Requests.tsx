@@ -56,14 +56,18 @@ export function Requests() {
       <div className={open ? "split open" : "split"}>
         <Grid label="Approvals" rows={rows} error={error} columns={columnsOf(zone)} id={(r) => r.id!} selected={(r) => r === open} onSelect={(r) => set({ request: r?.id }, { replace: !!query.request })}
           phone={{ second: (r) => [moment(r.created_at!, zone), reasonOf(r)].filter(Boolean).join(" · ") }}
-          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>Members request more budget from <To page="home">Home</To> or from a refusal. An approval takes effect at once.</span></div>} />
+          empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>{place.root ? "Users request more at their budget." : <>Members request more budget from <To page="home">Home</To> or from a refusal.</>} An approval takes effect at once.</span></div>} />
         {open && <RequestPanel key={open.id} of={open} close={() => set({ request: undefined })} />}
       </div>
     </div>
   );
 }
 
-const Requester = ({ of: r }: { of: Request }) => <>{r.by_name || <Name id={r.by?.id} />}</>;
+function Requester({ of: r }: { of: Request }) {
+  if (place.root && !r.by_name) return <Holder of={r} />; // its id is that of the vendor's token
+  return <>{r.by_name || <Name id={r.by?.id} />}</>;
+}
+
 const Holder = ({ of: r }: { of: Request }) => <>{r.budget_name || <Name id={r.entity} />}</>;
 
 const reasonOf = (r: Request) => r.reason || (r.call?.model ? `A call to ${r.call.model}` : r.by_call ? "A refused call" : "");
@@ -104,7 +108,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const after = BigInt(review?.remaining ?? 0) + (amount ?? 0n) - BigInt(review?.overage ?? 0);
   return (
     <Beside title={<><Requester of={r} /> requests {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
-      <Group gap={8}><State of={r} />{r.decided_by && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
+      <Group gap={8}><State of={r} />{r.decided_by && !place.root && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
       {review && r.by_call && (
         <Text size="sm">{r.call ? <>A call{r.call.model && <> to <b>{r.call.model}</b></>} needs about <b>{quantity(capability, r.call.amount)}</b>, more than the budget has left. It waits for this decision.</> : "The budget has refused a call, which waits for this decision."}</Text>
       )}

@@ -6,8 +6,8 @@ import { To } from "../address";
 import { decimalsOf, parseAmount, placesFor, roundUp, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { editBudget } from "../api/edit";
-import { credited, hasCredits } from "../api/credits";
-import { useChain, useMay, useMe } from "../api/me";
+import { credited, hasCredits, isVendors } from "../api/credits";
+import { useChain, useMayBudget, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useChange, type Balance } from "../api/queries";
 import { between, fromNow, moment, periodOf } from "../api/time";
@@ -37,9 +37,9 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
   const [raising, setRaising] = useState(false);
   const [granting, setGranting] = useState(false);
   const [alerting, setAlerting] = useState(false);
-  const may = useMay("assignment:write", b.entity);
+  const may = useMayBudget(b.entity, b.subject) && !isVendors(b);
   const prepaid = hasCredits(b);
-  const takesCredits = periodOf(b.cadence) === "never" && b.limit != null && !b.policy && b.unallocated == null;
+  const takesCredits = !place.root && periodOf(b.cadence) === "never" && b.limit != null && !b.policy && b.unallocated == null;
   const ownLimit = BigInt(b.limit ?? 0) - credited(b);
   const { zone } = useAccount();
   const asks = useMe().can("request:write") && !may && b.limit != null && b.enforcement === "hard";
@@ -67,7 +67,8 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
           </Menu>
         )}
       </header>
-      {b.default && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
+      {b.default && place.root && <div className="note">From a default for everyone</div>}
+      {b.default && !place.root && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
       {b.subject && !b.default && <div className="note">An exception. Delete it to return to the default.</div>}
       {b.policy && <div className="note">From the policy <To page="policies" q={{ policy: b.policy }} underline="always">{b.policy}</To></div>}
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}

@@ -1,7 +1,7 @@
 import type { Query } from "../address";
 import { nameOf } from "../api/amount";
 import { hasCredits } from "../api/credits";
-import type { Balance } from "../api/queries";
+import { useMainCapability, type Balance } from "../api/queries";
 import { budgetName } from "../api/words";
 import { Amount } from "./Amount";
 import { Bar, fullness, tone } from "./Bar";
@@ -12,11 +12,12 @@ export const FromDefault = ({ of: b }: { of: { default?: string } }) => (b.defau
 
 /** The cells of a row that say how full a budget is. */
 export function BudgetCells({ budget: b, others = 0 }: { budget: Balance; others?: number }) {
+  const main = useMainCapability();
   return (
     <>
       <span role="gridcell" className="with-tag">
         <Bar budget={b} />
-        {b.capability !== "usd" && !hasCredits(b) && <em className="others mid-only">{nameOf(b.capability).toLowerCase()}</em>}
+        {b.capability !== main && !hasCredits(b) && <em className="others mid-only">{nameOf(b.capability).toLowerCase()}</em>}
         <FromDefault of={b} />
       </span>
       <span role="gridcell" className={`right ${tone(fullness(b))}`}>

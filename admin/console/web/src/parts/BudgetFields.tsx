@@ -3,7 +3,7 @@ import { Button, Group, NumberInput, Select, TagsInput, Text, TextInput } from "
 import { useState } from "react";
 import { decimalsOf, nameOf, parseAmount, typed } from "../api/amount";
 import type { Schemas } from "../api/client";
-import { useAccount, useCapabilities } from "../api/queries";
+import { useAccount, useCapabilities, useMainCapability } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
 import { periods } from "../api/words";
 
@@ -86,10 +86,11 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
 /** A list of budgets in a form, which has at least `least` of them. */
 export function useBudgetList(initial: Budget[] | undefined, { least = 0, every = "month", note }: { least?: number; every?: Period; note?: string } = {}) {
   const { zone } = useAccount();
-  const [drafts, setDrafts] = useState(() => (initial?.length ? initial.map(draftOf) : Array.from({ length: least }, () => blank(every))));
+  const fresh = { ...blank(every), capability: useMainCapability() };
+  const [drafts, setDrafts] = useState(() => (initial?.length ? initial.map(draftOf) : Array.from({ length: least }, () => fresh)));
   const fields = (
     <div>
-      <Group justify="space-between"><Text size="sm" fw={500}>Budgets</Text><Button variant="light" size="compact-xs" onClick={() => setDrafts([...drafts, blank(every)])}>Add budget</Button></Group>
+      <Group justify="space-between"><Text size="sm" fw={500}>Budgets</Text><Button variant="light" size="compact-xs" onClick={() => setDrafts([...drafts, fresh])}>Add budget</Button></Group>
       {note && <Text size="xs" c="dimmed">{note}</Text>}
       {drafts.map((d, i) => (
         <div key={i} className="budget draft" role="group" aria-label={`Budget ${i + 1}`}>

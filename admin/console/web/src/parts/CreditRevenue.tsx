@@ -43,12 +43,17 @@ export function CreditRevenue({ month }: { month: string }) {
   );
   function save() {
     const path = `/v1/accounts/${encodeURIComponent(account)}/credit-revenue/export?${new URLSearchParams({ month, by })}`;
-    void download(path, "text/csv", `${account}-${month}-revenue-by-${by}.csv`).then(() => setProblem(undefined), setProblem);
+    void download(path, "text/csv", `${account}-${month}-revenue-by-${by}.csv`).then(
+      () => setProblem(undefined),
+      setProblem,
+    );
   }
   const tools = (
     <Group gap={8}>
       <SegmentedControl size="xs" aria-label="Group revenue by" value={by} onChange={setBy} data={groupings} />
-      <Button variant="default" onClick={save}>Export revenue</Button>
+      <Button variant="default" onClick={save}>
+        Export revenue
+      </Button>
     </Group>
   );
   return (
@@ -56,7 +61,12 @@ export function CreditRevenue({ month }: { month: string }) {
       <Failure error={error ?? problem} />
       {!data && !error && <Waiting rows={4} />}
       {data && <RevenueTable report={data} />}
-      {data && notesOf(data).map((note) => <Text key={note} size="xs" c="dimmed" mt={8}>{note}</Text>)}
+      {data &&
+        notesOf(data).map((note) => (
+          <Text key={note} size="xs" c="dimmed" mt={8}>
+            {note}
+          </Text>
+        ))}
     </Card>
   );
 }
@@ -64,7 +74,8 @@ export function CreditRevenue({ month }: { month: string }) {
 function notesOf(report: Report): string[] {
   const notes = [...(report.warnings ?? [])];
   if (report.next) notes.push(`The total and the export have all ${report.rows.toLocaleString("en")} rows.`);
-  if (report.total.prices !== "known") notes.push("Credits without a price, and overage that is not billed yet, add cost but no revenue.");
+  if (report.total.prices !== "known")
+    notes.push("Credits without a price, and overage that is not billed yet, add cost but no revenue.");
   if (report.by === "feature") notes.push("A call's feature is its subject or metadata of that name.");
   return notes;
 }
@@ -86,7 +97,9 @@ function RevenueTable({ report }: { report: Report }) {
         {row.customer && <span className="note"> {row.id || row.customer}</span>}
         {row.prices === "partly_unknown" && <span className="note"> some prices unknown</span>}
       </th>
-      {figures.map((figure) => <td key={figure}>{cell(row, figure)}</td>)}
+      {figures.map((figure) => (
+        <td key={figure}>{cell(row, figure)}</td>
+      ))}
     </tr>
   );
   return (
@@ -95,7 +108,9 @@ function RevenueTable({ report }: { report: Report }) {
         <thead>
           <tr>
             <th>{groupings.find((g) => g.value === report.by)?.label}</th>
-            {figures.map((figure) => <th key={figure}>{titles[figure]}</th>)}
+            {figures.map((figure) => (
+              <th key={figure}>{titles[figure]}</th>
+            ))}
           </tr>
         </thead>
         <tbody>{report.items.map(line)}</tbody>

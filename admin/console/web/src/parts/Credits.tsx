@@ -13,6 +13,7 @@ import { Amount } from "./Amount";
 import { Confirm } from "./Confirm";
 import { lastArgument, quote } from "./Same";
 import { Failure } from "./Say";
+import { usePlan } from "../api/plans";
 import "./credits.css";
 
 /** When credits expire and arrive next. */
@@ -137,12 +138,28 @@ function EndGrant({ budget: b, grant: g, close }: { budget: Balance; grant: Cred
   );
 }
 
+/** The sum of the limits below a customer, against what it has for a period. */
+function Assigned({ of: b }: { of: Balance }) {
+  const { data: plan } = usePlan(b.entity);
+  if (!b.assigned || !plan) return null;
+  const period = plan.assignment === b.assignment ? plan.period : undefined;
+  const total = period ? BigInt(period.granted) + BigInt(period.rolled_in) : BigInt(b.next_renewal?.amount ?? b.credit_remaining ?? 0);
+  const isOver = b.assigned > total;
+  return (
+    <Text size="sm" className={isOver ? "warm" : undefined} mb={4}>
+      <b>{show(b.capability, b.assigned)}</b> of {show(b.capability, total)} assigned.
+      {isOver && " Limits reserve nothing, so the credits can run out before a limit does."}
+    </Text>
+  );
+}
+
 /** The customer's own balances, above the embedded view's tree. */
 export function CustomerCredits() {
   const own = useChain(place.root).data?.items.at(-1)?.budgets.filter(hasCredits) ?? [];
   return own.map((b) => (
     <section key={b.assignment} className="budget customer-credits" aria-label="Credit balance">
       <CreditBalance of={b} />
+      <Assigned of={b} />
       <details className="credit-history"><summary>History</summary><CreditHistory budget={b} may={false} /></details>
     </section>
   ));

@@ -8,7 +8,7 @@ import { useMay } from "../api/me";
 import { useName } from "../api/names";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { bucketAt, hourMinute, shortDate } from "../api/time";
-import { hasCredits } from "../api/credits";
+import { hasCredits, isVendors } from "../api/credits";
 import { top } from "../api/top";
 import { Chart } from "../charts";
 import { Bar } from "./Bar";
@@ -53,7 +53,7 @@ export function Curve({ budget: b }: { budget: Balance }) {
 }
 
 function Thresholds({ budget: b, now }: { budget: Balance; now: string[] }) {
-  const may = useMay("assignment:write", b.entity);
+  const may = useMay("assignment:write", b.entity) && !isVendors(b);
   const [text, setText] = useState(now);
   const wrong = text.some((t) => !/^\d+$/.test(t) || Number(t) < 1);
   const change = { alert_thresholds: text.map(Number).sort((x, y) => x - y) };

@@ -11,7 +11,7 @@ import { place } from "../place";
 
 /** What defaults give at the last entity of a chain or below it, the nearest first. */
 function useDefaultsOf(chain: Kin[]) {
-  const reads = useMe().can("assignment:read") && !place.root;
+  const reads = useMe().can("assignment:read");
   const all = useInheritedDefaults(reads).data?.items ?? [];
   const self = chain.at(-1);
   // One for a type is named only where it is set: the entities that get it show it themselves. A key may be no member's.
@@ -46,7 +46,7 @@ export function InheritedCell({ chain, capability }: { chain: Kin[]; capability?
   if (stop) return <span role="gridcell" className="inherited full" title={`Its calls are refused: ${stop}`}><b>Stopped</b>: nothing is left for it</span>;
   return (
     <span role="gridcell" className="inherited dim" title={details.join("\n")}>
-      {says[0] ?? "No budget"}
+      {says[0] ?? (place.root ? "No limit of its own" : "No budget")}
       <span className="mid-only">{says.slice(1).map((text) => ` · ${text}`)}</span>
     </span>
   );

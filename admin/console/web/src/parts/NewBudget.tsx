@@ -70,7 +70,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)}>Create</Button></Group>
           <Text size="xs" c="dimmed">
             Everything below the entity shares this budget, and budgets above it apply too.
-            {!place.root && <> To give each member, key or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</>}
+            To give each {place.root ? "user" : "member, key"} or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.
           </Text>
           <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
         </Stack>

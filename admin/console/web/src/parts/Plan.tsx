@@ -116,7 +116,7 @@ const mostShown = 1000;
 function ClosedPeriods({ entity, nameOfPlan }: { entity: string; nameOfPlan: (id: string) => string }) {
   const { zone } = useAccount();
   const [limit, setLimit] = useState(firstShown);
-  const { data, error } = useClosedPeriods(entity, limit);
+  const { data, error } = useClosedPeriods(entity, limit, useMe().can("usage:read") || !place.root);
   if (!data?.items.length) return <Failure error={error} />;
   return (
     <details className="credit-history">

@@ -1,5 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, take } from "../api/client";
+import { useMe } from "../api/me";
+import { useAsk } from "../api/queries";
+import { place } from "../place";
 
 /** The levels of the tree, from the top down, without the account and what stands for keys. */
 export function useTypes() {
@@ -10,4 +13,23 @@ export function useTypes() {
     return parents.length ? 1 + Math.max(...parents.map((p) => depth(p, [...seen, id]))) : 0;
   };
   return all.map((t) => ({ ...t, depth: depth(t.id) })).sort((a, b) => a.depth - b.depth || a.id.localeCompare(b.id));
+}
+
+/** The types of the entities below an embedded view's top, the most frequent first. Outside a view there are none. */
+export function useTypesInView() {
+  const enabled = useMe().can("entity:read") && !!place.root;
+  async function read(account: string) {
+    const query = { limit: 1000 };
+    const pages = await Promise.all([
+      take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query } })),
+      // In a large tree, the first entities may all be users.
+      take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: place.root } } })),
+    ]);
+    const typeOf = new Map(pages.flatMap((p) => p.items.map((e) => [e.id, e.type] as const)));
+    typeOf.delete(place.root);
+    return [...typeOf.values()];
+  }
+  const found = useAsk(["types in view"], read, { enabled, refetchInterval: false }).data ?? [];
+  const counted = useTypes().map((t) => ({ ...t, count: found.filter((id) => id === t.id).length }));
+  return counted.filter((t) => t.count > 0).sort((a, b) => b.count - a.count || b.depth - a.depth);
 }

@@ -13,8 +13,9 @@ import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
 import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
 import { flags, quote, Same } from "../../parts/Same";
-import { useTypes } from "../../parts/useTypes";
+import { useTypes, useTypesInView } from "../../parts/useTypes";
 import { FollowsPeriod } from "../../parts/FollowsPeriod";
+import { place } from "../../place";
 
 const subjects = { member: "Each member", end_user: "Each end user", session: "Each agent session" };
 const hints: Record<string, string> = {
@@ -24,28 +25,40 @@ const hints: Record<string, string> = {
   "tag:": "From the Bursar-Subjects header, such as task=42.",
 };
 
+function kindOf({ type, subject = "" }: Default): string {
+  if (type) return `type:${type}`;
+  return subject in subjects ? `subject:${subject}` : "tag:";
+}
+
 /** close gets the id of the default that was saved. */
 export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: string) => void }) {
   const { id: account } = useAccount();
   const me = useMe();
   const whole = me.holds("assignment:write");
   // Under their own project, its admin may only write a default for a type.
-  const project = was || whole ? undefined : me.roles.find((h) => h.role === "project_admin")?.entity;
-  const types = useTypes();
+  const project = was || whole || place.root ? undefined : me.roles.find((h) => h.role === "project_admin")?.entity;
+  const allTypes = useTypes();
+  const inView = useTypesInView();
+  const types = place.root ? [...inView, ...allTypes.filter((t) => !inView.some((used) => used.id === t.id))] : allTypes;
   const taken = useDefaults().data?.items.map((d) => d.id) ?? [];
-  const [kind, setKind] = useState(project ? "type:key" : was?.type ? `type:${was.type}` : (was?.subject ?? "member") in subjects ? `subject:${was?.subject ?? "member"}` : "tag:");
+  const [chosenKind, setKind] = useState(was && kindOf(was));
+  const usualInView = inView[0] ? `type:${inView[0].id}` : "subject:end_user";
+  const usual = project ? "type:key" : "subject:member";
+  const kind = chosenKind ?? (place.root ? usualInView : usual);
+  // Ids are those of the whole account, so a customer's must not be another's.
+  const [idInView] = useState(() => (place.root ? `view-${crypto.getRandomValues(new BigUint64Array(1))[0]!.toString(36)}` : undefined));
   const [tag, setTag] = useState(was?.subject ?? "");
-  const [under, setUnder] = useState(was?.under === account ? "" : (was?.under ?? project ?? ""));
+  const [under, setUnder] = useState(was?.under === account ? "" : (was?.under ?? project ?? place.root));
   const [max, setMax] = useState<number | string>(was?.max ?? "");
   const [idle, setIdle] = useState<number | string>(was?.idle_days ?? "");
   const [lead, setLead] = useState(was?.approval_limits?.usd ? typed("usd", was.approval_limits.usd) : "");
   const [typedID, setID] = useState<string>();
-  const list = useBudgetList(was?.budgets, { least: 1, every: "day" });
+  const list = useBudgetList(was?.budgets, { least: 1, every: place.root ? "month" : "day" });
   const name = kind.slice(kind.indexOf(":") + 1) || tag;
   const who = kind.startsWith("type:") ? { type: name } : { subject: name, max: Number(max) || undefined, idle_days: Number(idle) || undefined };
-  const id = was?.id ?? typedID ?? slug(`${under} each ${name}`);
+  const id = was?.id ?? idInView ?? typedID ?? slug(`${under} each ${name}`);
   const budgets = list.budgets.map((b) => ({ ...b, alert_thresholds: b.alert_thresholds?.length ? b.alert_thresholds : undefined }));
-  const delegates = kind === "subject:member" && budgets.some((b) => b.capability === "usd");
+  const delegates = !place.root && kind === "subject:member" && budgets.some((b) => b.capability === "usd");
   const leadLimit = delegates ? parseAmount("usd", lead) : undefined, wrongLead = delegates && lead !== "" && !leadLimit;
   const limits = Object.entries({ ...was?.approval_limits, usd: leadLimit as unknown as number }).filter(([capability, n]) => n && budgets.some((b) => b.capability === capability));
   const body: Default = { under: under || undefined, ...who, budgets, approval_limits: limits.length ? Object.fromEntries(limits) : undefined };
@@ -60,7 +73,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const zones = [...new Set(budgets.filter((b) => periodOf(b.cadence) !== "never").map((b) => (typeof b.cadence === "string" ? "UTC" : (b.cadence.timezone ?? "UTC"))))];
   const budget = zones.length > 1 ? undefined : budgetFlags(budgets.map((b) => (typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } })));
   return (
-    <Modal opened onClose={() => close()} title={was ? `Edit “${was.id}”` : "New default budget"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={() => close()} title={was ? `Edit “${place.root ? `Each ${each(was)}` : was.id}”` : "New default budget"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.submit(); }}>
         <Stack gap="sm">
           <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
@@ -70,7 +83,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             ]} />
             <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your project, or a part of it" : "An entity below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
           </SimpleGrid>
-          {hints[kind] && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
+          {hints[kind] && !place.root && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
           {tooHigh && <Text size="sm" role="alert">For a whole project, only an admin above it can set this default. Choose an entity inside the project, or a default for each key.</Text>}
           {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
           {list.fields}
@@ -78,16 +91,16 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {!wrongTag && <DefaultReplay of={body} />}
           {delegates && <TextInput label="Leads may approve up to" description="For each member and period. Leads are the lead of the member’s team and the admins of their project." placeholder="Only owners approve" leftSection="$" inputMode="decimal"
             value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
-          {"subject" in who && (
+          {"subject" in who && !place.root && (
             <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
               <NumberInput label="Maximum count" description="New ones beyond it are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
               <NumberInput label="Idle days" description="Forgotten after this long without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
             </SimpleGrid>
           )}
-          {!was && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
-          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
+          {!was && !place.root && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
+          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{place.root && !was && " It counts usage from now on."}{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
-          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
+          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
             call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}
         </Stack>
       </form>

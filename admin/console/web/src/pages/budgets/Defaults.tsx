@@ -16,6 +16,7 @@ import { quote } from "../../parts/Same";
 import { usePaged } from "../../parts/usePaged";
 import { DefaultForm } from "./DefaultForm";
 import { ValuePanel, Values } from "./Values";
+import { place } from "../../place";
 
 export function Defaults() {
   const { query, set } = useAddress();
@@ -31,8 +32,8 @@ export function Defaults() {
         <Grid label="Default budgets" rows={data?.items} error={error} columns={columns} id={(d) => d.id!} selected={(d) => d === open} onSelect={choose}
           empty={(
             <div className="empty">
-              <b>{whole ? "No default budgets yet" : "No default budgets in your part of the account"}</b>
-              <span>A default gives each member, key, team or end user a budget of their own, such as $20/day. New ones get it automatically.{!whole && " Defaults that are set further up apply too, but are not listed here."}</span>
+              <b>{whole || place.root ? "No default budgets yet" : "No default budgets in your part of the account"}</b>
+              <span>A default gives each {place.root ? "user or team a limit of their own" : "member, key, team or end user a budget of their own, such as $20/day"}. New ones get it automatically.{!whole && " Defaults that are set further up apply too, but are not listed here."}</span>
               {writes && <Button onClick={() => set({ new: "default" })}>New default</Button>}
             </div>
           )} />
@@ -44,7 +45,7 @@ export function Defaults() {
 }
 
 const columns: Column<Default>[] = [
-  { name: "For", width: "minmax(7rem, 1.2fr)", cell: (d) => <><b className="who">Each {each(d)}</b> <small>{d.id}</small></> },
+  { name: "For", width: "minmax(7rem, 1.2fr)", cell: (d) => <><b className="who">Each {each(d)}</b> <small>{place.root ? !d.customer_managed && "set by your vendor" : d.id}</small></> },
   { name: "Under", width: "minmax(5rem, 1fr)", mid: true, cell: (d) => <Name id={d.under} /> },
   { name: "Budgets", width: "minmax(7rem, 2fr)", cell: defaultText },
   { name: "In use by", width: "6rem", right: true, wide: true, cell: (d) => d.values?.toLocaleString("en") ?? "–" },
@@ -53,15 +54,17 @@ const columns: Column<Default>[] = [
 function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
   const { id: account } = useAccount();
   const mayThere = useMay("assignment:write", d.under), mayBelow = useMayBelow("assignment:write", d.under);
-  const may = d.type ? mayBelow : mayThere; // a subject's budgets are the entity's own
+  const mayAsMember = d.type ? mayBelow : mayThere; // a subject's budgets are the entity's own
+  const may = place.root ? mayBelow && !!d.customer_managed : mayAsMember;
   const [doing, setDoing] = useState<"edit" | "delete">();
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id: d.id! } } })), close);
   const teamLimits = usePaged("team limits", d.team_limits ?? []);
   return (
-    <Beside title={`Each ${each(d)}`} sub={<code>{d.id}</code>} close={close}>
+    <Beside title={`Each ${each(d)}`} sub={!place.root && <code>{d.id}</code>} close={close}>
       <ul className="says">{d.budgets.map((b, i) => <li key={i}><b>{limitText(b)}</b>{b.enforcement === "soft" && ", soft limit"}</li>)}</ul>
       <dl className="parts">
         <div><dt>Under</dt><dd><To page="budgets" q={{ entity: d.under }}><Name id={d.under} /></To></dd></div>
+        {d.customer_managed && !place.root && <div><dt>Managed by</dt><dd>The customer</dd></div>}
         {teamLimits.rows.map((l, i) => (
           <div key={i}>
             <dt>
@@ -82,7 +85,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to make an exception or a raise.</Text>}
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
-        <Confirm title={`Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
+        <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
           {d.values ? <b>{count(d.values, each(d))}</b> : `Each ${each(d)}`} will no longer be limited to {d.budgets.map(limitText).join(" and ")}. Exceptions and the ledger stay.
         </Confirm>
       )}

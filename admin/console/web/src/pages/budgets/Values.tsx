@@ -7,7 +7,7 @@ import { To, useAddress } from "../../address";
 import { hasCredits } from "../../api/credits";
 import { api, take } from "../../api/client";
 import { each, type Default } from "../../api/defaults";
-import { useMay } from "../../api/me";
+import { useMayBudget } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date } from "../../api/time";
 import { Amount } from "../../parts/Amount";
@@ -82,7 +82,7 @@ function Exception({ of: d, value, close }: { of: Default; value: string; close:
 
 export function ValuePanel({ of: d, subject, close }: { of: Default; subject: string; close: () => void }) {
   const { id: account } = useAccount();
-  const may = useMay("assignment:write", d.under);
+  const may = useMayBudget(d.under, subject);
   const value = valueOf(subject);
   const { data, error } = useValues(d, value, 1); // of those that begin with it, the value itself comes first
   const found = data?.items.find((x) => x.subject === subject);

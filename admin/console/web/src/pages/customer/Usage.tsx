@@ -1,0 +1,154 @@
+// Sums of usage in a billing period or a month, with a download: for an embedded view, and for a member without the ledger.
+import { Select, Text } from "@mantine/core";
+import { useAddress } from "../../address";
+import { nameOf } from "../../api/amount";
+import { api, download, take } from "../../api/client";
+import { subjectName } from "../../api/defaults";
+import { useAccount, useAsk, useCapabilities, useMainCapability } from "../../api/queries";
+import { isoDay } from "../../api/time";
+import { allGroups, nameOfItem, remaindersOf, type TopItem } from "../../api/top";
+import { quantity } from "../../api/words";
+import { Amount } from "../../parts/Amount";
+import { Head } from "../../parts/Card";
+import { Table, type TableColumn } from "../../parts/Table";
+import { useTypes, useTypesInView } from "../../parts/useTypes";
+import { place } from "../../place";
+import { usePeriods } from "./usePeriods";
+import { useScope } from "../../api/me";
+
+const refetchInterval = 30_000;
+
+/** The ways to group the view's usage, as the export names them. */
+function useGroupings(entity: string) {
+  const read = (account: string) =>
+    take(
+      api.GET("/v1/accounts/{account}/usage/subjects", {
+        params: { path: { account }, query: { entity } },
+      }),
+    );
+  const subjects = useAsk(["subjects of", entity], read, { refetchInterval: false }).data?.names ?? [];
+  const inView = useTypesInView();
+  // A member needs the ledger for the sums of a person.
+  const impersonal = useTypes().filter((t) => t.id !== "user" && !t.parents?.includes("user"));
+  const shown = subjects.filter((name) => place.root || !["session", "end_user"].includes(name));
+  return [
+    ...(place.root ? inView : impersonal).map((t) => ({ value: `entity:${t.id}`, label: subjectName(t.name || t.id) })),
+    ...shown.map((name) => ({ value: `subject:${name}`, label: subjectName(name) })),
+    { value: "model", label: "Model" },
+  ];
+}
+
+export function Usage() {
+  const { query, set } = useAddress();
+  const { id: account, zone } = useAccount();
+  const scope = useScope("usage:read") ?? account;
+  const entity = place.root || scope;
+  const capabilities = useCapabilities();
+  const main = useMainCapability();
+  const capability = query.capability ?? main;
+  const periods = usePeriods(entity);
+  const period = periods.find((p) => p.value === query.period) ?? periods[0];
+  const groupings = useGroupings(entity);
+  const by = groupings.find((g) => g.value === query.by) ?? groupings[0]!;
+  const type = /^entity:(.+)/.exec(by.value)?.[1];
+  const filter = { entity, capability, from: period?.start ?? "", to: period?.end ?? "" };
+  const ranking = { ...filter, exact: true, group_by: type ? "entity" : by.value, entity_type: type, limit: allGroups };
+  const { data, error } = useAsk(
+    ["usage in view", ranking],
+    () => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query: ranking } })),
+    { enabled: !!period, refetchInterval },
+  );
+  const divisions = groupings.filter((g) => g !== by && !g.value.startsWith("entity:"));
+  const division = divisions.find((g) => g.value === query.then)?.value;
+  function save() {
+    const groups = division ? `${by.value},${division}` : by.value;
+    const options = new URLSearchParams({ ...filter, exact: "true", bucket: "month", group_by: groups });
+    return download(
+      `/v1/accounts/${encodeURIComponent(account)}/usage/export?${options.toString()}`,
+      "text/csv",
+      `usage-${isoDay(filter.from, zone)}.csv`,
+    );
+  }
+  return (
+    <div className="page fill">
+      <Head title="Usage">
+        <Select
+          size="xs"
+          w={230}
+          aria-label="Period"
+          allowDeselect={false}
+          data={periods}
+          value={period?.value ?? null}
+          onChange={(v) => set({ period: v ?? undefined })}
+        />
+        <Select
+          size="xs"
+          w={140}
+          aria-label="Group by"
+          allowDeselect={false}
+          data={groupings}
+          value={by.value}
+          onChange={(v) => set({ by: v ?? undefined })}
+        />
+        {divisions.length > 0 && (
+          <Select
+            size="xs"
+            w={170}
+            aria-label="Split the export by"
+            placeholder="Split the export by…"
+            clearable
+            data={divisions}
+            value={division ?? null}
+            onChange={(v) => set({ then: v ?? undefined })}
+          />
+        )}
+        {capabilities.length > 1 && (
+          <Select
+            size="xs"
+            w={140}
+            aria-label="Metric"
+            allowDeselect={false}
+            data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
+            value={capability}
+            onChange={(v) => set({ capability: v ?? undefined })}
+          />
+        )}
+      </Head>
+      {data && (
+        <Text size="sm" mb="xs">
+          <b>{quantity(capability, data.total.usage[capability] ?? 0)}</b> used
+        </Text>
+      )}
+      <Table
+        label="Usage"
+        noun="row"
+        rows={data?.items}
+        remainders={data && remaindersOf(data)}
+        error={error}
+        columns={columnsOf(by.label, capability)}
+        id={(item) => `${item.id} ${item.name}`}
+        texts={(item) => [item.id, item.name]}
+        save={save}
+        empty="No usage in this period"
+      />
+    </div>
+  );
+}
+
+function columnsOf(title: string, capability: string): TableColumn<TopItem>[] {
+  const name = (item: TopItem) => nameOfItem(item, "None");
+  const used = (item: TopItem) => item.usage[capability] ?? 0;
+  return [
+    { name: title, width: "minmax(7rem, 3fr)", sort: "name", value: name, cell: name },
+    {
+      name: nameOf(capability),
+      width: "minmax(6rem, 1fr)",
+      right: true,
+      sort: "used",
+      capability,
+      total: true,
+      value: used,
+      cell: (item) => <Amount capability={capability} value={used(item)} />,
+    },
+  ];
+}
