@@ -23,6 +23,8 @@ func (p Permission) Includes(q Permission) bool {
 		return true
 	case "entity":
 		return slices.Contains(placedResources, resource)
+	case "usage":
+		return resource == "ledger"
 	case "role":
 		return resource == "member"
 	case "assignment":
