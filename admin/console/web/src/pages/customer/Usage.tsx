@@ -71,7 +71,7 @@ export function Usage() {
   }
   return (
     <div className="page fill">
-      <Head title="Usage">
+      <Head title={place.root ? "Usage" : "Explore"}>
         <Select
           size="xs"
           w={230}
