@@ -65,10 +65,13 @@ export type Adjustment = {
 
 export type Alert = {
   "also"?: Array<Integer>;
+  "ancestors"?: Array<string> | null;
   "assignment"?: string;
   "at": string;
   "cadence"?: Cadence;
   "capability"?: string;
+  "customer"?: string;
+  "customer_name"?: string;
   "default"?: string;
   "details"?: unknown;
   "enforcement"?: string;
@@ -196,6 +199,7 @@ export type BackupStatus = {
 };
 
 export type Balance = {
+  "assigned"?: Integer;
   "assignment": string;
   "available": Integer | null;
   "cadence": Cadence;
@@ -581,6 +585,7 @@ export type Default = {
   "approval_limits"?: Record<string, Integer>;
   "budgets": Array<Budget>;
   "created_at"?: string;
+  "customer_managed"?: boolean;
   "id"?: string;
   "idle_days"?: Integer;
   "max"?: Integer;
@@ -2740,6 +2745,7 @@ export type TransferLeadership = {
 };
 
 export type TreeRow = {
+  "assigned"?: Integer;
   "assignment": string;
   "available": Integer | null;
   "cadence": Cadence;

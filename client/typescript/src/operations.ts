@@ -636,7 +636,7 @@ export class Operations extends ControlPlane {
   }
 
   /** The subjects and tags that calls have named in this month or the last, by which usage can be grouped. */
-  getUsageSubjects(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.UsageSubjects> {
+  getUsageSubjects(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string }): Promise<c.UsageSubjects> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/subjects", ids: { "account": account }, query });
   }
 

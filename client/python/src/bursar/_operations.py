@@ -517,9 +517,9 @@ class Operations(ControlPlane):
         """Why spend has changed since a base period, as drivers that add up to the difference."""
         return self._json(Operation("GET", "/v1/accounts/{account}/usage/change", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "base_from": base_from, "base_to": base_to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}))
 
-    def get_usage_subjects(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.UsageSubjects:
+    def get_usage_subjects(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None) -> c.UsageSubjects:
         """The subjects and tags that calls have named in this month or the last, by which usage can be grouped."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/usage/subjects", ids={"account": account}, query={"consistency": consistency}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/usage/subjects", ids={"account": account}, query={"consistency": consistency, "entity": entity}))
 
     def hand_over_key(self, account: str, id: str) -> c.Key:
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""
@@ -1947,9 +1947,9 @@ class AsyncOperations(AsyncControlPlane):
         """Why spend has changed since a base period, as drivers that add up to the difference."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/usage/change", ids={"account": account}, query={"consistency": consistency, "from": from_, "to": to, "base_from": base_from, "base_to": base_to, "entity": entity, "entity_type": entity_type, "member": member, "subject": subject, "model": model}))
 
-    async def get_usage_subjects(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.UsageSubjects:
+    async def get_usage_subjects(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None) -> c.UsageSubjects:
         """The subjects and tags that calls have named in this month or the last, by which usage can be grouped."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/subjects", ids={"account": account}, query={"consistency": consistency}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/usage/subjects", ids={"account": account}, query={"consistency": consistency, "entity": entity}))
 
     async def hand_over_key(self, account: str, id: str) -> c.Key:
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""

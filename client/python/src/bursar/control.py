@@ -338,10 +338,13 @@ Adjustment = TypedDict("Adjustment", {
 
 Alert = TypedDict("Alert", {
     "also": NotRequired[list[int]],
+    "ancestors": NotRequired[list[str] | None],
     "assignment": NotRequired[str],
     "at": str,
     "cadence": NotRequired[Cadence],
     "capability": NotRequired[str],
+    "customer": NotRequired[str],
+    "customer_name": NotRequired[str],
     "default": NotRequired[str],
     "details": NotRequired[Any],
     "enforcement": NotRequired[str],
@@ -452,6 +455,7 @@ BackupStatus = TypedDict("BackupStatus", {
 })
 
 Balance = TypedDict("Balance", {
+    "assigned": NotRequired[int],
     "assignment": str,
     "available": int | None,
     "cadence": Cadence,
@@ -884,6 +888,7 @@ Default = TypedDict("Default", {
     "approval_limits": NotRequired[dict[str, int]],
     "budgets": list[Budget],
     "created_at": NotRequired[str],
+    "customer_managed": NotRequired[bool],
     "id": NotRequired[str],
     "idle_days": NotRequired[int],
     "max": NotRequired[int],
@@ -2225,6 +2230,7 @@ ListToken = TypedDict("ListToken", {
 })
 
 TreeRow = TypedDict("TreeRow", {
+    "assigned": NotRequired[int],
     "assignment": str,
     "available": int | None,
     "cadence": Cadence,
