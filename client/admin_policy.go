@@ -151,6 +151,7 @@ type RefusedCheck struct {
 	Observed  bool             `json:"observed" doc:"the policy observes only, and refused nothing"`
 	RequestID string           `json:"request_id,omitempty" doc:"of a call that failed at its provider, or that was looked up by it: the Bursar-Request-Id of its response"`
 	Provider  string           `json:"provider,omitempty" doc:"at which the call failed"`
+	Message   string           `json:"message,omitempty" doc:"why, in the sentence of the decision"`
 }
 
 // RefusedBudget is a Denial with the assignment that it is of.
@@ -171,7 +172,7 @@ type Trial struct {
 
 // RefusalFilter narrows Refusals. Zero fields match all.
 type RefusalFilter struct {
-	Entity string // that the call named, or that refused it
+	Entity string // that the call named, is below, or was refused by
 	Key    string // id
 	Code   string
 	Limit  int // 0: 100

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"net/url"
 
 	"github.com/bursar-dev/bursar/enforcer/room"
@@ -248,6 +249,10 @@ func (e *Enforcer) addReported(to *refusals, account string, x *Refusal) (ok boo
 	e.m.View(func(v *fsm.View) {
 		if key := access.Of(v).Key(account, x.Key); key != nil {
 			x.Entities, ok = []string{key.Entity}, true
+			x.Path = access.Chain(v, account, key.Entity)
+			if to == &e.refusals { // responses are found by their request alone
+				x.owner = cmp.Or(v.CustomerOf(account, key.Entity), &fsm.Entity{ID: key.Entity}).ID
+			}
 		}
 	})
 	if x.At = e.now(); ok {

@@ -22,6 +22,7 @@ const (
 	maxRefusalsKept     = 256
 	maxRefusalsAccounts = 256
 	maxRefusalsNamed    = 4                // entities of one call that are shown
+	maxRefusalPath      = 32               // entities by which a refusal is found
 	retriesWithin       = 15 * time.Second // a gateway tries a refused call again within this time, or never
 )
 
@@ -39,6 +40,8 @@ type Refusal struct {
 	Detail    string         `msgpack:"w,omitempty"`
 	Event     string         `msgpack:"v,omitempty"` // see Call.name
 	Observed  bool           `msgpack:"o,omitempty"` // the policy only observes, and has not refused the call
+	Path      []string       `msgpack:"h,omitempty"` // the call's entities with all above them, as the tree stood
+	owner     string         // see displacedRefusals
 
 	// Of a call that a gateway has reported.
 	Request  string `msgpack:"i,omitempty"` // the id that its response has
@@ -57,13 +60,16 @@ type Denied struct {
 	Requested  int64          `msgpack:"q"`
 	ResetsAt   int64          `msgpack:"s"` // fsm.Forever: never
 	Credits    *CreditBalance `msgpack:"cr,omitempty"`
+	Own        int64          `msgpack:"w,omitempty"` // see Decision
+	HasDerived bool           `msgpack:"d,omitempty"` // the caller pays in a capability that follows cost
 }
 
 // refusals keeps refused checks. It is safe for concurrent use.
 type refusals struct {
-	mu       sync.Mutex
-	accounts map[string]*refusedOf
-	lastTry  atomic.Int64 // when a check with an Event was last refused
+	mu        sync.Mutex
+	accounts  map[string]*refusedOf
+	displaced displacedRefusals
+	lastTry   atomic.Int64 // when a check with an Event was last refused
 }
 
 // refusedOf has the refused checks of one account.
@@ -91,21 +97,25 @@ func (r *refusals) add(account string, x Refusal) {
 	if x.Event != "" && !x.Observed {
 		r.lastTry.Store(x.At)
 		of.drop(x.Event)
+		r.displaced.drop(account, x.Event)
 	}
 	if len(of.latest) == maxRefusalsKept {
-		of.makeRoom()
+		r.displaced.add(account, of.makeRoom())
 	}
 	of.latest = append(of.latest, &x)
 	of.byKey[x.Key]++
 }
 
 // makeRoom removes the oldest refusal of the key that has most, so that one key cannot push out the others'.
-func (of *refusedOf) makeRoom() {
+func (of *refusedOf) makeRoom() (removed *Refusal) {
 	most := 0
 	for _, n := range of.byKey {
 		most = max(most, n)
 	}
-	of.remove(slices.IndexFunc(of.latest, func(x *Refusal) bool { return of.byKey[x.Key] == most }))
+	i := slices.IndexFunc(of.latest, func(x *Refusal) bool { return of.byKey[x.Key] == most })
+	removed = of.latest[i]
+	of.remove(i)
+	return removed
 }
 
 func (of *refusedOf) remove(i int) {
@@ -132,6 +142,7 @@ func (r *refusals) passed(account, event []byte, now int64) {
 	defer r.mu.Unlock()
 	if of := r.accounts[string(account)]; of != nil {
 		of.drop(view(event))
+		r.displaced.drop(view(account), view(event))
 	}
 }
 
@@ -149,7 +160,7 @@ func (r *refusals) forget() {
 // RefusalsRequest asks for an account's latest refusals. Empty fields match all.
 type RefusalsRequest struct {
 	Account string `msgpack:"a"`
-	Entity  string `msgpack:"e"` // that the call named, or that refused it
+	Entity  string `msgpack:"e"` // that the call named, is below, or was refused by
 	Key     string `msgpack:"k"`
 	Code    Code   `msgpack:"c"`
 	Limit   int    `msgpack:"l"`
@@ -163,23 +174,36 @@ type RefusalsReply struct {
 
 func (q *RefusalsRequest) match(x *Refusal) bool {
 	return (q.Key == "" || q.Key == x.Key) && (q.Code == "" || q.Code == x.Code) && (q.Request == "" || q.Request == x.Request) &&
-		(q.Entity == "" || slices.Contains(x.Entities, q.Entity) || x.BoundTo == q.Entity || x.DeniedBy != nil && x.DeniedBy.Assignment.Entity == q.Entity)
+		(q.Entity == "" || x.concerns(q.Entity))
+}
+
+// concerns also looks beyond Path, which a node of 0.6.0 does not send.
+func (x *Refusal) concerns(entity string) bool {
+	hasBudget := x.DeniedBy != nil && x.DeniedBy.Assignment.Entity == entity
+	return hasBudget || x.BoundTo == entity || slices.Contains(x.Path, entity) || slices.Contains(x.Entities, entity)
+}
+
+// candidates returns the refusals that may match. They never change, so no check waits while they are compared.
+func (r *refusals) candidates(q *RefusalsRequest) (all []*Refusal) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if q.Entity != "" || q.Key != "" {
+		all = r.displaced.of(q.Account)
+	}
+	if of := r.accounts[q.Account]; of != nil {
+		all = append(all, of.latest...)
+	}
+	return all
 }
 
 func (r *refusals) find(q *RefusalsRequest) (reply RefusalsReply) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	of := r.accounts[q.Account]
-	if of == nil {
-		return reply
-	}
-	for _, x := range slices.Backward(of.latest) {
+	found := slices.DeleteFunc(r.candidates(q), func(x *Refusal) bool { return !q.match(x) })
+	slices.SortStableFunc(found, func(a, b *Refusal) int { return cmp.Compare(a.At, b.At) })
+	for _, x := range slices.Backward(found) {
 		if len(reply.Refusals) == q.Limit {
 			break
 		}
-		if q.match(x) {
-			reply.Refusals = append(reply.Refusals, *x)
-		}
+		reply.Refusals = append(reply.Refusals, *x)
 	}
 	return reply
 }
@@ -205,7 +229,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 	x.Policy, x.BoundTo, x.Detail = d.Policy, d.BoundTo, d.Detail
 	if d.Denied.Assignment != nil {
 		x.DeniedBy = d.Denied.denied(d.Requested)
-		x.DeniedBy.Standing = d.Standing
+		x.DeniedBy.Standing, x.DeniedBy.Own, x.DeniedBy.HasDerived = d.Standing, d.Own, len(d.Derived) > 0
 		e.firstRefusals.note(c, d)
 	}
 	e.refusals.add(string(c.Account), x)
@@ -233,14 +257,21 @@ func (e *Enforcer) observed(c *Call, sc *scratch, why Refusal) {
 
 func (e *Enforcer) refusal(c *Call, sc *scratch, code Code) Refusal {
 	x := Refusal{At: e.now(), Code: code, Key: string(c.key), Model: string(c.Model), Event: string(c.name())}
-	for _, id := range c.Entities[:min(len(c.Entities), maxRefusalsNamed)] {
+	path := sc.path[:min(len(sc.path), maxRefusalPath)]
+	named := c.Entities[:min(len(c.Entities), maxRefusalsNamed)]
+	ids := make([]string, len(path), len(path)+max(1, len(named))) // one allocation for both lists
+	for i, at := range path {
+		ids[i] = at.id
+	}
+	x.Path, x.Entities, x.owner = slices.Clip(ids), ids[len(path):], refusalOwner(path)
+	for _, id := range named {
 		x.Entities = append(x.Entities, string(id))
 	}
 	for _, u := range c.Usage {
 		x.Requested = append(x.Requested, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 	}
 	if len(c.Entities) == 0 && len(sc.path) > 1 {
-		x.Entities = []string{sc.path[1].id} // the entity that the key belongs to
+		x.Entities = append(x.Entities, sc.path[1].id) // the entity that the key belongs to
 	}
 	return x
 }

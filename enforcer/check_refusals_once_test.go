@@ -3,6 +3,8 @@ package enforcer
 import (
 	"strconv"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestTriesOfOneCallAreListedAsOneRefusalAtMost(t *testing.T) {
@@ -44,5 +46,37 @@ func TestOneKeyDoesNotPushOutTheRefusalsOfOthers(t *testing.T) {
 	}
 	if oldest := got[len(got)-1]; oldest.Key != "quiet" {
 		t.Errorf("the oldest is %+v", oldest)
+	}
+}
+
+func TestNoCustomerPushesOutTheRefusalsOfAnother(t *testing.T) {
+	var r refusals
+	refuse := func(customer, seat string) {
+		r.add("acme", Refusal{Entities: []string{seat}, Path: []string{seat, customer, "acme"}, owner: customer, Event: seat})
+	}
+	listed := func(account, entity string) int {
+		return len(r.find(&RefusalsRequest{Account: account, Entity: entity, Limit: 9}).Refusals)
+	}
+	refuse("quiet", "ada")
+	refuse("quiet", "waits")
+	for i := range maxDisplaced + maxRefusalsKept {
+		refuse("noisy", "seat-"+strconv.Itoa(i))
+		if i%10 == 0 {
+			refuse(strconv.Itoa(i), "user-"+strconv.Itoa(i))
+		}
+	}
+	r.passed([]byte("acme"), []byte("waits"), 0)
+	if got := [3]int{listed("acme", "quiet"), listed("acme", "ada"), listed("other", "quiet")}; got != [3]int{1, 1, 0} {
+		t.Errorf("the customer, its seat and another account have %v refusals", got)
+	}
+	for i := range maxDisplaced {
+		refuse(strconv.Itoa(i), strconv.Itoa(i))
+	}
+	if d := &r.displaced; d.count != maxDisplaced || len(d.tries) != d.count {
+		t.Errorf("%d refusals and %d tries are kept", d.count, len(d.tries))
+	}
+	r.forgetErased(&fsm.Changes{Erased: []string{"acme"}})
+	if d := &r.displaced; d.count+len(d.tries)+len(d.owners)+d.order.Len() != 0 {
+		t.Errorf("an erasure leaves %d refusals of %d owners", d.count, len(d.owners))
 	}
 }

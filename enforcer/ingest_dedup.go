@@ -135,9 +135,11 @@ func (r *refusals) forgetErased(c *fsm.Changes) {
 	defer r.mu.Unlock()
 	if c.Full { // a snapshot does not say whom it has erased
 		clear(r.accounts)
+		r.displaced = displacedRefusals{}
 	}
 	for _, account := range c.Erased {
 		delete(r.accounts, account)
+		r.displaced.forget(account)
 	}
 }
 

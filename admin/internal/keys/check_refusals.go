@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -16,12 +17,12 @@ import (
 
 func (h *Handlers) refusalRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/refusals", ID: "list-refusals", Tag: "policies",
-		Summary: "The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, h.listRefusals)
+		Summary: "The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory", Reach: api.OfAccount, Needs: "ledger:read", At: "query.entity,key", Parts: true, Own: people.KeyOwn}, h.listRefusals)
 }
 
 type listRefusalsInput struct {
 	Account   string `path:"account"`
-	Entity    string `query:"entity" doc:"an entity that the call named, or that refused it"`
+	Entity    string `query:"entity" doc:"calls of this entity and of all below it, and calls that it refused"`
 	Key       string `query:"key" doc:"id of a key"`
 	Code      string `query:"code" doc:"such as budget_exhausted"`
 	RequestID string `query:"request_id" doc:"the Bursar-Request-Id of a call that was refused, or that failed at its provider"`
@@ -38,7 +39,10 @@ func (h *Handlers) listRefusals(ctx context.Context, in *listRefusalsInput) (*ap
 		return nil, err
 	}
 	all := h.refusalsSeen(ctx, enforcer.RefusalsRequest{Account: in.Account, Entity: in.Entity, Key: in.Key, Code: enforcer.Code(in.Code), Request: in.RequestID, Limit: in.Limit})
-	page := api.ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(x, names.Name(x.Node)) })
+	var page client.List[client.RefusedCheck]
+	h.Machine().View(func(v *fsm.View) {
+		page = api.ListOf(all, "", func(x *enforcer.NodeRefusal) client.RefusedCheck { return WireRefusal(ctx, v, x, names.Name(x.Node)) })
+	})
 	return &api.Response[client.List[client.RefusedCheck]]{Index: index, Body: page}, nil
 }
 
@@ -49,6 +53,9 @@ func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest)
 	h.Machine().View(func(v *fsm.View) { whole = api.Sees(ctx, v, q.Account, "ledger:read") == nil })
 	if !whole {
 		q.Limit = api.PageMax // of which some may be his
+	}
+	if who := api.Caller(ctx); who.IsView() && q.Entity == "" {
+		q.Entity = who.In(q.Account).Within
 	}
 	all, _ := h.refusals(ctx, q)
 	if whole {
@@ -86,7 +93,7 @@ func hideForeignCause(v *fsm.View, account string, x *enforcer.Refusal, see func
 }
 
 // WireRefusal converts a check that a node has refused.
-func WireRefusal(x *enforcer.NodeRefusal, node string) client.RefusedCheck {
+func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node string) client.RefusedCheck {
 	out := client.RefusedCheck{
 		At: api.Moment(x.At), Node: node, Code: string(x.Code), Key: api.OrNull(x.Key), Entities: api.OrNone(x.Entities), Model: api.OrNull(x.Model),
 		Requested: map[string]int64{}, Policy: api.OrNull(x.Policy), BoundTo: api.OrNull(x.BoundTo), Detail: api.OrNull(x.Detail), Observed: x.Observed,
@@ -103,5 +110,34 @@ func WireRefusal(x *enforcer.NodeRefusal, node string) client.RefusedCheck {
 			ResetsAt: endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
 		}}
 	}
+	out.Message = refusalMessage(v, api.Caller(ctx).Screen(), &x.Refusal, out.DeniedBy)
 	return out
+}
+
+// refusalMessage words a refusal as its decision did, without the advice that only the caller needs.
+func refusalMessage(v *fsm.View, screen *api.Screen, x *enforcer.Refusal, budget *client.RefusedBudget) string {
+	why := client.CheckResponse{Code: client.Code(x.Code), Policy: x.Policy, Detail: x.Detail, Derived: map[string]int{}}
+	if budget == nil {
+		if message := client.RefusalMessage(&why); strings.Contains(message, x.Detail) {
+			return message
+		}
+		return x.Detail // a gateway's own sentence
+	}
+	if screen.Hides(budget.Capability) {
+		return "A spending limit of this service has been reached."
+	}
+	why.DeniedBy = new(budget.Denial)
+	why.DeniedBy.Own = x.DeniedBy.Own
+	if e := v.Entity(x.DeniedBy.Assignment.Account, budget.Entity); e != nil {
+		why.DeniedBy.Name = e.Name
+	}
+	if c := v.Capability(budget.Capability); c != nil {
+		why.DeniedBy.Decimals = int(c.Decimals)
+	}
+	if x.DeniedBy.HasDerived {
+		for _, c := range v.Derived() {
+			why.Derived[c.ID] = int(c.Decimals)
+		}
+	}
+	return client.RefusalMessage(&why)
 }

@@ -206,7 +206,7 @@ func (h *Handlers) refusalsOfKeys(ctx context.Context, account string, tops []*a
 		for i := range all {
 			k := access.Of(v).Key(account, all[i].Key)
 			if len(out) < activityItems && k != nil && !all[i].Observed && slices.ContainsFunc(tops, func(top *access.Key) bool { return top.ID == k.TopID() }) {
-				out = append(out, keys.WireRefusal(&all[i], names.Name(all[i].Node)))
+				out = append(out, keys.WireRefusal(ctx, v, &all[i], names.Name(all[i].Node)))
 			}
 		}
 	})

@@ -321,7 +321,7 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type refusalsCmd struct {
 	Account   string `arg:"" help:"ID of the account."`
-	Entity    string `help:"Only for this entity."`
+	Entity    string `help:"Only for this entity and all below it."`
 	Key       string `help:"Only for this key, by id." placeholder:"key_…"`
 	Code      string `help:"Only with this code, as budget_exhausted."`
 	RequestID string `name:"request-id" help:"Only the refused or failed call whose response had this Bursar-Request-Id." placeholder:"ID"`
@@ -342,19 +342,24 @@ var refusalColumns = []column[client.RefusedCheck]{
 	{title: "MODEL", cell: func(r client.RefusedCheck) string { return orDash(r.Model) }},
 	{title: "POLICY", cell: func(r client.RefusedCheck) string { return orDash(r.Policy) }},
 	{title: "WHY", cell: func(r client.RefusedCheck) string {
-		if d := r.DeniedBy; d != nil {
-			amount := func(n int64) string { return client.FormatAmount(d.Capability, n, 0) }
-			whose := cmp.Or(d.Subject, d.Entity)
-			if d.CreditRemaining != nil {
-				return fmt.Sprintf("%s: %s reserved, %s requested, %s", whose, amount(d.Reserved), amount(d.Requested), describeCredits(d.CreditBalance, amount))
-			}
-			return fmt.Sprintf("%s: %s of %s used, %s reserved, %s requested", whose, amount(d.Used), amount(d.Limit), amount(d.Reserved), amount(d.Requested))
-		}
 		if r.Provider != "" {
 			return fmt.Sprintf("%s: %s (request %s)", r.Provider, orDash(r.Detail), r.RequestID)
 		}
-		return orDash(r.Detail)
+		return cmp.Or(r.Message, orDash(r.Detail))
 	}},
+}
+
+// withAmounts adds a budget's numbers to a message that lacks them: a caller who pays in credits is told no dollars, and
+// a node of 0.6.0 sends no message.
+func withAmounts(ctx context.Context, s *Conn, r client.RefusedCheck) client.RefusedCheck {
+	if r.DeniedBy == nil || strings.ContainsAny(r.Message, "0123456789") {
+		return r
+	}
+	budget := r.DeniedBy.Denial
+	budget.Decimals = s.decimals(ctx, budget.Capability).Decimals
+	amounts := client.RefusalMessage(&client.CheckResponse{Code: client.Code(r.Code), DeniedBy: &budget})
+	r.Message = strings.TrimSpace(r.Message + " " + amounts)
+	return r
 }
 
 func orDash(s *string) string {
@@ -366,7 +371,8 @@ func orDash(s *string) string {
 
 func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, refusalColumns).part(recentOf(s, c.Limit, func(limit int) ([]client.RefusedCheck, error) {
+		row := func(r client.RefusedCheck) client.RefusedCheck { return withAmounts(ctx, s, r) }
+		return tableOf(s, refusalColumns, row).part(recentOf(s, c.Limit, func(limit int) ([]client.RefusedCheck, error) {
 			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{Entity: c.Entity, Key: keyID(c.Key), Code: c.Code, RequestID: c.RequestID, Limit: limit})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
 				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served, or is too old")

@@ -142,6 +142,8 @@ var limits = []struct {
 		{"The round trip between nodes", "enforcer", "MaxRoundTrip", duration},
 		{"The difference between clocks", "client", "MaxClockOffset", duration},
 		{"Refusals that a node remembers of an account", "enforcer", "maxRefusalsKept", count},
+		{"Older refusals that a node remembers of each customer", "enforcer", "maxDisplacedOfOwner", count},
+		{"Older refusals that a node remembers of all customers", "enforcer", "maxDisplaced", count},
 		{"Connections to a node's data plane", "enforcer/server", "maxConns", count},
 		{"Concurrent ingests at a node", "enforcer/server", "maxIngests", count},
 		{"Other concurrent requests at a node", "enforcer", "MaxInFlight", count},
