@@ -71,6 +71,12 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 		return nil, err
 	}
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone, AlignBudgets: in.Body.AlignBudgets}
+	h.Machine().View(func(v *fsm.View) {
+		// An account without a time zone reads as UTC, and writing that back is no change.
+		if stored := v.Account(in.Account); stored != nil && stored.Timezone == "" && put.Timezone == stored.Zone() {
+			put.Timezone = ""
+		}
+	})
 	var err error
 	if put.Pseudonymize, err = h.pseudonymize(ctx, in.Account, in.Body.Pseudonymize); err != nil {
 		return nil, err
