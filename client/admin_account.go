@@ -138,11 +138,15 @@ type Summary struct {
 	Policies    []string `json:"policies" nullable:"false" doc:"the policies that are bound to it, if the caller may read them"`
 
 	Period *UsagePeriod `json:"period,omitempty" doc:"with period: the time that spend covers"`
+
+	Plan       string            `json:"plan,omitempty" doc:"the id of its plan; a cancelled one counts until its period ends"`
+	PlanStatus string            `json:"plan_status,omitempty" doc:"the status of that plan, such as active, paused or ending"`
+	Metadata   map[string]string `json:"metadata,omitempty" doc:"if the caller may read the entity"`
 }
 
 // SummaryFilter selects and orders summaries. Zero fields have the API's defaults.
 type SummaryFilter struct {
-	Search     string // part of an id or a name, in any case
+	Search     string // part of an id, a name or an entity's metadata value, in any case
 	Capability string // default: usd
 	SortBy     string // id, name, spend, balance or utilization
 	Order      string // asc or desc
@@ -151,6 +155,7 @@ type SummaryFilter struct {
 	EntityType string // empty: the entities directly below Subtree, without keys
 	Subtree    string // empty: the account
 	Period     string // current or previous: spend is of that billing period of each entity
+	Plan       string // a policy's id
 }
 
 func (f SummaryFilter) query() url.Values {
@@ -162,6 +167,7 @@ func (f SummaryFilter) query() url.Values {
 	setText(q, "entity_type", f.EntityType)
 	setText(q, "subtree", f.Subtree)
 	setText(q, "period", f.Period)
+	setText(q, "plan", f.Plan)
 	return q
 }
 

@@ -68,6 +68,7 @@ type EntityQuery struct {
 	Part    Subtrees
 	Type    string // empty: all
 	After   string // an id, which need not exist
+	Text    string // in lower case: part of an id, a name or a metadata value; empty: all
 
 	Sketcher *Sketcher // whose Gauge the walk is for; may be nil
 
@@ -106,7 +107,8 @@ func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bo
 			w.Sketcher.visited = m
 		}
 		isOfType := w.Type == "" || m.Type == w.Type
-		if isOfType && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
+		hasText := w.Text == "" || m.rank(w.Text) != rankOfNoMatch
+		if isOfType && hasText && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
 			break
 		}
 	}
@@ -116,6 +118,12 @@ func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bo
 func (w *entityWalk) left(tn *tenant) iter.Seq[*treeNode] {
 	if !w.isSmall {
 		return tn.order.fromIn(w.After+"\x00", func(run []*treeNode) bool {
+			if w.Type != "" && !tn.names.mayHaveType(run, w.Type) {
+				return false
+			}
+			if w.Text != "" && tn.names.of(run).best(w.Text) == rankOfNoMatch {
+				return false
+			}
 			if w.runs != nil && !w.runs(tn, run) {
 				return false
 			}

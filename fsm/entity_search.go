@@ -20,13 +20,15 @@ type Found struct {
 // runFilters has filters of the ids and names in each run of tenant.order that a search has read, by the run's first
 // entity. Searches share the state's lock, so they need this one. It is not replicated.
 type runFilters struct {
-	mu   sync.Mutex
-	runs map[*treeNode]*runFilter
+	mu    sync.Mutex
+	runs  map[*treeNode]*runFilter
+	types map[*treeNode][]string // of a run's entities; kept apart, because they are much cheaper to collect
 }
 
 type runFilter struct {
 	all      fold.Filter
 	budgeted *fold.Filter // of the entities with assignments; nil: none has any
+	metadata *fold.Filter // of the values; nil: there are none
 }
 
 // mayHaveBudgetOf reports whether an entity with assignments may have a text. A nil filter cannot tell.
@@ -48,6 +50,12 @@ func (f *runFilters) of(run []*treeNode) *runFilter {
 	filter := new(runFilter)
 	for _, m := range run {
 		filter.all.Add(m.ID, m.Name)
+		for _, value := range m.Metadata {
+			if filter.metadata == nil {
+				filter.metadata = new(fold.Filter)
+			}
+			filter.metadata.Add(value)
+		}
 		if m.first != nil {
 			if filter.budgeted == nil {
 				filter.budgeted = new(fold.Filter)
@@ -62,15 +70,69 @@ func (f *runFilters) of(run []*treeNode) *runFilter {
 	return nil
 }
 
-// forgetNames must be called before an entity is added, renamed or removed, or gets its first assignment.
+// mayHaveType reports whether a run may have an entity of a type. At first it has the caller visit the run, as of does.
+func (f *runFilters) mayHaveType(run []*treeNode, entityType string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	types, isKnown := f.types[run[0]]
+	if isKnown {
+		return slices.Contains(types, entityType)
+	}
+	for _, m := range run {
+		if !slices.Contains(types, m.Type) {
+			types = append(types, m.Type)
+		}
+	}
+	if f.types == nil {
+		f.types = map[*treeNode][]string{}
+	}
+	f.types[run[0]] = types
+	return true
+}
+
+// forgetNames must be called before an entity is added or removed, changes its name, type or metadata, or gets its
+// first assignment.
 func (t *tenant) forgetNames(id string) {
-	if len(t.names.runs) > 0 {
+	if len(t.names.runs)+len(t.names.types) > 0 {
 		run, _, _ := t.order.find(id)
-		delete(t.names.runs, t.order.runs[min(run, len(t.order.runs)-1)][0])
+		first := t.order.runs[min(run, len(t.order.runs)-1)][0]
+		delete(t.names.runs, first)
+		delete(t.names.types, first)
 	}
 }
 
-// FindEntities looks for a text in the ids and names of the entities in a part, ignoring case. It
+// A match in metadata ranks behind every match in an id or a name.
+const (
+	rankOfMetadata = fold.None // plus the value's own rank
+	rankOfNoMatch  = rankOfMetadata + fold.None
+)
+
+func (e *Entity) rank(lower string) fold.Rank {
+	if rank := fold.RankOf(lower, e.ID, e.Name); rank != fold.None {
+		return rank
+	}
+	best := fold.None
+	for _, value := range e.Metadata {
+		best = min(best, fold.RankOf(lower, value))
+	}
+	return rankOfMetadata + best
+}
+
+// best returns a rank that no entity of the run beats. A nil filter cannot tell.
+func (f *runFilter) best(lower string) fold.Rank {
+	if f == nil {
+		return fold.Same
+	}
+	if rank := f.all.Best(lower); rank != fold.None {
+		return rank
+	}
+	if f.metadata == nil {
+		return rankOfNoMatch
+	}
+	return rankOfMetadata + f.metadata.Best(lower)
+}
+
+// FindEntities looks for a text in the ids, names and metadata values of the entities in a part, ignoring case. It
 // returns the limit best matches: those that equal the text, then those that begin with it, then
 // those that contain it, each by id. It leaves out archived entities. It reads rowsPerLock
 // entities under one lock, and skips the runs that can have no better match.
@@ -84,14 +146,14 @@ func (m *Machine) FindEntities(account string, part Subtrees, text string, limit
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Entity.ID, b.Entity.ID))
 	}
 	better := func(rank fold.Rank) bool {
-		return rank != fold.None && (len(found) < limit || rank < found[limit-1].rank)
+		return rank != rankOfNoMatch && (len(found) < limit || rank < found[limit-1].rank)
 	}
 	mayHaveBetter := func(tn *tenant, run []*treeNode) bool {
 		filter := tn.names.of(run)
-		return filter == nil || better(filter.all.Best(text))
+		return filter == nil || better(filter.best(text))
 	}
 	m.EachEntity(EntityQuery{Account: account, Part: part, runs: mayHaveBetter}, func(v *View, e *Entity) bool {
-		if rank := fold.RankOf(text, e.ID, e.Name); !e.Archived && better(rank) {
+		if rank := e.rank(text); !e.Archived && better(rank) {
 			f := Found{Entity: *e, Above: v.s.accounts[account].above(e), rank: rank}
 			at, _ := slices.BinarySearchFunc(found, f, order)
 			found = slices.Insert(found, at, f)

@@ -138,3 +138,33 @@ func TestSearchesSeeEveryChangeOfALargeAccount(t *testing.T) {
 		}
 	}
 }
+
+func TestWalksByMetadataAndTypeSeeEveryChange(t *testing.T) {
+	d, random := newAcme(t), rand.New(rand.NewPCG(3, 4))
+	for i := range 3 * maxRun {
+		d.must(put(ok2(fmt.Sprintf("u%04d", i), "user", "a")))
+	}
+	visited := func(q EntityQuery) (ids []string) {
+		q.Account = "acme"
+		d.m.EachEntity(q, func(_ *View, e *Entity) bool { ids = append(ids, e.ID); return true })
+		return ids
+	}
+	for round := range 30 {
+		e := ok2(fmt.Sprintf("u%04d", random.IntN(3*maxRun)), "user", "a")
+		value := fmt.Sprintf("%08x", random.Uint32())
+		e.Metadata = map[string]string{"stripe_id": "cus_" + strings.ToUpper(value)}
+		team := Entity{ID: fmt.Sprint(e.ID, "-", round), Type: "team", Parent: "p", Name: "x" + value}
+		d.must(put(e, team))
+		if found := d.m.FindEntities("acme", nil, value, 9); len(found) != 2 || found[1].Entity.ID != e.ID {
+			t.Fatalf("round %d: %s finds %+v; want the name, then the metadata", round, value, found)
+		}
+		if !slices.Contains(visited(EntityQuery{Type: "team"}), team.ID) {
+			t.Fatalf("round %d: the teams lack %s", round, team.ID)
+		}
+		e.Metadata = map[string]string{"stripe_id": "new_" + value}
+		d.must(put(e))
+		if got := visited(EntityQuery{Text: "new_" + value}); !slices.Equal(got, []string{e.ID}) {
+			t.Fatalf("round %d: changed metadata finds %v", round, got)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -74,7 +75,7 @@ func (s *state) assignmentsOf(m *treeNode) []*Assignment {
 // parent.
 func (t *tenant) addEntity(e *Entity) *treeNode {
 	m := t.entities[e.ID]
-	if m == nil || m.Name != e.Name {
+	if m == nil || m.Name != e.Name || m.Type != e.Type || !maps.Equal(m.Metadata, e.Metadata) {
 		t.forgetNames(e.ID)
 	}
 	if m == nil {

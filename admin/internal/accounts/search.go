@@ -15,7 +15,7 @@ import (
 
 func (h *Handlers) searchRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/search", ID: "search", Tag: "entities",
-		Summary: "Search entities and keys by part of their id or name, keys by their hint, and events by id; best matches first", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, h.search)
+		Summary: "Search entities and keys by part of their id, name or a metadata value, keys by their hint, and events by id; best matches first", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, h.search)
 }
 
 type searchInput struct {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // accountsPerLock bounds how long applying waits for a list of accounts.
@@ -36,7 +38,8 @@ type entitySummariesInput struct {
 	EntityType string `query:"entity_type" doc:"entities of this type, at any depth; default: those directly below subtree, without keys"`
 	Subtree    string `query:"subtree" doc:"only this entity and its descendants; default: the account"`
 	Period     string `query:"period" enum:"current,previous" doc:"spend is of this billing period of each entity, or of this calendar month for one without. Balances are always the present ones"`
-	Search     string `query:"search" maxLength:"128" doc:"part of an id or a name, in any case"`
+	Plan       string `query:"plan" maxLength:"128" doc:"only customers on this plan. For a policy without an allowance: the entities to which it is bound"`
+	Search     string `query:"search" maxLength:"128" doc:"part of an id, a name or a metadata value, in any case"`
 	Capability string `query:"capability" default:"usd" doc:"of the amounts"`
 	SortBy     string `query:"sort_by" enum:"id,name,spend,balance,utilization" default:"id" doc:"rows without the amount come last; ties go by id"`
 	Order      string `query:"order" enum:"asc,desc" default:"asc"`
@@ -69,6 +72,7 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	if root == "" {
 		root = in.Account
 	}
+	var readsMetadata, isByBinding bool
 	if _, err := h.View(func(v *fsm.View) error {
 		switch {
 		case v.Account(in.Account) == nil:
@@ -78,6 +82,15 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 		case in.EntityType != "" && v.EntityType(in.EntityType) == nil:
 			return api.InvalidField("entity_type", "is %q, which is not an entity type; see GET /v1/entity-types", api.Shown(in.EntityType))
 		}
+		readsMetadata = mayRead(ctx, v, in.Account, "entity:read", root)
+		if in.Plan == "" || !mayRead(ctx, v, in.Account, "policy:read", root) {
+			return nil
+		}
+		policy := access.Of(v).Policy(in.Account, in.Plan)
+		if policy == nil && mayRead(ctx, v, in.Account, "policy:read", in.Account) {
+			return api.InvalidField("plan", "is %q, which is not a policy of this account; bursar policy list shows their ids", api.Shown(in.Plan))
+		}
+		isByBinding = policy != nil && policy.Allowance == nil
 		return nil
 	}); err != nil {
 		return nil, err
@@ -88,6 +101,14 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	}
 	named := api.NameMatcher(in.Search)
 	q := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Type: in.EntityType}
+	q.Text = strings.ToLower(strings.TrimSpace(in.Search))
+	screen := api.Caller(ctx).Screen()
+	isOnPlan := func(v *fsm.View, id string) bool {
+		if isByBinding {
+			return slices.Contains(access.Of(v).BoundPolicies(in.Account, id), in.Plan)
+		}
+		return in.Plan == "" || presentPlan(v.PlanOf(in.Account, id), screen) == in.Plan
+	}
 	if page.SortBy == "balance" || page.SortBy == "utilization" {
 		q.Sketcher = &page.sketcher
 	}
@@ -98,7 +119,8 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	h.Machine().EachEntity(q, func(v *fsm.View, e *fsm.Entity) bool {
 		isChild := e.Parent == root && e.Type != fsm.TypeKey
 		isSelected := in.EntityType != "" || isChild
-		if isSelected && !e.Archived && named(e.ID, e.Name) {
+		isFound := readsMetadata || named(e.ID, e.Name)
+		if isSelected && !e.Archived && isFound && isOnPlan(v, e.ID) {
 			page.offer(v, e, e.Name, false)
 		}
 		return !inOrder || !page.first.Full()
@@ -139,6 +161,10 @@ func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api
 			}
 			if !r.hidden {
 				x.Spend = new(r.at.Spend)
+				customer := v.PlanOf(r.Account, x.ID)
+				if x.Plan = presentPlan(customer, api.Caller(ctx).Screen()); x.Plan != "" {
+					x.PlanStatus = customer.Status()
+				}
 			}
 			if page.Period != "" {
 				x.Period = api.WirePeriod(v, r.Account, *r.period)
@@ -148,10 +174,29 @@ func (h *Handlers) answerSummaries(ctx context.Context, page *summaryPage) (*api
 				x.Balance, x.Utilization = new(r.at.Limit-r.at.Used), new(float64(used)/float64(limit))
 				x.Budget, balances = &balances[0], balances[1:]
 			}
-			if may := api.Sees(ctx, v, r.Account, "policy:read"); may == nil || may(r.Entity.ID) {
+			if mayRead(ctx, v, r.Account, "entity:read", x.ID) {
+				x.Metadata = r.Entity.Metadata
+			}
+			if mayRead(ctx, v, r.Account, "policy:read", x.ID) {
 				x.Policies = access.Of(v).BoundPolicies(r.Account, r.Entity.ID)
 			}
 		}
 	})
 	return &api.Response[client.List[client.Summary]]{Index: page.index, Body: client.List[client.Summary]{Items: items, Next: api.OrNull(next)}}, nil
+}
+
+func mayRead(ctx context.Context, v *fsm.View, account string, needs people.Permission, entity string) bool {
+	may := api.Sees(ctx, v, account, needs)
+	return may == nil || may(entity)
+}
+
+// presentPlan returns the id of a customer's plan, or "". A cancelled plan counts until its period ends.
+func presentPlan(p *fsm.CustomerPlan, screen *api.Screen) string {
+	switch {
+	case p == nil || screen.Hides(p.Choice.Terms.Capability):
+		return ""
+	case p.Choice.Plan == "" && p.Period.Open:
+		return p.Period.Plan
+	}
+	return p.Choice.Plan
 }

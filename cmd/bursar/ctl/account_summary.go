@@ -2,23 +2,30 @@ package ctl
 
 import (
 	"context"
+	"encoding/csv"
+	"encoding/json"
 	"errors"
+	"io"
 	"iter"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 )
 
 // summaryFlags select and order a list of customers.
 type summaryFlags struct {
-	Search     string `help:"Only those with this in ID or name." placeholder:"TEXT"`
+	Search     string `help:"Only those with this in their ID, their name or an entity's metadata." placeholder:"TEXT"`
 	Capability string `help:"Capability of the amounts." default:"usd" env:"-" placeholder:"CAPABILITY"`
 	SortBy     string `help:"id, name, spend, balance or utilization." enum:"id,name,spend,balance,utilization" default:"spend" placeholder:"FIELD"`
 	Order      string `help:"asc or desc. Default: desc for spend and utilization, otherwise asc." enum:"asc,desc," default:"" placeholder:"ORDER"`
 	Limit      int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
-	AdminFlags
+
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Output string   `short:"o" help:"table, json, or csv: all rows by ID, with plans and metadata, whatever --limit and --sort-by say." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
+	TokenFlags
 }
 
 // print lists summaries. title is that of the ids.
@@ -30,18 +37,17 @@ func (f *summaryFlags) print(ctx context.Context, k *kong.Context, title string,
 	if highestFirst := f.SortBy == "spend" || f.SortBy == "utilization"; highestFirst && f.Order == "" {
 		filter.Order = "desc"
 	}
-	return f.With(k, func(s *Conn) error {
+	return withAdmin(f.Admin, &f.TokenFlags, f.Output, k, func(s *Conn) error {
+		if s.Format == outputCSV {
+			filter.SortBy, filter.Order = "id", "asc" // a page then reads only its own rows, and no row moves between pages
+			return writeSummaries(s.Out, list(s, filter), s.decimals(ctx, f.Capability).Decimals)
+		}
 		rows, cut, err := firstOf(s, list(s, filter), f.Limit)
 		if err != nil {
 			return err
 		}
 		capability := s.decimals(ctx, f.Capability)
-		amount := func(n *int64) string {
-			if n == nil {
-				return ""
-			}
-			return formatAmount(*n, capability.Decimals)
-		}
+		amount := func(n *int64) string { return optionalAmount(n, capability.Decimals) }
 		spendTitle, periods := "THIS MONTH", []column[client.Summary]{}
 		if len(rows) > 0 && rows[0].Period != nil {
 			spendTitle = "IN PERIOD"
@@ -59,6 +65,34 @@ func (f *summaryFlags) print(ctx context.Context, k *kong.Context, title string,
 	})
 }
 
+func writeSummaries(w io.Writer, rows iter.Seq2[client.Summary, error], decimals int) error {
+	sheet := csv.NewWriter(w)
+	_ = sheet.Write(strings.Fields("id name plan plan_status policies capability spend balance metadata")) // Error reports it
+	for r, err := range rows {
+		if err != nil {
+			return err
+		}
+		var metadata []byte
+		if len(r.Metadata) > 0 {
+			metadata, _ = json.Marshal(r.Metadata) // it has only strings
+		}
+		cells := mapped([]string{r.ID, r.Name, r.Plan, r.PlanStatus, strings.Join(r.Policies, " "), r.Capability}, statement.Inert)
+		cells = append(cells, optionalAmount(r.Spend, decimals), optionalAmount(r.Balance, decimals), string(metadata))
+		if err := sheet.Write(cells); err != nil {
+			return err
+		}
+	}
+	sheet.Flush()
+	return sheet.Error()
+}
+
+func optionalAmount(n *int64, decimals int) string {
+	if n == nil {
+		return ""
+	}
+	return formatAmount(*n, decimals)
+}
+
 type accountSummaryCmd struct{ summaryFlags }
 
 func (c *accountSummaryCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -72,12 +106,13 @@ type entitySummaryCmd struct {
 	Type    string `help:"Entities of this type, at any depth. Default: those directly below --subtree." env:"-" placeholder:"TYPE"`
 	Subtree string `help:"Only this entity and its descendants." placeholder:"ENTITY"`
 	Period  string `help:"current or previous: spend in that billing period of each. Default: this month." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
+	Plan    string `help:"Only customers on this plan." env:"-" placeholder:"POLICY"`
 	summaryFlags
 }
 
 func (c *entitySummaryCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.print(ctx, k, "ENTITY", func(s *Conn, f client.SummaryFilter) iter.Seq2[client.Summary, error] {
-		f.EntityType, f.Subtree, f.Period = c.Type, c.Subtree, c.Period
+		f.EntityType, f.Subtree, f.Period, f.Plan = c.Type, c.Subtree, c.Period, c.Plan
 		return s.EntitySummaries(ctx, c.Account, f)
 	})
 }
