@@ -225,6 +225,7 @@ var contract = []string{
 	"GET /v1/uncertain",
 	"POST /v1/accounts/{account}/adjustments",
 	"POST /v1/accounts/{account}/adjustments/reprice",
+	"POST /v1/accounts/{account}/refunds",
 	"GET /v1/accounts/{account}/statements",
 	"POST /v1/accounts/{account}/statements",
 	"GET /v1/accounts/{account}/statements/preview",

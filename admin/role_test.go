@@ -241,6 +241,7 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/rejected", "", 403, 200, 200, 200, 403, 403, 403, 403},
 	{"POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"adjust","usage":{"usd":1},"dry_run":true}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/adjustments/reprice", `{"model":"gpt"}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"POST", "/v1/accounts/acme/refunds", `{"event_id":"evt-1"}`, 403, 403, 409, 409, 403, 403, 409, 404},
 
 	{"GET", "/v1/accounts/acme/invoice", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/invoice", `{"close_lag_hours":1}`, 403, 403, 200, 200, 403, 403, 200, 404},

@@ -254,3 +254,19 @@ func (a *Admin) StreamLedger(ctx context.Context, account string, f LedgerFilter
 		}
 	}
 }
+
+// Refund gives an event's credits back, and leaves its cost.
+type Refund struct {
+	EventID  string `json:"event_id" minLength:"1" maxLength:"128"`
+	EventSeq uint64 `json:"event_seq,omitempty" doc:"the event's ledger line, if its id was used twice"`
+	Reason   string `json:"reason,omitempty"`
+
+	Refunded map[string]int64 `json:"refunded,omitempty" readOnly:"true" doc:"all that was given back for the event, in each capability's smallest unit"`
+	Lapsed   map[string]int64 `json:"lapsed,omitempty" readOnly:"true" doc:"the part that cannot be spent, because its grant has expired or is void. A repeat leaves it out"`
+	Repeated bool             `json:"repeated,omitempty" readOnly:"true" doc:"the event had been refunded before"`
+}
+
+// Refund gives an event's credits back, by a new line in the ledger. It is safe to repeat.
+func (a *Admin) Refund(ctx context.Context, account string, x Refund) (Refund, error) {
+	return write[Refund](ctx, a, http.MethodPost, accountPath(account)+"/refunds", repeatable, x)
+}

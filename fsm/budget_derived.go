@@ -238,6 +238,9 @@ func (t *txn) followCost(x *correction) {
 		if !derived || c == nil || c.Builtin || x.c.Kind == KindVoid || has(x.c.Usage, id) {
 			continue
 		}
+		if isRefunded := has(e.refunded, id) && e.usage[id] == 0; isRefunded && t.s.version() >= Version9 {
+			continue // a refunded call stays free, whatever it turns out to have cost
+		}
 		rates := lineRates(strings.Split(e.line.Event.Metadata[name], ","))
 		moved := func(part int, usd, by, counts int64) int64 {
 			rate, ok := rates.at(part)

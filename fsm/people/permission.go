@@ -21,6 +21,9 @@ const (
 // UsageRead opens sums of usage, but no single calls. ledger:read includes it.
 const UsageRead Permission = "usage:read"
 
+// CreditGrant gives and refunds credits, but changes no limit or plan. assignment:write includes it.
+const CreditGrant Permission = "credit:grant"
+
 // Resources are what can be read and written.
 var Resources = []string{
 	"entity", "assignment", "key", "policy", "member", "role", "ledger", "statement", "alert", "request", "provider", "content", "audit", "token", "account",
@@ -37,14 +40,14 @@ func allPermissions() (all []Permission) {
 	for _, r := range Resources {
 		all = append(all, Read(r), Write(r))
 	}
-	return append(all, KeyOwn, RequestApprove, LedgerCorrect, StatementFinalize, UsageRead)
+	return append(all, KeyOwn, RequestApprove, LedgerCorrect, StatementFinalize, UsageRead, CreditGrant)
 }
 
 // Valid reports whether a permission exists.
 func (p Permission) Valid() bool { return slices.Contains(Permissions, p) }
 
 // permissionSince has the cluster version of each permission that was added later.
-var permissionSince = map[Permission]fsm.Version{UsageRead: fsm.Version9}
+var permissionSince = map[Permission]fsm.Version{UsageRead: fsm.Version9, CreditGrant: fsm.Version9}
 
 // ExistsAt is Valid for a cluster of some version.
 func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && v >= permissionSince[p] }
@@ -52,6 +55,9 @@ func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && v >= perm
 // IsAmong reports whether a list has the permission, or the older one of which it is a part.
 func (p Permission) IsAmong(list []Permission) bool {
 	if p == UsageRead && slices.Contains(list, Read("ledger")) {
+		return true
+	}
+	if p == CreditGrant && slices.Contains(list, Write("assignment")) {
 		return true
 	}
 	return slices.Contains(list, p)
@@ -63,5 +69,5 @@ func (p Permission) Reads() bool { return strings.HasSuffix(string(p), ":read") 
 // above reports whether the tier above an entity decides. An entity's existence, name, place and own
 // budgets belong to the tier above it. So a project cannot raise its own budget.
 func (p Permission) above() bool {
-	return p == Write("entity") || p == Write("assignment") || p == RequestApprove
+	return p == Write("entity") || p == Write("assignment") || p == RequestApprove || p == CreditGrant
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // placedResources belong to entities, so nobody can find or name one without seeing the tree.
-var placedResources = []string{"entity", "assignment", "key", "policy", "member", "ledger", "usage", "statement", "alert", "request"}
+var placedResources = []string{"entity", "assignment", "credit", "key", "policy", "member", "ledger", "usage", "statement", "alert", "request"}
 
 // Includes reports whether a role with p may also do q, because p is of no use without it: you see what you may act on.
 // So request:approve includes request:read, and entity:read for the entities that requests are about. Members are
@@ -28,7 +28,7 @@ func (p Permission) Includes(q Permission) bool {
 	case "role":
 		return resource == "member"
 	case "assignment":
-		return p == Write("entity")
+		return p == Write("entity") || p == CreditGrant
 	}
 	return false
 }

@@ -28,11 +28,12 @@ const (
 	Ordinary     = "member"
 	Finance      = "finance"
 	TeamLead     = "team_lead"
+	Support      = "support"
 )
 
 // builtInSince has the cluster version of each role that was built in later. An account may have had a custom role
 // of that id before, so such a role yields to a custom one.
-var builtInSince = map[string]fsm.Version{Finance: fsm.Version3, TeamLead: fsm.Version6}
+var builtInSince = map[string]fsm.Version{Finance: fsm.Version3, TeamLead: fsm.Version6, Support: fsm.Version9}
 
 // The tiers that every account has. Each custom role adds its own.
 const (
@@ -64,6 +65,9 @@ var Builtin = []*Role{
 	{ID: TeamLead, Name: "Team lead", Tier: TypeTeam, Permissions: []Permission{
 		"entity:read", "assignment:read", "key:read", "member:read", "member:write", "role:read", "ledger:read", UsageRead, "alert:read",
 		"request:read", "request:write", KeyOwn, RequestApprove,
+	}},
+	{ID: Support, Name: "Support", Tier: TierAccount, Permissions: []Permission{
+		"entity:read", "assignment:read", "policy:read", "ledger:read", "alert:read", CreditGrant,
 	}},
 }
 
@@ -138,7 +142,7 @@ func (r *Role) givenAt(v fsm.Version, entityType string) bool {
 
 // everywhere reports whether the role holds at every tier, and not only at its own.
 func (r *Role) everywhere() bool {
-	return r.Account == "" && (r.ID == Owner || r.ID == Auditor || r.ID == Finance)
+	return r.Account == "" && slices.Contains([]string{Owner, Auditor, Finance, Support}, r.ID)
 }
 
 // isTier reports whether roles may be held at entities of a type.

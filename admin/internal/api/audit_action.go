@@ -18,6 +18,7 @@ func AuditAction(operation string) string {
 // irregularActions has the operations whose action does not follow from their id.
 var irregularActions = map[string]string{
 	"adjust-event":            "ledger.adjust",
+	"refund-event":            "ledger.adjust",
 	"confirm-totp":            "totp.create",
 	"delete-account-provider": "provider.delete",
 	"end-my-session":          "session.delete",

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
 )
@@ -19,7 +20,7 @@ func (h *Handlers) creditRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/credit-grants"
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{grant}", ID: "put-credit-grant", Tag: "budgets",
 		Summary: "Grant credits to a budget that never resets; they count on every node when the call returns, and the same request again changes nothing",
-		Reach:   api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.putCreditGrant)
+		Reach:   api.OfAccount, Needs: "assignment:write", Or: []people.Permission{people.CreditGrant}, At: "path.id"}, h.putCreditGrant)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-credit-grants", Tag: "budgets",
 		Summary: "List all credit grants that a budget has had, newest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listCreditGrants)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{grant}", ID: "get-credit-grant", Tag: "budgets",
@@ -66,6 +67,9 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 	if err := sameID(g.ID, in.Grant); err != nil {
 		return nil, err
 	}
+	if err := h.checkChangesNoLimit(ctx, &budget, g); err != nil {
+		return nil, err
+	}
 	terms := fsm.CreditTerms{ID: in.Grant, Amount: g.Amount, Priority: *cmp.Or(g.Priority, new(fsm.DefaultCreditPriority)), Reason: g.Reason}
 	if terms.Price, err = api.DomainPrice("price", g.Price); err != nil {
 		return nil, err
@@ -86,6 +90,22 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 		})
 	}
 	return out, err
+}
+
+// checkChangesNoLimit keeps a caller who has only credit:grant from the grants that amount to a plan or a higher limit.
+func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignment, g *client.CreditGrant) (err error) {
+	if h.Allow(ctx, budget.Account, "assignment:write", budget.ID) == nil {
+		return nil
+	}
+	if g.Renews != nil {
+		return api.Forbidden("a grant that renews needs assignment:write; with credit:grant, leave renews out")
+	}
+	h.Machine().View(func(v *fsm.View) {
+		if !v.IsForCredits(budget) {
+			err = api.Forbidden("budget %q is a limit, and raising it needs assignment:write; grant to a prepaid balance", budget.ID)
+		}
+	})
+	return err
 }
 
 // CreditCapWarnings names the budgets that may keep an entity from spending its credits: those of policies and, beside

@@ -22,6 +22,7 @@ func (h *Handlers) adjustmentRoutes() {
 		Summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", Reach: api.OfAccount, Needs: "ledger:correct"}, h.adjust)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/reprice", ID: "reprice-events", Tag: "ledger",
 		Summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", Reach: api.OfAccount, Needs: "ledger:correct"}, h.repriceEvents)
+	h.refundRoutes()
 }
 
 type adjustInput struct {

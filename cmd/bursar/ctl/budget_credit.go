@@ -21,6 +21,7 @@ type creditCmd struct {
 	End       creditEndCmd       `cmd:"" help:"End a grant's renewals. What remains of it lasts until its next boundary."`
 	Debit     creditDebitCmd     `cmd:"" help:"Take credits back, also spent ones, as after a chargeback. The balance may go below zero."`
 	Debits    creditDebitsCmd    `cmd:"" help:"List a budget's debits, newest first."`
+	Refund    creditRefundCmd    `cmd:"" help:"Give a call's credits back. The provider's cost stays in the ledger. Safe to repeat."`
 	Statement creditStatementCmd `cmd:"" help:"Account for a month's credits: opening balance, granted, used, expired, voided, debited and closing balance. With --by: revenue and margin."`
 }
 

@@ -162,3 +162,29 @@ func orUnset(t time.Time) *time.Time {
 	}
 	return &t
 }
+
+type creditRefundCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	Event   string `arg:"" help:"ID of the event."`
+	Seq     uint64 `help:"The event's ledger line, if its ID was used twice." env:"-" placeholder:"N"`
+	Reason  string `help:"Reason, recorded on the new ledger line." placeholder:"TEXT"`
+	AdminFlags
+}
+
+// Run implements kong's command.
+func (c *creditRefundCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		refund, err := s.Refund(ctx, c.Account, client.Refund{EventID: c.Event, EventSeq: c.Seq, Reason: c.Reason})
+		if len(refund.Lapsed) > 0 {
+			const lapsed = "warning: %s went to a grant that has ended, and cannot be spent; bursar credit grant gives new credits\n"
+			fmt.Fprintf(s.warnings, lapsed, usageText(ctx, s, refund.Lapsed))
+		}
+		if refund.Repeated {
+			fmt.Fprintln(s.warnings, "warning: this event had been refunded before, so nothing has changed")
+		}
+		return table(s, []column[client.Refund]{
+			{title: "EVENT", cell: func(r client.Refund) string { return r.EventID }},
+			{title: "REFUNDED", cell: func(r client.Refund) string { return usageText(ctx, s, r.Refunded) }},
+		}).one(refund, err)
+	})
+}

@@ -1,0 +1,85 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+func (h *Handlers) refundRoutes() {
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/accounts/{account}/refunds", ID: "refund-event", Tag: "ledger",
+		Summary: "Give an event's credits back; the provider's cost stays in the ledger, and the same request again changes nothing",
+		Reach:   api.OfAccount, Needs: people.CreditGrant, Or: []people.Permission{people.LedgerCorrect}, At: api.InHandler}, h.refund)
+}
+
+type refundInput struct {
+	Account string `path:"account"`
+	Body    client.Refund
+}
+
+func (h *Handlers) refund(ctx context.Context, in *refundInput) (*api.Response[client.Refund], error) {
+	x := client.Refund{EventID: in.Body.EventID, EventSeq: in.Body.EventSeq, Reason: in.Body.Reason}
+	event, err := h.refundable(ctx, in.Account, &x)
+	if err != nil {
+		return nil, err
+	}
+	c := fsm.Correction{ID: fsm.RefundPrefix + ulid.Make().String(), Event: x.EventID, Kind: fsm.KindAdjust, Reason: x.Reason}
+	c.Seq = event.Line.Seq // the line that was judged
+	for _, q := range event.Credits {
+		if q.Amount > 0 {
+			c.Usage = append(c.Usage, fsm.Quantity{Capability: q.Capability})
+		}
+	}
+	x.Repeated = len(c.Usage) == 0
+	switch {
+	case !x.Repeated:
+		if err := h.Propose(ctx, fsm.Correct{Account: in.Account, Items: []fsm.Correction{c}}); err != nil {
+			return nil, withoutPrefix(err, "items[0].")
+		}
+		before := event
+		if event, err = h.Machine().Refundable(in.Account, c.Event, c.Seq); err != nil {
+			return nil, err
+		}
+		x.Lapsed = event.LapsedSince(before)
+	case len(event.Refunded) > 0:
+	case event.Void:
+		return nil, api.Conflict("event %q is void, so its credits are back already", api.Shown(x.EventID))
+	default:
+		const noCredits = "event %q has no credits to refund. If a balance in usd or in input or output tokens has paid, " +
+			"grant it that amount, because a refund would erase the cost"
+		return nil, api.Conflict(noCredits, api.Shown(x.EventID))
+	}
+	x.EventSeq, x.Refunded = c.Seq, map[string]int64{}
+	for _, q := range event.Refunded {
+		x.Refunded[q.Capability] = q.Amount
+	}
+	return &api.Response[client.Refund]{Index: h.Applied(), Body: x}, nil
+}
+
+// refundable reads an event that the caller may refund. That needs the permission for every budget that gets room back, or
+// a project's admin could reset the project's own limit.
+func (h *Handlers) refundable(ctx context.Context, account string, x *client.Refund) (*fsm.Refundable, error) {
+	if api.Caller(ctx).IsView() {
+		return nil, api.Forbidden("only your vendor refunds credits")
+	}
+	event, err := h.Machine().Refundable(account, x.EventID, x.EventSeq)
+	if h.Allow(ctx, account, people.LedgerCorrect, account) == nil {
+		return event, err
+	}
+	if err != nil && !errors.Is(err, fsm.ErrNotFound) {
+		return nil, err
+	}
+	mayGrant := func(entity string) bool { return h.Allow(ctx, account, people.CreditGrant, entity) == nil }
+	if err != nil || !slices.ContainsFunc(event.Line.Event.Chain, mayGrant) {
+		return nil, api.NotFound("no event %q where you have credit:grant; the ledger lists the ids", api.Shown(x.EventID))
+	}
+	return event, h.Allow(ctx, account, people.CreditGrant, event.Budgets...)
+}
