@@ -38,6 +38,7 @@ test("customers are sorted by balance, and one changes plans", async ({ open }) 
   await expect(rows).toHaveText([/initech.*free.*\$5\.00.*5-hour spend/, /globex.*pro.*\$50\.00/, /Engineering.*No limit/]);
   expect(await barriers(page)).toEqual([]);
   await rows.first().click();
+  await page.getByRole("link", { name: "Show in Budgets" }).click();
   await page.getByRole("button", { name: "More for initech" }).click();
   await page.getByRole("menuitem", { name: "Policies" }).click();
   const dialog = page.getByRole("dialog");

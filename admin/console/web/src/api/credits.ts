@@ -36,8 +36,8 @@ export const balanceText = (b: Credits) => (Number(b.overdraft) > 0 ? `${show(b.
 export const dayOf = (at: string, zone: string) => (Math.abs(Date.parse(at) - Date.now()) < 2 * 86_400_000 ? `${date(at, zone)}, ${hourMinute(at, zone)}` : date(at, zone));
 
 /** The metric in which the account's entities have credit grants, if any have. */
-export const usePrepaidMetric = () =>
-  useAsk(["prepaid metric"], (account) => take(api.GET("/v1/accounts/{account}/credit-statements", { params: { path: { account }, query: { limit: 20 } } })), { refetchInterval: false, placeholderData: undefined })
+export const usePrepaidMetric = (enabled = true) =>
+  useAsk(["prepaid metric"], (account) => take(api.GET("/v1/accounts/{account}/credit-statements", { params: { path: { account }, query: { limit: 20 } } })), { enabled, refetchInterval: false, placeholderData: undefined })
     .data?.items.find((s) => !s.subject && !s.deleted)?.capability;
 
 /** The latest grants of a budget. */

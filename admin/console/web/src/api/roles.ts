@@ -15,6 +15,7 @@ const others: Record<string, string> = { "key:own": "create their own keys", "re
 /** Every permission with its words: "key:write" is "change keys". */
 export const permissions: Record<string, string> = {
   ...Object.fromEntries(Object.entries(things).flatMap(([id, name]) => [[`${id}:read`, `see ${name}`], [`${id}:write`, `change ${name}`]])), ...others,
+  "credit:grant": "give and refund credits",
   "usage:read": "see sums of usage",
 };
 
@@ -30,4 +31,4 @@ export const oneOf = (type: string) => (type === "account" ? "the account" : `${
 export const useRoles = () => useAsk(["roles"], (account) => take(api.GET("/v1/accounts/{account}/roles", { params: { path: { account } } })), { refetchInterval: false, staleTime: 60_000, enabled: useMe().can("role:read") }).data?.items ?? [];
 
 const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", finance: "Finance", org_admin: "Organization admin", project_admin: "Project admin", team_lead: "Team lead", member: "Member" };
-export const nameOfRole = (roles: Role[], id: string) => built[id] ?? (roles.find((r) => r.id === id)?.name || id);
+export const nameOfRole = (roles: Role[], id: string) => built[id] ?? (roles.find((r) => r.id === id)?.name || (id === "support" ? "Support" : id));

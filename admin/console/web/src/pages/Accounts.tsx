@@ -1,90 +1,271 @@
 // A vendor's customers, which are accounts or the entities of one: who spends most, and who is about to run out.
-import { ActionIcon, Badge, Select, TextInput, Tooltip } from "@mantine/core";
-import { useDebouncedValue } from "@mantine/hooks";
-import { IconSearch, IconSortAscending, IconSortDescending } from "@tabler/icons-react";
+import { Badge, Select } from "@mantine/core";
 import { keepPreviousData, useInfiniteQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useAddress } from "../address";
 import { nameOf } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { usePrepaidMetric } from "../api/credits";
-import { useScope } from "../api/me";
+import { readPages } from "../api/lists";
+import { useMe, useScope } from "../api/me";
+import { useOfferedPlans } from "../api/plans";
 import { useCapabilities, useMainCapability } from "../api/queries";
 import { budgetName } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { tone } from "../parts/Bar";
 import { Head } from "../parts/Card";
-import { Grid, type Column } from "../parts/Grid";
+import { planStatuses } from "../parts/Plan";
+import { saveRows, Table, useOrder, type TableColumn } from "../parts/Table";
 import { useTypes } from "../parts/useTypes";
+import { Customer } from "./support/Customer";
 
 type Summary = Schemas["Summary"];
-type Asked = { search?: string; capability: string; sort_by: keyof typeof sorts; order: "asc" | "desc"; limit: number; after?: string };
-
-/** Each order, and the direction in which it begins. */
-const sorts = { spend: ["Spend", "desc"], balance: ["Balance", "asc"], utilization: ["Utilization", "desc"], name: ["Name", "asc"] } as const;
+type Asked = {
+  search?: string;
+  capability: string;
+  sort_by: "id" | "name" | "spend" | "balance" | "utilization";
+  order: "asc" | "desc";
+  limit: number;
+  after?: string;
+};
 
 export function Accounts() {
   const { go } = useAddress();
-  return <Summaries title="Accounts" of={[]} ask={(query) => take(api.GET("/v1/account-summaries", { params: { query } }))} open={(r) => go("overview", {}, r.id)} />;
+  return (
+    <Summaries
+      title="Accounts"
+      noun="account"
+      of={[]}
+      ask={(query) => take(api.GET("/v1/account-summaries", { params: { query } }))}
+      open={(r) => go("overview", {}, r.id)}
+    />
+  );
 }
 
 export function Customers() {
-  const { account, query, set, go } = useAddress();
+  const { account, query } = useAddress();
+  return query.customer ? <Customer key={`${account} ${query.customer}`} id={query.customer} /> : <CustomerList />;
+}
+
+function CustomerList() {
+  const { account, query, set } = useAddress();
   const types = useTypes();
   const subtree = useScope("assignment:read");
   const prepaid = usePrepaidMetric(); // in dollars, such customers would seem to have no limit
+  const plans = useOfferedPlans(useMe().can("policy:read"));
   const type = query.type ?? (types.find((t) => t.id === "customer") ?? types[0])?.id;
+  const filter = { entity_type: type, subtree, plan: query.plan };
   return (
-    <Summaries title="Customers" metric={prepaid} of={[account, type, subtree]} open={(r) => go("budgets", { entity: r.id })}
-      ask={(q) => take(api.GET("/v1/accounts/{account}/entity-summaries", { params: { path: { account }, query: { ...q, entity_type: type, subtree } } }))}>
-      {types.length > 1 && <Select size="xs" w={130} aria-label="Type" value={type} allowDeselect={false} onChange={(v) => set({ type: v ?? undefined })} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />}
+    <Summaries
+      title="Customers"
+      noun="customer"
+      metric={prepaid}
+      of={[account, filter]}
+      open={(r) => set({ customer: r.id })}
+      plans={new Map(plans.map((p) => [p.id!, p.name || p.id!]))}
+      ask={(q) =>
+        take(
+          api.GET("/v1/accounts/{account}/entity-summaries", {
+            params: { path: { account }, query: { ...q, ...filter } },
+          }),
+        )
+      }
+    >
+      {types.length > 1 && (
+        <Select
+          size="xs"
+          w={130}
+          aria-label="Type"
+          value={type}
+          allowDeselect={false}
+          onChange={(v) => set({ type: v ?? undefined })}
+          data={types.map((t) => ({ value: t.id, label: t.name || t.id }))}
+        />
+      )}
     </Summaries>
   );
 }
 
-type Props = { title: string; metric?: string; of: unknown[]; ask: (query: Asked) => Promise<Schemas["ListSummary"]>; open: (row: Summary) => void; children?: ReactNode };
+type Props = {
+  title: string;
+  noun: string;
+  metric?: string;
+  of: unknown[];
+  /** Their names by id. Without it, there is no filter. */
+  plans?: Map<string, string>;
+  ask: (query: Asked) => Promise<Schemas["ListSummary"]>;
+  open: (row: Summary) => void;
+  children?: ReactNode;
+};
 
-function Summaries({ title, metric, of, ask, open, children }: Props) {
+const mostMetadataColumns = 50;
+
+function Summaries({ title, noun, metric, of, plans, ask, open, children }: Props) {
   const { query, set } = useAddress();
   const capabilities = useCapabilities();
   const main = useMainCapability();
-  const [search] = useDebouncedValue(query.q, 200);
-  const sort_by = query.sort && Object.hasOwn(sorts, query.sort) ? (query.sort as Asked["sort_by"]) : "spend";
-  const order = query.order === "asc" || query.order === "desc" ? query.order : sorts[sort_by][1];
-  const asked = { search, capability: query.metric ?? metric ?? main, sort_by, order, limit: 100 };
+  const capability = query.metric ?? metric ?? main;
+  const nameOfPlan = (id: string) => plans?.get(id) ?? id;
+  const columns = columnsOf(capability, nameOfPlan);
+  const { by, ascending } = useOrder(columns, "spend");
+  const asked: Asked = {
+    search: query.search,
+    capability,
+    sort_by: by as Asked["sort_by"],
+    order: ascending ? "asc" : "desc",
+    limit: 100,
+  };
   const list = useInfiniteQuery<Schemas["ListSummary"], Problem, Summary[], unknown[], string | undefined>({
-    queryKey: ["summaries", ...of, asked], initialPageParam: undefined, getNextPageParam: (p) => p.next ?? undefined, placeholderData: keepPreviousData,
+    queryKey: ["summaries", ...of, asked],
+    initialPageParam: undefined,
+    getNextPageParam: (p) => p.next ?? undefined,
+    placeholderData: keepPreviousData,
     queryFn: ({ pageParam }) => ask({ ...asked, after: pageParam }),
     select: (d) => [...new Map(d.pages.flatMap((p) => p.items).map((r) => [r.id, r])).values()], // a row whose amount changes can be on two pages
     refetchInterval: (q) => q.state.data?.pages.length === 1 && 30_000, // each page reads every customer
   });
-  const flip = order === "asc" ? "Lowest first" : "Highest first";
+  async function save() {
+    // By id, a page reads only its own rows, and no row moves between pages.
+    const { items } = await readPages(
+      (after) => ask({ ...asked, sort_by: "id", order: "asc", limit: 1000, after }),
+      Infinity,
+    );
+    const keys = [...new Set(items.flatMap((r) => Object.keys(r.metadata ?? {})))].slice(0, mostMetadataColumns);
+    saveRows(title.toLowerCase(), [...columns, ...keys.map((key) => exportOnly(key, (r) => r.metadata?.[key]))], items);
+  }
+  // Those who may not read policies still choose among the plans that they see.
+  const planIds = plans ? [...plans.keys(), query.plan, ...(list.data ?? []).map((r) => r.plan)] : [];
+  const options = [...new Set(planIds)].flatMap((id) => (id ? [{ value: id, label: nameOfPlan(id) }] : []));
+  const mayReadMore = list.hasNextPage && !list.isFetching && !list.error;
   return (
     <div className="page fill">
       <Head title={title}>
-        <TextInput size="xs" w={190} type="search" maxLength={128} aria-label={`Search ${title.toLowerCase()}`} placeholder="Name or ID" leftSection={<IconSearch size={14} />} defaultValue={query.q} onChange={(e) => set({ q: e.currentTarget.value }, { replace: true })} />
         {children}
-        <Select size="xs" w={130} aria-label="Metric" value={asked.capability} allowDeselect={false} onChange={(v) => set({ metric: v ?? undefined })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
-        <Select size="xs" w={140} aria-label="Sort by" value={sort_by} allowDeselect={false} onChange={(v) => set({ sort: v ?? undefined, order: undefined })} data={Object.entries(sorts).map(([value, [label]]) => ({ value, label: `By ${label.toLowerCase()}` }))} />
-        <Tooltip label={flip}>
-          <ActionIcon variant="default" size={30} aria-label={flip} onClick={() => set({ order: order === "asc" ? "desc" : "asc" })}>{order === "asc" ? <IconSortAscending size={16} /> : <IconSortDescending size={16} />}</ActionIcon>
-        </Tooltip>
+        <Select
+          size="xs"
+          w={130}
+          aria-label="Metric"
+          value={capability}
+          allowDeselect={false}
+          onChange={(v) => set({ metric: v ?? undefined })}
+          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))}
+        />
       </Head>
       <div className="split">
-        <Grid label={title} rows={list.data} error={list.error} columns={columns} id={(r) => r.id} onSelect={(r) => r && open(r)}
-          more={list.hasNextPage && !list.isFetching && !list.error ? () => void list.fetchNextPage() : undefined}
-          empty={<div className="empty"><b>{search ? "Nothing matches" : `No ${title.toLowerCase()} yet`}</b></div>} />
+        <Table
+          label={title}
+          noun={noun}
+          rows={list.data}
+          error={list.error}
+          columns={columns}
+          sortBy="spend"
+          id={(r) => r.id}
+          onSelect={(r) => r && open(r)}
+          filters={options.length ? [{ id: "plan", label: "Plan", all: "All plans", options }] : []}
+          paged={{ hasMore: list.hasNextPage, more: mayReadMore ? () => void list.fetchNextPage() : undefined }}
+          save={save}
+          empty={
+            <div className="empty">
+              <b>No {title.toLowerCase()} yet</b>
+            </div>
+          }
+        />
       </div>
     </div>
   );
 }
 
-const columns: Column<Summary>[] = [
-  { name: "Name", width: "minmax(4rem, 2fr)", cell: (r) => <><b>{r.name || r.id}</b>{r.name && r.name !== r.id && <span className="dim mid-only"> {r.id}</span>}{r.frozen && <Badge size="xs" color="red" variant="light" ml={6}>frozen</Badge>}</> },
-  { name: "Policies", width: "minmax(5rem, 1fr)", mid: true, cell: (r) => r.policies.join(", ") },
-  { name: "This month", width: "minmax(4.6rem, 0.7fr)", right: true, cell: (r) => <Amount capability={r.capability} value={r.spend} /> },
-  { name: "Balance", width: "minmax(4.6rem, 0.7fr)", right: true, cell: (r) => (r.balance == null && r.spend != null ? <span className="dim">No limit</span> : <Amount capability={r.capability} value={r.balance} />) },
-  { name: "Budget", width: "minmax(7rem, 1fr)", wide: true, cell: (r) => r.budget && <span className="dim">{r.budget.credit_remaining == null ? budgetName(r.budget) : "Credit grants"}</span> },
-  { name: "Utilization", width: "minmax(6rem, 1fr)", wide: true, cell: (r) => r.utilization != null && <div className="bar" aria-hidden><i className={`used ${tone(r.utilization)}`} style={{ width: `${Math.min(100, r.utilization * 100)}%` }} /></div> },
-  { name: "Used", width: "2.8rem", right: true, cell: (r) => (r.utilization == null ? "–" : r.utilization >= 10 ? ">999%" : `${Math.floor(r.utilization * 100)}%`) },
+const exportOnly = (name: string, value: (r: Summary) => string | undefined): TableColumn<Summary> => ({
+  name,
+  value,
+  width: "",
+  exportOnly: true,
+});
+
+function usedText({ utilization }: Summary) {
+  if (utilization == null) return "–";
+  return utilization >= 10 ? ">999%" : `${Math.floor(utilization * 100)}%`;
+}
+
+const columnsOf = (capability: string, nameOfPlan: (id: string) => string): TableColumn<Summary>[] => [
+  exportOnly("ID", (r) => r.id),
+  {
+    name: "Name",
+    width: "minmax(4rem, 2fr)",
+    sort: "name",
+    value: (r) => r.name,
+    cell: (r) => (
+      <>
+        <b>{r.name || r.id}</b>
+        {r.name && r.name !== r.id && <span className="dim mid-only"> {r.id}</span>}
+        {r.frozen && (
+          <Badge size="xs" color="red" variant="light" ml={6}>
+            frozen
+          </Badge>
+        )}
+      </>
+    ),
+  },
+  {
+    name: "Plan",
+    width: "minmax(5rem, 1fr)",
+    mid: true,
+    value: (r) => r.plan,
+    cell: (r) => (
+      <>
+        {r.plan && nameOfPlan(r.plan)}{" "}
+        <span className="dim">
+          {[planStatuses[r.plan_status ?? ""], ...r.policies.filter((id) => id !== r.plan)].filter(Boolean).join(", ")}
+        </span>
+      </>
+    ),
+  },
+  exportOnly("Status", (r) => r.plan_status),
+  exportOnly("Policies", (r) => r.policies.join(" ")),
+  exportOnly("Metric", (r) => r.capability),
+  {
+    name: "This month",
+    width: "minmax(5.2rem, 0.7fr)",
+    right: true,
+    sort: "spend",
+    capability,
+    value: (r) => r.spend ?? undefined,
+    cell: (r) => <Amount capability={r.capability} value={r.spend} />,
+  },
+  {
+    name: "Balance",
+    width: "minmax(4.6rem, 0.7fr)",
+    right: true,
+    sort: "balance",
+    lowestFirst: true,
+    capability,
+    value: (r) => r.balance ?? undefined,
+    cell: (r) =>
+      r.balance == null && r.spend != null ? (
+        <span className="dim">No limit</span>
+      ) : (
+        <Amount capability={r.capability} value={r.balance} />
+      ),
+  },
+  {
+    name: "Budget",
+    width: "minmax(7rem, 1fr)",
+    wide: true,
+    cell: (r) =>
+      r.budget && (
+        <span className="dim">{r.budget.credit_remaining == null ? budgetName(r.budget) : "Credit grants"}</span>
+      ),
+  },
+  {
+    name: "Utilization",
+    width: "minmax(6rem, 1fr)",
+    wide: true,
+    cell: (r) =>
+      r.utilization != null && (
+        <div className="bar" aria-hidden>
+          <i className={`used ${tone(r.utilization)}`} style={{ width: `${Math.min(100, r.utilization * 100)}%` }} />
+        </div>
+      ),
+  },
+  { name: "Used", width: "3.2rem", right: true, sort: "utilization", cell: usedText },
 ];

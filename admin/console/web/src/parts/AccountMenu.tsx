@@ -46,7 +46,7 @@ export function AccountMenu() {
         </div>
         {found.error ? <Menu.Label>The search failed. Type to retry.</Menu.Label> : items.length === 0 ? <Menu.Label>No account matches</Menu.Label> : items.length > shown && <Menu.Label>There are more. Type to narrow the list.</Menu.Label>}
         <Menu.Divider />
-        <Menu.Item onClick={() => go("accounts", { q: search })}>All accounts</Menu.Item>
+        <Menu.Item onClick={() => go("accounts", { search })}>All accounts</Menu.Item>
       </Menu.Dropdown>
     </Menu>
   );

@@ -7,7 +7,7 @@ import { decimalsOf, parseAmount, placesFor, roundUp, show, typed } from "../api
 import { api, take } from "../api/client";
 import { editBudget } from "../api/edit";
 import { credited, hasCredits, isVendors } from "../api/credits";
-import { useChain, useMayBudget, useMe } from "../api/me";
+import { useChain, useMay, useMayBudget, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useChange, type Balance } from "../api/queries";
 import { between, fromNow, moment, periodOf } from "../api/time";
@@ -40,6 +40,8 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
   const may = useMayBudget(b.entity, b.subject) && !isVendors(b);
   const prepaid = hasCredits(b);
   const takesCredits = !place.root && periodOf(b.cadence) === "never" && b.limit != null && !b.policy && b.unallocated == null;
+  const isForCredits = prepaid || (takesCredits && Number(b.limit) === 0);
+  const mayGrant = useMay("credit:grant", isForCredits ? b.entity : undefined) && !place.root;
   const ownLimit = BigInt(b.limit ?? 0) - credited(b);
   const { zone } = useAccount();
   const asks = useMe().can("request:write") && !may && b.limit != null && b.enforcement === "hard";
@@ -74,7 +76,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
       {prepaid ? <CreditBalance of={b} /> : <Bar budget={b} big />}
       {prepaid && b.limit != null && ownLimit > 0n && <Text size="sm" c="dimmed">It may be overdrawn by {show(b.capability, ownLimit)}.</Text>}
       {prepaid && Number(b.in_doubt) > 0 && <Text size="sm" c="dimmed">{show(b.capability, b.in_doubt)} cannot be spent while a node is down.</Text>}
-      {prepaid && may && !granting && <Button variant="light" size="compact-xs" mt={6} onClick={() => setGranting(true)}>Grant credits</Button>}
+      {isForCredits && mayGrant && !granting && <Button variant="light" size="compact-xs" mt={6} onClick={() => setGranting(true)}>Grant credits</Button>}
       {granting && <CreditForm budget={b} close={() => setGranting(false)} />}
       {alerting && <LowBalanceForm budget={b} close={() => setAlerting(false)} />}
       {prepaid && <CreditHistory budget={b} may={may} />}

@@ -5,6 +5,7 @@ import { parseAmount, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { parseDecimal } from "../api/decimal";
 import { editBudget } from "../api/edit";
+import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { quantity } from "../api/words";
 import { flags, quote, Same } from "./Same";
@@ -19,6 +20,7 @@ const kinds = [
 
 export function CreditForm({ budget: b, close }: { budget: Balance; close?: () => void }) {
   const { id: account, zone } = useAccount();
+  const mayRenew = useMe().can("assignment:write");
   const [text, setText] = useState("");
   const [kind, setKind] = useState("");
   const [reason, setReason] = useState("");
@@ -44,7 +46,7 @@ export function CreditForm({ budget: b, close }: { budget: Balance; close?: () =
     <form className="limit" aria-label="Grant credits" onSubmit={(e) => { e.preventDefault(); grant.mutate(); }}>
       <Group grow align="start" gap={8}>
         <TextInput label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal" error={text && !amount ? "Enter a number above 0, such as 1000" : undefined} />
-        <Select label="Lifetime" value={kind} allowDeselect={false} onChange={(v) => setKind(v ?? "")} data={kinds} />
+        <Select label="Lifetime" value={kind} allowDeselect={false} onChange={(v) => setKind(v ?? "")} data={kinds.filter((k) => mayRenew || k.value !== "month")} />
       </Group>
       <Group grow align="start" gap={8} mt={8}>
         <TextInput label="Reason" description="The customer sees it" placeholder="Order 812" maxLength={1000} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { To } from "../address";
 import { decimalsOf, parseAmount, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
+import { usePrepaidMetric } from "../api/credits";
 import { useMe, useOwnCalls, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
@@ -15,6 +16,7 @@ import { Beside } from "./Beside";
 import { Holder, placeOf } from "./BudgetCells";
 import { LineCost } from "./LineCost";
 import { Name } from "./Name";
+import { Refund } from "./Refund";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
@@ -26,6 +28,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const member = useOwnCalls();
   const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id, entity, member }), { refetchInterval: false });
   const corrections = others.data?.items.filter((l) => l.seq !== line.seq) ?? [];
+  const prepaid = usePrepaidMetric(me.can("credit:grant"));
   return (
     <Beside title={<>{line.usage.usd === undefined ? "No price" : <Amount capability="usd" value={line.usage.usd} />}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
       <dl className="parts">
@@ -48,6 +51,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
       {Object.keys(line.metadata).length > 0 && (
         <><div className="section"><h3>Metadata</h3></div><dl className="parts">{Object.entries(line.metadata).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}</dl></>
       )}
+      {prepaid && prepaid in line.usage && <div><Refund key={line.seq} line={line} later={corrections} capability={prepaid} /></div>}
       {me.holds("ledger:correct") && line.kind === "usage" && (
         <div>
           {!correcting && <Button variant="light" onClick={() => setCorrecting(true)}>Correct this call</Button>}

@@ -4,12 +4,12 @@ import { IconChartAreaLine, IconChartHistogram, IconKey, IconSettings, IconSitem
 import { Link } from "@tanstack/react-router";
 import { tidy, useAddress } from "../address";
 import { api, take } from "../api/client";
+import { readPages } from "../api/lists";
 import { useMe } from "../api/me";
 import { useAccount, useAsk } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
 import { useUndecided } from "../pages/Requests";
 import { noAccount } from "../place";
-import { useFirstOfType } from "./EntityField";
 
 type Section = { name: string; icon: Icon; pages: PageEntry[]; personal?: boolean };
 
@@ -22,6 +22,15 @@ const sections = [
   { name: "Settings", icon: IconSettings, pages: ["settings", "providers", "prices", "audit", "accounts", "cluster"] },
 ];
 
+async function anyCustomer(account: string): Promise<boolean> {
+  async function read(after?: string) {
+    const query = { type: "customer", limit: after ? 1000 : 10, after };
+    const page = await take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query } }));
+    return { ...page, items: page.items.filter((e) => !e.archived) };
+  }
+  return (await readPages(read, 1)).items.length > 0;
+}
+
 /** The pages that have an item of their own, because the account uses them. */
 function useUsedPages(): string[] {
   const me = useMe();
@@ -32,7 +41,8 @@ function useUsedPages(): string[] {
   const requests = useAsk(["requests", "any"], (account) => take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1 } } })), { ...rarely, enabled: exists && me.sees("requests") });
   const statements = useAsk(["statements"], (account) => take(api.GET("/v1/accounts/{account}/statements", { params: { path: { account } } })), { ...rarely, enabled: exists && me.holds("statement:read") });
   const undecided = useUndecided().length > 0;
-  const sells = useFirstOfType(exists ? "customer" : undefined).items.length > 0 || page === "customers"; // otherwise the search leads there
+  const hasCustomers = useAsk(["customers", "any"], anyCustomer, { ...rarely, enabled: exists && me.can("entity:read") }).data;
+  const sells = hasCustomers || page === "customers"; // otherwise the search leads there
   return [(undecided || !!requests.data?.items.length) && "requests", sells && "customers", !!statements.data?.items.length && "statements"].filter((p) => p !== false);
 }
 

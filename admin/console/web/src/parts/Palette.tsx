@@ -2,7 +2,7 @@
 import { useMantineColorScheme } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { Spotlight } from "@mantine/spotlight";
-import { IconBan, IconBolt, IconBuilding, IconFileInvoice, IconKey, IconReceipt, IconSearch, IconSettings, IconSitemap, IconUser, IconUsersGroup } from "@tabler/icons-react";
+import { IconBan, IconBolt, IconBuildingStore, IconBuilding, IconFileInvoice, IconKey, IconReceipt, IconSearch, IconSettings, IconSitemap, IconUser, IconUsersGroup } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, session, take, type Schemas } from "../api/client";
@@ -38,7 +38,7 @@ export function Palette() {
     { enabled: mayNameKey && me.sees("keys"), refetchInterval: false, placeholderData: undefined });
   const tasks = useTasks();
 
-  const things: Action[] = text.trim() && asked ? (found.data?.items ?? []).map((f) => toThing(f, go, me.sees("teams"))) : [];
+  const things: Action[] = text.trim() && asked ? (found.data?.items ?? []).map((f) => toThing(f, go, me.sees)) : [];
   const best = things.length ? found.data?.items[0] : undefined;
   if (best?.kind === "entity" && me.sees("ledger")) things.splice(1, 0, { id: `calls ${best.id}`, label: `Calls of ${best.name || best.id}`, icon: IconReceipt, run: () => go("ledger", { entity: best.id }) },
     { id: `refusals ${best.id}`, label: `Why was ${best.name || best.id} refused?`, icon: IconBan, run: () => go("refusals", { entity: best.id }) });
@@ -101,10 +101,11 @@ export function Palette() {
 /** The months whose name or number begins as the text does; one letter is no month yet. */
 const months = (text: string, zone: string) => (text.length < 3 ? [] : monthsUntil(isoDay(new Date(), zone).slice(0, 7)).filter((m) => m.startsWith(text) || monthName(m).toLowerCase().startsWith(text)));
 
-function toThing(f: Schemas["Found"], go: (page: string, q: Record<string, string>) => void, seesTeams: boolean): Action {
+function toThing(f: Schemas["Found"], go: (page: string, q: Record<string, string>) => void, sees: (page: string) => boolean): Action {
   if (f.kind === "event") return { id: `event ${f.id}`, label: f.id, hint: "event in the ledger", icon: IconReceipt, run: () => go("ledger", { event: f.id }) };
   const hint = [f.name && f.name !== f.id ? f.id : "", f.type, f.path.slice(1).join(" › ")].filter(Boolean).join(" · ");
   if (f.kind === "key") return { id: f.id, label: f.name || f.id, hint, icon: IconKey, run: () => go("keys", { key: f.id }) };
-  if (f.type === "team" && seesTeams) return { id: f.id, label: f.name || f.id, hint, icon: IconUsersGroup, run: () => go("teams", { team: f.id }) };
+  if (f.type === "customer" && sees("customers")) return { id: f.id, label: f.name || f.id, hint, icon: IconBuildingStore, run: () => go("customers", { customer: f.id }) };
+  if (f.type === "team" && sees("teams")) return { id: f.id, label: f.name || f.id, hint, icon: IconUsersGroup, run: () => go("teams", { team: f.id }) };
   return { id: f.id, label: f.name || f.id, hint, icon: IconSitemap, run: () => go("budgets", { entity: f.id, open: f.path.slice(1).join(",") }) };
 }

@@ -12,7 +12,7 @@ import { PlanForm } from "./PlanForm";
 import { Failure, Warnings } from "./Say";
 import "./credits.css";
 
-const statuses: Record<string, string> = {
+export const planStatuses: Record<string, string> = {
   scheduled: "starts later",
   paused: "paused",
   ending: "cancelled",
@@ -40,7 +40,7 @@ export function PlanCard({ entity, name, offer }: { entity: string; name: string
             <b>{plan.plan ? `Plan: ${withSeats(plan.plan_name || plan.plan, plan.quantity)}` : "No plan"}</b>
             {plan.status !== "active" && (
               <Badge size="xs" variant="light" color="orange">
-                {statuses[plan.status!]}
+                {planStatuses[plan.status!]}
               </Badge>
             )}
             {may && (

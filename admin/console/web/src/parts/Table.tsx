@@ -33,6 +33,8 @@ export type TableColumn<T> = Column<T> & {
   /** The last row has the sum of the values, or what this makes of the rows. */
   total?: true | ((rows: T[]) => ReactNode);
   exportOnly?: boolean;
+  /** It is first sorted upwards, although it has amounts. */
+  lowestFirst?: boolean;
 };
 
 /** A choice of rows. Its id is its name in the address. */
@@ -40,7 +42,7 @@ export type Filter<T> = {
   id: string;
   label: string;
   all: string;
-  options: { value: string; label: string; has: (row: T) => boolean }[];
+  options: { value: string; label: string; has?: (row: T) => boolean }[];
 };
 
 type GridProps<T> = Omit<ComponentProps<typeof Grid<T>>, "columns" | "sorted" | "footer" | "more">;
@@ -51,7 +53,7 @@ type Props<T> = GridProps<T> & {
   /** Until the reader chooses. Without it, the rows keep their order. */
   sortBy?: string;
   /** The texts in which a search looks. */
-  texts: (row: T) => (string | null | undefined)[];
+  texts?: (row: T) => (string | null | undefined)[];
   filters?: Filter<T>[];
   /** What the rows leave of the ledger's total. It comes last, unless rows are left out. */
   remainders?: T[];
@@ -59,6 +61,8 @@ type Props<T> = GridProps<T> & {
   partsOf?: (row: T) => T[];
   /** Exports all rows, in place of those that are shown. */
   save?: () => Promise<unknown>;
+  /** For a list too long to read whole: the server searches, filters and sorts it by the address, a page at a time. */
+  paged?: { hasMore: boolean; more?: () => void };
 };
 
 const features = tableFeatures({
@@ -88,12 +92,16 @@ function useRows<T extends object>(props: Props<T>, sort: { id: string; desc: bo
   const filtered = filters.map(({ id, options }): ColumnDef<typeof features, T> => ({
     id: `filter ${id}`,
     accessorFn: () => "",
-    filterFn: (row, _, chosen) => !!options.find((option) => option.value === chosen)?.has(row.original),
+    filterFn: (row, _, chosen) => !!options.find((option) => option.value === chosen)?.has?.(row.original),
   }));
   const table = useTable({
     features,
-    data: rows,
-    columns: [{ id: "texts", accessorFn: (row: T) => texts(row).join("\n").toLowerCase() }, ...sortable, ...filtered],
+    data: props.paged ? [] : rows,
+    columns: [
+      { id: "texts", accessorFn: (row: T) => (texts?.(row) ?? []).join("\n").toLowerCase() },
+      ...sortable,
+      ...filtered,
+    ],
     getColumnCanGlobalFilter: (column) => column.id === "texts",
     globalFilterFn: (row, id, search: string) => row.getValue<string>(id).includes(search),
     state: {
@@ -102,7 +110,7 @@ function useRows<T extends object>(props: Props<T>, sort: { id: string; desc: bo
       columnFilters: filters.flatMap(({ id }) => (query[id] ? [{ id: `filter ${id}`, value: query[id] }] : [])),
     },
   });
-  return table.getRowModel().rows.map((row) => row.original);
+  return props.paged ? rows : table.getRowModel().rows.map((row) => row.original);
 }
 
 export const sumOf = <T,>(rows: T[], value: (row: T) => string | Value | undefined) =>
@@ -122,13 +130,24 @@ function cellsOf<T>(columns: TableColumn<T>[], row: T) {
   });
 }
 
+/** The order that the address asks for. */
+export function useOrder<T>(columns: TableColumn<T>[], sortBy?: string) {
+  const { query } = useAddress();
+  const column =
+    columns.find((c) => c.sort && c.sort === query.sort) ?? columns.find((c) => c.sort && c.sort === sortBy);
+  const ascending = query.order ? query.order === "asc" : !column?.right || !!column.lowestFirst;
+  return { by: column?.sort ?? "", ascending };
+}
+
+export function saveRows<T>(name: string, columns: TableColumn<T>[], rows: T[]) {
+  const exported = columns.filter((c) => c.value);
+  saveCSV(`${name}.csv`, [exported.map((c) => c.name), ...rows.map((row) => cellsOf(exported, row))]);
+}
+
 export function Table<T extends object>(props: Props<T>) {
   const { account, query, set } = useAddress();
-  const { label, noun, rows: all, columns, filters = [], remainders = [], partsOf } = props;
-  const sortColumn =
-    columns.find((c) => c.sort && c.sort === query.sort) ?? columns.find((c) => c.sort && c.sort === props.sortBy);
-  const by = sortColumn?.sort ?? "";
-  const ascending = query.order ? query.order === "asc" : !sortColumn?.right;
+  const { label, noun, rows: all, columns, filters = [], remainders = [], partsOf, paged } = props;
+  const { by, ascending } = useOrder(columns, props.sortBy);
   const choose = (sort: string) => {
     const reversed = ascending ? "desc" : "asc";
     set({ sort, order: sort === by ? reversed : undefined }, { replace: true });
@@ -137,29 +156,26 @@ export function Table<T extends object>(props: Props<T>) {
   const isNarrowed = !!query.search || filters.some(({ id }) => query[id]);
   const counted = isNarrowed ? found : [...found, ...remainders];
   const search = useDebouncedCallback((text: string) => set({ search: withHints(text) }, { replace: true }), 200);
-  const exported = columns.filter((c) => c.value);
   const save = useMutation<unknown, Problem>({
     mutationFn: async () =>
-      props.save
-        ? props.save()
-        : saveCSV(`${account}-${label.toLowerCase()}.csv`, [
-            exported.map((c) => c.name),
-            ...counted.map((row) => cellsOf(exported, row)),
-          ]),
+      props.save ? props.save() : saveRows(`${account}-${label.toLowerCase()}`, columns, counted),
   });
+  const mayHaveRows = !!all?.length || (!!paged && isNarrowed);
   const shown = columns
     .filter((c) => !c.exportOnly)
     .map((c) => ({ ...c, places: c.value && placesFor(counted.map(c.value)) }));
+  const find = `Find ${/^[aeio]/.test(noun) ? "an" : "a"} ${noun}`;
   const hasTotal = counted.length > 0 && shown.some((c) => c.total);
   return (
     <div className="table">
-      {!!all?.length && (
+      {(mayHaveRows || paged) && (
         <div className="table-tools">
           <TextInput
             size="xs"
             type="search"
-            aria-label={`Find a ${noun}`}
-            placeholder={`Find a ${noun}`}
+            aria-label={find}
+            placeholder={find}
+            maxLength={paged && 128}
             leftSection={<IconSearch size={14} />}
             defaultValue={query.search}
             onChange={(e) => search(e.currentTarget.value)}
@@ -179,8 +195,9 @@ export function Table<T extends object>(props: Props<T>) {
             />
           ))}
           <span className="note" aria-live="polite">
-            {isNarrowed && `${found.length.toLocaleString("en")} of `}
-            {count(all.length, noun)}
+            {paged?.hasMore && "First "}
+            {isNarrowed && !paged && `${found.length.toLocaleString("en")} of `}
+            {all && count(all.length, noun)}
           </span>
           <Button
             size="xs"
@@ -189,7 +206,7 @@ export function Table<T extends object>(props: Props<T>) {
             loading={save.isPending}
             onClick={() => save.mutate()}
           >
-            {props.save && isNarrowed ? "Export all" : "Export CSV"}
+            {props.save && isNarrowed && !paged ? "Export all" : "Export CSV"}
           </Button>
         </div>
       )}
@@ -199,7 +216,8 @@ export function Table<T extends object>(props: Props<T>) {
         rows={all && counted.flatMap((row) => [row, ...(partsOf?.(row) ?? [])])}
         columns={shown}
         sorted={{ by, ascending, choose }}
-        empty={all?.length ? `No ${noun} matches` : props.empty}
+        more={paged?.more}
+        empty={mayHaveRows ? `No ${noun} matches` : props.empty}
         footer={hasTotal ? shown.map((c, i) => (i === 0 ? "Total" : totalOf(c, counted))) : undefined}
       />
     </div>

@@ -1,0 +1,114 @@
+// One customer, as support needs it: what it has, who has used it, and why calls were refused.
+import { Stack, Text } from "@mantine/core";
+import { To, useAddress } from "../../address";
+import { api, take } from "../../api/client";
+import { hasCredits, usePrepaidMetric } from "../../api/credits";
+import { useChain, useMay } from "../../api/me";
+import { useAccount, useAsk, useMainCapability } from "../../api/queries";
+import { useRefusals, whoWas } from "../../api/refusals";
+import { moment } from "../../api/time";
+import { BudgetCard } from "../../parts/BudgetCard";
+import { Card, Head } from "../../parts/Card";
+import { Name } from "../../parts/Name";
+import { PlanCard } from "../../parts/Plan";
+import { Failure, Waiting } from "../../parts/Say";
+import { Calls } from "./Calls";
+import { WhoUsed } from "./WhoUsed";
+import "./support.css";
+
+export function Customer({ id }: { id: string }) {
+  const { query } = useAddress();
+  const entity = useAsk(
+    ["entity", id],
+    (account) => take(api.GET("/v1/accounts/{account}/entities/{id}", { params: { path: { account, id } } })),
+    { refetchInterval: false },
+  );
+  const chain = useChain(id);
+  const readsCalls = useMay("ledger:read", id);
+  const prepaid = usePrepaidMetric();
+  const main = useMainCapability();
+  const customer = chain.data?.items.at(-1);
+  const budgets = [...(customer?.budgets ?? [])].sort((a, b) => Number(hasCredits(b)) - Number(hasCredits(a)));
+  const capability = budgets.find(hasCredits)?.capability ?? prepaid ?? main;
+  const name = entity.data?.name || id;
+  const metadata = Object.entries(entity.data?.metadata ?? {}).map(([key, value]) => `${key}: ${value}`);
+  const error = entity.error ?? chain.error;
+  return (
+    <div className="page">
+      <Head title={name}>
+        <To size="sm" page="customers" q={{ ...query, customer: undefined }}>
+          All customers
+        </To>
+        <To size="sm" ml="sm" page="budgets" q={{ entity: id }}>
+          Show in Budgets
+        </To>
+      </Head>
+      <Text size="sm" c="dimmed" mb="sm" style={{ overflowWrap: "anywhere" }}>
+        {[id, entity.data?.archived && "archived", ...metadata].filter(Boolean).join(" · ")}
+      </Text>
+      <Failure error={error} />
+      {!customer && !error && <Waiting />}
+      {customer && (
+        <div className="customer">
+          <Stack gap="sm">
+            <PlanCard entity={id} name={name} offer />
+            {budgets.map((b) => (
+              <BudgetCard key={b.assignment} budget={b} />
+            ))}
+            {budgets.length === 0 && (
+              <Text size="sm" c="dimmed">
+                It has no credits or limits of its own.
+              </Text>
+            )}
+            {readsCalls && <RecentRefusals entity={id} />}
+          </Stack>
+          {readsCalls && (
+            <Stack gap="sm">
+              <WhoUsed customer={customer} capability={capability} />
+              <Calls entity={id} capability={capability} />
+            </Stack>
+          )}
+        </div>
+      )}
+    </div>
+  );
+}
+
+const mostRefusals = 5;
+
+function RecentRefusals({ entity }: { entity: string }) {
+  const { zone } = useAccount();
+  const { refused, error } = useRefusals({ entity });
+  const shown = refused?.filter((r) => !r.observed).slice(0, mostRefusals);
+  return (
+    <Card
+      title="Recent refusals"
+      tools={
+        <To size="sm" page="refusals" q={{ entity }}>
+          All refusals
+        </To>
+      }
+    >
+      <Failure error={error} />
+      {shown?.length === 0 && (
+        <Text size="sm" c="dimmed">
+          None. A node forgets its refusals when it restarts.
+        </Text>
+      )}
+      <ul className="credit-grants">
+        {shown?.map((r) => (
+          <li key={r.id}>
+            <b>
+              <Name id={r.entities.length ? r.entities : whoWas(r)} />
+            </b>
+            <span>
+              {r.times.length > 1 && `${r.times.length} times, last `}
+              {moment(r.at, zone)}
+            </span>
+            <small>{r.message ?? r.detail}</small>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

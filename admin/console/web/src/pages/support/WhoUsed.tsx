@@ -1,0 +1,117 @@
+import { Button, Group, Select, Text } from "@mantine/core";
+import { useState } from "react";
+import { api, take } from "../../api/client";
+import { subjectName } from "../../api/defaults";
+import { mostDrawn } from "../../api/lists";
+import { periodText } from "../../api/plans";
+import { useAccount, useAsk, type Kin } from "../../api/queries";
+import { nameOfItem, remaindersOf, totalOf } from "../../api/top";
+import { quantity } from "../../api/words";
+import { Amount } from "../../parts/Amount";
+import { Card } from "../../parts/Card";
+import { Failure } from "../../parts/Say";
+import { useTypes } from "../../parts/useTypes";
+
+const firstShown = 6;
+const periods = [
+  { value: "current", label: "This period" },
+  { value: "previous", label: "Previous period" },
+];
+
+/** The ways to group a customer's usage: its kinds of entities from the bottom up, and then its subjects. */
+function useGroupings({ id, type, children }: Kin) {
+  const types = useTypes()
+    .filter((t) => t.id !== type && children > 0)
+    .reverse();
+  async function read(account: string) {
+    const path = { account };
+    const [subjects, ...firstOfType] = await Promise.all([
+      take(api.GET("/v1/accounts/{account}/usage/subjects", { params: { path, query: { entity: id } } })),
+      ...types.map((t) =>
+        take(
+          api.GET("/v1/accounts/{account}/entity-summaries", {
+            params: { path, query: { subtree: id, entity_type: t.id, limit: 1 } },
+          }),
+        ),
+      ),
+    ]);
+    return [
+      ...types
+        .filter((_, i) => firstOfType[i]!.items.length)
+        .map((t) => ({ value: `entity:${t.id}`, label: subjectName(t.name || t.id) })),
+      ...(subjects.names ?? []).map((name) => ({ value: `subject:${name}`, label: subjectName(name) })),
+      { value: "model", label: "Model" },
+      { value: "key", label: "Key" },
+    ];
+  }
+  return useAsk(["groupings", id, types.length], read, { refetchInterval: false });
+}
+
+/** A customer's usage in its billing period, by user, department, feature or model. */
+export function WhoUsed({ customer, capability }: { customer: Kin; capability: string }) {
+  const { zone } = useAccount();
+  const groupings = useGroupings(customer);
+  const [chosen, choose] = useState<string | null>(null);
+  const [period, setPeriod] = useState<"current" | "previous">("current");
+  const [limit, setLimit] = useState(firstShown);
+  const by = chosen ?? groupings.data?.[0]?.value ?? "";
+  const type = /^entity:(.+)/.exec(by)?.[1];
+  const query = { entity: customer.id, capability, period, group_by: type ? "entity" : by, entity_type: type, limit };
+  const { data, error } = useAsk(
+    ["who used", query],
+    (account) => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query } })),
+    { enabled: !!by, refetchInterval: 30_000 },
+  );
+  return (
+    <Card
+      title="Who used what"
+      tools={
+        <Group gap={8}>
+          <Select
+            size="xs"
+            w={140}
+            aria-label="Period"
+            allowDeselect={false}
+            data={periods}
+            value={period}
+            onChange={(v) => setPeriod(v as typeof period)}
+          />
+          <Select
+            size="xs"
+            w={130}
+            aria-label="Group by"
+            allowDeselect={false}
+            data={groupings.data}
+            value={by}
+            onChange={choose}
+          />
+        </Group>
+      }
+    >
+      <Failure error={error ?? groupings.error} />
+      {data && (
+        <>
+          <Text size="sm">
+            <b>{quantity(capability, totalOf(data).usage[capability] ?? 0)}</b> used
+            {data.period && `, ${periodText(data.period, zone)}`}
+          </Text>
+          <ul className="credit-grants">
+            {[...data.items, ...remaindersOf(data)].map((item) => (
+              <li key={`${item.id} ${item.name}`}>
+                <b>{nameOfItem(item, "None")}</b>
+                <span>
+                  <Amount capability={capability} value={item.usage[capability] ?? 0} />
+                </span>
+              </li>
+            ))}
+          </ul>
+          {data.groups > limit && limit < mostDrawn && (
+            <Button variant="subtle" size="compact-xs" onClick={() => setLimit(mostDrawn)}>
+              Show more
+            </Button>
+          )}
+        </>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,45 @@
+// Support finds a customer, sees why it was refused, and makes amends.
+import { readFile } from "node:fs/promises";
+import { emptyAccount } from "./company";
+import { ask, barriers, expect, ingest, test } from "./console";
+
+test("a customer is found by its metadata, and gets goodwill and a refund", async ({ open }) => {
+  const account = await emptyAccount("support");
+  const put = (path: string, body: object) => ask(`/v1/accounts/${account}${path}`, "PUT", body);
+  await put("/entities", {
+    entities: [
+      ...Array.from({ length: 600 }, (_, i) => ({ id: `a${i}`, type: "org" })),
+      { id: "globex", type: "customer", metadata: { stripe_id: "cus_Q7x" } },
+      { id: "gil", type: "user", parent: "globex" },
+      { id: "initech", type: "customer" },
+    ],
+  });
+  await put("/policies/pro", { allowance: { capability: "requests", amount: 500, cadence: "month" } });
+  await put("/entities/globex/plan", { plan: "pro" });
+  await ingest({ account, id: "job-1", entities: ["gil"], usage: { requests: 120, usd: 7 } });
+
+  const page = await open(`/${account}/keys`);
+  await page.getByRole("link", { name: "Customers" }).click();
+  const rows = page.getByRole("grid", { name: "Customers" }).locator("[data-id]");
+  await expect(rows).toHaveText([/globex.*380/, /initech/]);
+  await page.getByRole("combobox", { name: "Plan" }).click();
+  await page.getByRole("option", { name: "pro" }).click();
+  await expect(rows).toHaveCount(1);
+  const saved = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Export CSV" }).click();
+  expect(await readFile(await (await saved).path(), "utf8")).toMatch(/"stripe_id"\n"globex".*,120,380,"cus_Q7x"\n$/);
+  await page.getByLabel("Find a customer").fill("cus_other");
+  await expect(page.getByText("No customer matches")).toBeVisible();
+  await page.getByLabel("Find a customer").fill("CUS_q7");
+  await rows.click();
+
+  await expect(page.getByRole("region", { name: "Who used what" })).toContainText(/gil\s*120/);
+  expect(await barriers(page)).toEqual([]);
+  await page.getByRole("button", { name: "Refund job-1" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Refund" }).click();
+  await expect(page.getByRole("region", { name: "Calls" })).toContainText("Refunded");
+  await page.getByRole("button", { name: "Grant credits" }).click();
+  await page.getByLabel("Amount").fill("25");
+  await page.getByRole("button", { name: "Grant", exact: true }).click();
+  await expect(page.locator(".credit-balance strong")).toHaveText("525");
+});
