@@ -26,4 +26,5 @@
 //
 //	vendor.go          the customers and their calls
 //	vendor_create.go   their budgets, grants, keys and plans in an account
+//	vendor_demo.go     a dozen of them with priced plans, for `bursar dev`
 package company

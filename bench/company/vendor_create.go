@@ -18,13 +18,14 @@ const (
 	parallelSignUps     = 64
 )
 
+var creditMetric = client.Capability{ID: Credits, Unit: "credit", Decimals: 2, FromCost: &client.FromCost{Rate: "100"}}
+
 // NewVendor creates an account that sells credits, without customers.
 func NewVendor(ctx context.Context, root *client.Admin, account string) (*Vendor, error) {
 	if _, err := root.PutEntityTypes(ctx, []client.EntityType{{ID: "project"}, {ID: "customer"}, {ID: "team"}}); err != nil {
 		return nil, err
 	}
-	metric := client.Capability{ID: Credits, Unit: "credit", Decimals: 2, FromCost: &client.FromCost{Rate: "100"}}
-	if _, err := root.PutCapabilities(ctx, []client.Capability{metric}); err != nil {
+	if _, err := root.PutCapabilities(ctx, []client.Capability{creditMetric}); err != nil {
 		return nil, err
 	}
 	if _, err := root.PutAccount(ctx, client.Account{ID: account, Name: "Vendor"}); err != nil {

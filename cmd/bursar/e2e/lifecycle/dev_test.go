@@ -104,6 +104,14 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 		t.Fatalf("Ctrl-C ended it with code %d\n%s", code, dev.Tail())
 	}
 	again := e2e.StartDev(t, dir, port, 3)
+	page := regexp.MustCompile(`http://\S+/customer`).FindString(dev.Stdout.String())
+	var plan client.EntityPlan
+	const readPlan = `curl -sf %s >/dev/null && curl -s http://%s/v1/accounts/quill/entities/globex/plan ` +
+		`-H "Authorization: Bearer $(curl -s -X POST %[1]s)"`
+	paste(fmt.Sprintf(readPlan, page, e2e.Loopback(port+e2e.DevAdminOffset)), &plan)
+	if plan.Period == nil || plan.Balance <= 0 {
+		t.Errorf("after a restart, the customer's page reads %+v", plan)
+	}
 	tourStep(t, dir, "mask", "Refund [CARD]")
 	_, second := e2e.PastedLines(again.Stdout.String())
 	if second != token {
