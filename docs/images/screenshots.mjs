@@ -4,6 +4,7 @@
 //   BURSAR_TOKEN=bt_… node docs/images/screenshots.mjs
 //
 // BURSAR_ADMIN and BURSAR_ENDPOINT are the two planes' URLs, and CHROMIUM the browser's path.
+// Arguments name the pictures to take, such as customer-view; the default is all.
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 
@@ -21,14 +22,17 @@ const pictures = {
   "console-ledger": { place: "ledger", row: 1 },
   "console-drivers": { place: "explore?range=week" },
   "console-explore": { place: "explore?by=model" },
+  "console-customer": { account: "quill", place: "customers?customer=globex" },
+  "customer-view": { url: `http://127.0.0.1:${new URL(data).port - 9}/customer`, height: 600 },
 };
 
-// Bob's budget refuses this.
-await fetch(`${data}/v1/check`, {
-  method: "POST",
-  headers: { Authorization: `Bearer ${token}` },
-  body: JSON.stringify({ account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { input_tokens: 150_000, output_tokens: 20_000 } }),
-});
+// Their budgets refuse these.
+for (const call of [
+  { account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { input_tokens: 150_000, output_tokens: 20_000 } },
+  { account: "quill", entities: ["legal"], usage: { credits: 80_000 } },
+]) {
+  await fetch(`${data}/v1/check`, { method: "POST", headers: { Authorization: `Bearer ${token}` }, body: JSON.stringify(call) });
+}
 
 const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-background-networking"] });
 const page = await browser.newPage({ viewport: { width: 1360, height: 860 }, reducedMotion: "reduce" });
@@ -42,8 +46,11 @@ async function loaded() {
   await page.waitForTimeout(1500);
 }
 
-for (const [name, { place, row, expand = 0 }] of Object.entries(pictures)) {
-  await page.goto(`${admin}/console/#/acme/${place}`);
+const wanted = process.argv.slice(2);
+for (const [name, { account = "acme", place, url, row, expand = 0, height = 860 }] of Object.entries(pictures)) {
+  if (wanted.length && !wanted.includes(name)) continue;
+  await page.setViewportSize({ width: 1360, height });
+  await page.goto(url ?? `${admin}/console/#/${account}/${place}`);
   await loaded();
   for (let i = 0; i < expand; i++) {
     await page.locator('#main [role="row"][aria-expanded="false"]').first().getByRole("button").first().click();
