@@ -51,11 +51,11 @@ var Builtin = []*Role{
 	{ID: Owner, Name: "Owner", Tier: TierAccount, Permissions: Permissions},
 	{ID: Auditor, Name: "Auditor", Tier: TierAccount, Permissions: reads()},
 	{ID: OrgAdmin, Name: "Org admin", Tier: TierOrg, Permissions: []Permission{
-		"entity:read", "entity:write", "assignment:read", "assignment:write", "member:read", "member:write", "role:read",
+		"entity:read", "entity:write", "assignment:read", "assignment:write", CreditGrant, "member:read", "member:write", "role:read",
 		"ledger:read", UsageRead, "statement:read", "alert:read", "alert:write", "request:read", "request:write", RequestApprove,
 	}},
 	{ID: ProjectAdmin, Name: "Project admin", Tier: TierProject, Permissions: []Permission{
-		"entity:read", "entity:write", "assignment:read", "assignment:write", "key:read", "key:write", "policy:read", "policy:write",
+		"entity:read", "entity:write", "assignment:read", "assignment:write", CreditGrant, "key:read", "key:write", "policy:read", "policy:write",
 		"member:read", "member:write", "role:read", "ledger:read", UsageRead, "alert:read", "alert:write", "request:read", "request:write", KeyOwn, RequestApprove,
 	}},
 	{ID: Ordinary, Name: "Member", Tier: TierProject, Permissions: []Permission{"request:write", KeyOwn}},
@@ -67,7 +67,7 @@ var Builtin = []*Role{
 		"request:read", "request:write", KeyOwn, RequestApprove,
 	}},
 	{ID: Support, Name: "Support", Tier: TierAccount, Permissions: []Permission{
-		"entity:read", "assignment:read", "policy:read", "ledger:read", "alert:read", CreditGrant,
+		"entity:read", "assignment:read", "policy:read", "ledger:read", UsageRead, "alert:read", CreditGrant,
 	}},
 }
 
