@@ -70,7 +70,8 @@ type EntityQuery struct {
 	After   string // an id, which need not exist
 	Text    string // in lower case: part of an id, a name or a metadata value; empty: all
 
-	Sketcher *Sketcher // whose Gauge the walk is for; may be nil
+	Sketcher *Sketcher                // whose Gauge the walk is for; may be nil
+	Plan     func(*CustomerPlan) bool // selects entities by their plan, which may be nil; nil: all
 
 	runs func(tn *tenant, run []*treeNode) bool // false: no entity of a run of tenant.order is wanted; may be nil
 }
@@ -108,7 +109,8 @@ func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bo
 		}
 		isOfType := w.Type == "" || m.Type == w.Type
 		hasText := w.Text == "" || m.rank(w.Text) != rankOfNoMatch
-		if isOfType && hasText && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
+		isOnPlan := w.Plan == nil || w.Plan(m.planRecord().credits().plan())
+		if isOfType && hasText && isOnPlan && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
 			break
 		}
 	}
@@ -129,6 +131,12 @@ func (w *entityWalk) left(tn *tenant) iter.Seq[*treeNode] {
 			}
 			if prefetchEntities(run); w.Sketcher != nil {
 				prefetchBudgets(run)
+			}
+			if w.Plan != nil {
+				prefetchPlans(run)
+			}
+			if w.Text != "" {
+				prefetchMetadata(run)
 			}
 			return true
 		})

@@ -46,3 +46,43 @@ func prefetchBudgets(run []*treeNode) {
 	}
 	runtime.KeepAlive(sum)
 }
+
+// prefetchPlans loads the id of each entity's plan.
+func prefetchPlans(run []*treeNode) {
+	sum := 0
+	plans := make([]*CustomerPlan, 0, maxRun)
+	for _, m := range run {
+		if p := m.first.credits().plan(); p != nil {
+			plans = append(plans, p)
+		}
+	}
+	for _, p := range plans {
+		sum += len(p.Choice.Plan) + len(p.Choice.Terms.Capability)
+	}
+	for _, p := range plans {
+		if p.Choice.Plan != "" {
+			sum += int(p.Choice.Plan[0])
+		}
+	}
+	runtime.KeepAlive(sum)
+}
+
+// prefetchMetadata loads each entity's metadata values.
+func prefetchMetadata(run []*treeNode) {
+	sum := 0
+	for _, m := range run {
+		sum += len(m.Metadata)
+	}
+	values := make([]string, 0, 4*maxRun)
+	for _, m := range run {
+		for _, value := range m.Metadata {
+			values = append(values, value)
+		}
+	}
+	for _, value := range values {
+		if value != "" {
+			sum += int(value[0])
+		}
+	}
+	runtime.KeepAlive(sum)
+}

@@ -103,11 +103,8 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 	q := fsm.EntityQuery{Account: in.Account, Part: fsm.PartAt(in.Subtree), Type: in.EntityType}
 	q.Text = strings.ToLower(strings.TrimSpace(in.Search))
 	screen := api.Caller(ctx).Screen()
-	isOnPlan := func(v *fsm.View, id string) bool {
-		if isByBinding {
-			return slices.Contains(access.Of(v).BoundPolicies(in.Account, id), in.Plan)
-		}
-		return in.Plan == "" || presentPlan(v.PlanOf(in.Account, id), screen) == in.Plan
+	if in.Plan != "" && !isByBinding {
+		q.Plan = func(p *fsm.CustomerPlan) bool { return presentPlan(p, screen) == in.Plan }
 	}
 	if page.SortBy == "balance" || page.SortBy == "utilization" {
 		q.Sketcher = &page.sketcher
@@ -120,7 +117,8 @@ func (h *Handlers) listEntitySummaries(ctx context.Context, in *entitySummariesI
 		isChild := e.Parent == root && e.Type != fsm.TypeKey
 		isSelected := in.EntityType != "" || isChild
 		isFound := readsMetadata || named(e.ID, e.Name)
-		if isSelected && !e.Archived && isFound && isOnPlan(v, e.ID) {
+		isBound := !isByBinding || slices.Contains(access.Of(v).BoundPolicies(in.Account, e.ID), in.Plan)
+		if isSelected && !e.Archived && isFound && isBound {
 			page.offer(v, e, e.Name, false)
 		}
 		return !inOrder || !page.first.Full()
