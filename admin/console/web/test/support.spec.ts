@@ -1,9 +1,9 @@
 // Support finds a customer, sees why it was refused, and makes amends.
 import { readFile } from "node:fs/promises";
-import { emptyAccount } from "./company";
-import { ask, barriers, expect, ingest, test } from "./console";
+import { emptyAccount, join, unique } from "./company";
+import { ask, barriers, expect, ingest, test, url, watch } from "./console";
 
-test("a customer is found by its metadata, and gets goodwill and a refund", async ({ open }) => {
+test("a customer is found by its metadata, and gets goodwill and a refund", async ({ page }) => {
   const account = await emptyAccount("support");
   const put = (path: string, body: object) => ask(`/v1/accounts/${account}${path}`, "PUT", body);
   await put("/entities", {
@@ -18,7 +18,9 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
   await put("/entities/globex/plan", { plan: "pro" });
   await ingest({ account, id: "job-1", entities: ["gil"], usage: { requests: 120, usd: 7 } });
 
-  const page = await open(`/${account}/keys`);
+  await join(page, account, `${unique("support")}@acme.test`, { role: "support", entity: account });
+  const faults = await watch(page);
+  await page.goto(`${url}/console/#/${account}/overview`);
   await page.getByRole("link", { name: "Customers" }).click();
   const rows = page.getByRole("grid", { name: "Customers" }).locator("[data-id]");
   await expect(rows).toHaveText([/globex.*380/, /initech/]);
@@ -42,4 +44,6 @@ test("a customer is found by its metadata, and gets goodwill and a refund", asyn
   await page.getByLabel("Amount").fill("25");
   await page.getByRole("button", { name: "Grant", exact: true }).click();
   await expect(page.locator(".credit-balance strong")).toHaveText("525");
+  await expect(page.getByRole("button", { name: /^(Change plan|Void)/ })).toHaveCount(0);
+  expect(faults).toEqual([]);
 });

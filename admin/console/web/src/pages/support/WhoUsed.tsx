@@ -5,6 +5,7 @@ import { subjectName } from "../../api/defaults";
 import { mostDrawn } from "../../api/lists";
 import { periodText } from "../../api/plans";
 import { useAccount, useAsk, type Kin } from "../../api/queries";
+import { bucketAt } from "../../api/time";
 import { nameOfItem, remaindersOf, totalOf } from "../../api/top";
 import { quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
@@ -56,7 +57,11 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
   const [limit, setLimit] = useState(firstShown);
   const by = chosen ?? groupings.data?.[0]?.value ?? "";
   const type = /^entity:(.+)/.exec(by)?.[1];
-  const query = { entity: customer.id, capability, period, group_by: type ? "entity" : by, entity_type: type, limit };
+  const [thisMonth] = bucketAt(new Date(), "month", zone);
+  const [start, end] = bucketAt(period === "current" ? thisMonth : new Date(thisMonth.getTime() - 1), "month", zone);
+  const month = { start: start.toISOString(), end: end.toISOString() }; // for a customer without a billing period
+  const range = customer.period?.customer ? { period } : { from: month.start, to: month.end };
+  const query = { entity: customer.id, capability, ...range, group_by: type ? "entity" : by, entity_type: type, limit };
   const { data, error } = useAsk(
     ["who used", query],
     (account) => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query } })),
@@ -93,7 +98,7 @@ export function WhoUsed({ customer, capability }: { customer: Kin; capability: s
         <>
           <Text size="sm">
             <b>{quantity(capability, totalOf(data).usage[capability] ?? 0)}</b> used
-            {data.period && `, ${periodText(data.period, zone)}`}
+            {`, ${periodText(data.period ?? month, zone)}`}
           </Text>
           <ul className="credit-grants">
             {[...data.items, ...remaindersOf(data)].map((item) => (
