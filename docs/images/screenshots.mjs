@@ -23,7 +23,7 @@ const pictures = {
   "console-drivers": { place: "explore?range=week" },
   "console-explore": { place: "explore?by=model" },
   "console-customer": { account: "quill", place: "customers?customer=globex" },
-  "customer-view": { url: `http://127.0.0.1:${new URL(data).port - 9}/customer`, height: 600 },
+  "customer-view": { url: `http://127.0.0.1:${new URL(data).port - 9}/customer`, height: 660 },
 };
 
 // Their budgets refuse these.
