@@ -108,7 +108,7 @@ func (w *entityWalk) next(v *View, visit func(v *View, e *Entity) bool) (more bo
 			w.Sketcher.visited = m
 		}
 		isOfType := w.Type == "" || m.Type == w.Type
-		hasText := w.Text == "" || m.rank(w.Text) != rankOfNoMatch
+		hasText := w.Text == "" || m.hasText(w.Text)
 		isOnPlan := w.Plan == nil || w.Plan(m.planRecord().credits().plan())
 		if isOfType && hasText && isOnPlan && tn.has(w.Part, &m.Entity) && !visit(v, &m.Entity) {
 			break
@@ -134,9 +134,6 @@ func (w *entityWalk) left(tn *tenant) iter.Seq[*treeNode] {
 			}
 			if w.Plan != nil {
 				prefetchPlans(run)
-			}
-			if w.Text != "" {
-				prefetchMetadata(run)
 			}
 			return true
 		})

@@ -66,23 +66,3 @@ func prefetchPlans(run []*treeNode) {
 	}
 	runtime.KeepAlive(sum)
 }
-
-// prefetchMetadata loads each entity's metadata values.
-func prefetchMetadata(run []*treeNode) {
-	sum := 0
-	for _, m := range run {
-		sum += len(m.Metadata)
-	}
-	values := make([]string, 0, 4*maxRun)
-	for _, m := range run {
-		for _, value := range m.Metadata {
-			values = append(values, value)
-		}
-	}
-	for _, value := range values {
-		if value != "" {
-			sum += int(value[0])
-		}
-	}
-	runtime.KeepAlive(sum)
-}

@@ -118,6 +118,16 @@ func (e *Entity) rank(lower string) fold.Rank {
 	return rankOfMetadata + best
 }
 
+// hasText is rank for a caller that needs any match, and not the best.
+func (e *Entity) hasText(lower string) bool {
+	for _, value := range e.Metadata {
+		if fold.Contains(value, lower) {
+			return true
+		}
+	}
+	return fold.Contains(e.ID, lower) || fold.Contains(e.Name, lower)
+}
+
 // best returns a rank that no entity of the run beats. A nil filter cannot tell.
 func (f *runFilter) best(lower string) fold.Rank {
 	if f == nil {
