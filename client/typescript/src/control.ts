@@ -2135,6 +2135,15 @@ export type RecoveryCodes = {
   "recovery_codes": Array<string>;
 };
 
+export type Refund = {
+  "event_id": string;
+  "event_seq"?: Integer;
+  "lapsed"?: Record<string, Integer>;
+  "reason"?: string;
+  "refunded"?: Record<string, Integer>;
+  "repeated"?: boolean;
+};
+
 export type RefusedBudget = {
   "assignment"?: string;
   "cadence": Cadence;
@@ -2175,6 +2184,7 @@ export type RefusedCheck = {
   "detail": string | null;
   "entities": Array<string>;
   "key": string | null;
+  "message"?: string;
   "model": string | null;
   "node": string;
   "observed": boolean;
@@ -2628,8 +2638,11 @@ export type Summary = {
   "capability": string;
   "frozen"?: boolean;
   "id": string;
+  "metadata"?: Record<string, string>;
   "name": string;
   "period"?: UsagePeriod;
+  "plan"?: string;
+  "plan_status"?: string;
   "policies": Array<string>;
   "spend": Integer | null;
   "type": string;

@@ -796,7 +796,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted. */
-  iterEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
+  iterEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "plan"?: string; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Summary, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entity-summaries", ids: { "account": account }, query });
   }
 
@@ -915,7 +915,7 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/raises", ids: { "account": account, "id": id }, query });
   }
 
-  /** Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory. */
+  /** Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory. */
   iterRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "limit"?: c.Integer }): AsyncGenerator<c.RefusedCheck, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
   }
@@ -1121,7 +1121,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted. */
-  listEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListSummary> {
+  listEntitySummaries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_type"?: string; "subtree"?: string; "period"?: "current" | "previous"; "plan"?: string; "search"?: string; "capability"?: string; "sort_by"?: "id" | "name" | "spend" | "balance" | "utilization"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListSummary> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entity-summaries", ids: { "account": account }, query });
   }
 
@@ -1245,7 +1245,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/raises", ids: { "account": account, "id": id }, query });
   }
 
-  /** The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory. */
+  /** The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory. */
   listRefusals(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "code"?: string; "request_id"?: string; "limit"?: c.Integer }): Promise<c.ListRefusedCheck> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/refusals", ids: { "account": account }, query });
   }
@@ -1550,6 +1550,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/reconciliations", ids: { "account": account }, body, query });
   }
 
+  /** Give an event's credits back; the provider's cost stays in the ledger, and the same request again changes nothing. */
+  refundEvent(account: string, body: c.Refund): Promise<c.Refund> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/refunds", ids: { "account": account }, body, once: true });
+  }
+
   /** Remove a member and all their access, their own API keys included, on every node when the call returns. */
   removeMember(account: string, id: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/members/{id}", ids: { "account": account, "id": id } });
@@ -1630,7 +1635,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/cost-reports/{id}/runs", ids: { "id": id }, once: true });
   }
 
-  /** Search entities and keys by part of their id or name, keys by their hint, and events by id; best matches first. */
+  /** Search entities and keys by part of their id, name or a metadata value, keys by their hint, and events by id; best matches first. */
   search(account: string, query: { "consistency"?: "linearizable" | "stale"; "text": string; "limit"?: c.Integer }): Promise<c.ListFound> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/search", ids: { "account": account }, query });
   }

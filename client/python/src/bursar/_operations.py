@@ -645,9 +645,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
+    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "plan": plan, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.EntityType]:
         """Iterates over the items of all pages. List entity types."""
@@ -742,7 +742,7 @@ class Operations(ControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, limit: int | None = None) -> Iterator[c.RefusedCheck]:
-        """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory."""
+        """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "limit": limit}))
 
     def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> Iterator[c.RejectedEvent]:
@@ -905,9 +905,9 @@ class Operations(ControlPlane):
         """List an account's entities by id, the root and archived ones included."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
+    def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "plan": plan, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def list_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListEntityType:
         """List entity types."""
@@ -1006,7 +1006,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, limit: int | None = None) -> c.ListRefusedCheck:
-        """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory."""
+        """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory."""
         return self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "limit": limit}))
 
     def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
@@ -1249,6 +1249,10 @@ class Operations(ControlPlane):
         """Compare a provider's bill with the ledger, by day and model; nothing is stored."""
         return self._json(Operation("POST", "/v1/accounts/{account}/reconciliations", ids={"account": account}, query={"consistency": consistency}, body=body))
 
+    def refund_event(self, account: str, body: c.Refund) -> c.Refund:
+        """Give an event's credits back; the provider's cost stays in the ledger, and the same request again changes nothing."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/refunds", ids={"account": account}, body=body, repeatable=False))
+
     def remove_member(self, account: str, id: str) -> None:
         """Remove a member and all their access, their own API keys included, on every node when the call returns."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}))
@@ -1314,7 +1318,7 @@ class Operations(ControlPlane):
         return self._json(Operation("POST", "/v1/cost-reports/{id}/runs", ids={"id": id}, repeatable=False))
 
     def search(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, text: str, limit: int | None = None) -> c.ListFound:
-        """Search entities and keys by part of their id or name, keys by their hint, and events by id; best matches first."""
+        """Search entities and keys by part of their id, name or a metadata value, keys by their hint, and events by id; best matches first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/search", ids={"account": account}, query={"consistency": consistency, "text": text, "limit": limit}))
 
     def search_keys(self, account: str, body: c.KeySearch, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKey:
@@ -2075,9 +2079,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's entities by id, the root and archived ones included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
+    def iter_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Summary]:
         """Iterates over the items of all pages. List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "plan": plan, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def iter_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.EntityType]:
         """Iterates over the items of all pages. List entity types."""
@@ -2172,7 +2176,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def iter_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, limit: int | None = None) -> AsyncIterator[c.RefusedCheck]:
-        """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory."""
+        """Iterates over the items of all pages. The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "limit": limit}))
 
     def iter_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> AsyncIterator[c.RejectedEvent]:
@@ -2335,9 +2339,9 @@ class AsyncOperations(AsyncControlPlane):
         """List an account's entities by id, the root and archived ones included."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities", ids={"account": account}, query={"consistency": consistency, "type": type, "limit": limit, "after": after}))
 
-    async def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
+    async def list_entity_summaries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_type: str | None = None, subtree: str | None = None, period: Literal["current", "previous"] | None = None, plan: str | None = None, search: str | None = None, capability: str | None = None, sort_by: Literal["id", "name", "spend", "balance", "utilization"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListSummary:
         """List entities, such as customers, with spend, balance and utilization, searched and sorted; archived entities are omitted."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entity-summaries", ids={"account": account}, query={"consistency": consistency, "entity_type": entity_type, "subtree": subtree, "period": period, "plan": plan, "search": search, "capability": capability, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     async def list_entity_types(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListEntityType:
         """List entity types."""
@@ -2436,7 +2440,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     async def list_refusals(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, code: str | None = None, request_id: str | None = None, limit: int | None = None) -> c.ListRefusedCheck:
-        """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account, in memory."""
+        """The latest refused checks, and calls that failed at their provider, of all live nodes, newest first; nodes keep a few hundred per account and a few per customer, in memory."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/refusals", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "code": code, "request_id": request_id, "limit": limit}))
 
     async def list_rejected(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, code: str | None = None, limit: int | None = None) -> c.RejectedEvents:
@@ -2679,6 +2683,10 @@ class AsyncOperations(AsyncControlPlane):
         """Compare a provider's bill with the ledger, by day and model; nothing is stored."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/reconciliations", ids={"account": account}, query={"consistency": consistency}, body=body))
 
+    async def refund_event(self, account: str, body: c.Refund) -> c.Refund:
+        """Give an event's credits back; the provider's cost stays in the ledger, and the same request again changes nothing."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/refunds", ids={"account": account}, body=body, repeatable=False))
+
     async def remove_member(self, account: str, id: str) -> None:
         """Remove a member and all their access, their own API keys included, on every node when the call returns."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}))
@@ -2744,7 +2752,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("POST", "/v1/cost-reports/{id}/runs", ids={"id": id}, repeatable=False))
 
     async def search(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, text: str, limit: int | None = None) -> c.ListFound:
-        """Search entities and keys by part of their id or name, keys by their hint, and events by id; best matches first."""
+        """Search entities and keys by part of their id, name or a metadata value, keys by their hint, and events by id; best matches first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/search", ids={"account": account}, query={"consistency": consistency, "text": text, "limit": limit}))
 
     async def search_keys(self, account: str, body: c.KeySearch, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKey:

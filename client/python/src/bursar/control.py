@@ -294,6 +294,7 @@ RefusedCheck = TypedDict("RefusedCheck", {
     "detail": str | None,
     "entities": list[str],
     "key": str | None,
+    "message": NotRequired[str],
     "model": str | None,
     "node": str,
     "observed": bool,
@@ -2186,8 +2187,11 @@ Summary = TypedDict("Summary", {
     "capability": str,
     "frozen": NotRequired[bool],
     "id": str,
+    "metadata": NotRequired[dict[str, str]],
     "name": str,
     "period": NotRequired[UsagePeriod],
+    "plan": NotRequired[str],
+    "plan_status": NotRequired[str],
     "policies": list[str],
     "spend": int | None,
     "type": str,
@@ -2599,6 +2603,15 @@ Reconciliation = TypedDict("Reconciliation", {
 
 RecoveryCodes = TypedDict("RecoveryCodes", {
     "recovery_codes": list[str],
+})
+
+Refund = TypedDict("Refund", {
+    "event_id": str,
+    "event_seq": NotRequired[int],
+    "lapsed": NotRequired[dict[str, int]],
+    "reason": NotRequired[str],
+    "refunded": NotRequired[dict[str, int]],
+    "repeated": NotRequired[bool],
 })
 
 RefusingBy = TypedDict("RefusingBy", {
