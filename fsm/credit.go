@@ -188,6 +188,7 @@ type Credits struct {
 	// From Version9 on.
 	Plan       *CustomerPlan    `msgpack:"pl,omitempty"`
 	Thresholds creditThresholds `msgpack:"th,omitempty"`
+	Unearned   int64            `msgpack:"un,omitempty"` // the part of Owed that is usage whose payment was taken back
 }
 
 // lowReported is the LowBelow of a balance that was reported as low, and has had no grant since.
@@ -284,7 +285,7 @@ func (c *Credits) NextRenewal() (at, amount int64) {
 func (c *Credits) ZoneAt(at int64) string {
 	zone := c.Timezone
 	for i := range c.Grants {
-		if g := &c.Grants[i]; g.Until == at && g.Renews != nil {
+		if g := &c.Grants[i]; g.Until == at && g.Renews != nil && !g.OfPlan { // a plan follows UTC only to match payment providers
 			zone = g.Renews.Timezone
 		}
 	}

@@ -82,6 +82,7 @@ func (r creditRate) of(credits int64) int64 { return saturate.Share(r.Money, cre
 type grantBooks struct {
 	Booked   CreditMovements `msgpack:"b"`
 	Withheld int64           `msgpack:"w,omitempty"` // the part of Booked.Voided that a pause keeps, and so is still deferred
+	Unearned int64           `msgpack:"u,omitempty"` // the used credits whose payment debits have taken back
 	Deferred int64           `msgpack:"d,omitempty"`
 	Rate     creditRate      `msgpack:"r"`           // the average of what it held after its latest sale
 	Earlier  *creditRate     `msgpack:"e,omitempty"` // of a plan's period before
@@ -159,6 +160,28 @@ func (x *creditChange) bookLate(g *CreditGrant, l *creditLeftover, used int64) {
 	g.Books = new(*g.Books)
 	g.Books.Booked.Add(credits)
 	x.post(g.Books.Earlier.GrantAccount, credits, Revenue{Earned: worth, Lapsed: -worth})
+}
+
+// unearn follows a debit that names a grant, and takes back credits that are spent. Their money was earned, and is gone.
+func (x *creditChange) unearn(g *CreditGrant, spent int64) {
+	if !x.keepsRevenue || g.Books == nil || spent == 0 {
+		return
+	}
+	spent = max(0, min(spent, g.Used-g.Books.Unearned))
+	g.Books = new(*g.Books)
+	g.Books.Unearned, x.Unearned = g.Books.Unearned+spent, x.Unearned+spent
+	worth := g.Books.Rate.of(spent)
+	x.post(g.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: -worth, TakenBack: worth})
+}
+
+// earnAgain follows a grant's payment of debits. As far as it has paid for usage that unearn left unpaid, that is earned.
+func (x *creditChange) earnAgain(g *CreditGrant, paid int64) {
+	forUsage := max(0, min(paid, x.Unearned-x.Owed))
+	x.Unearned -= forUsage
+	if x.keepsRevenue && g.Books != nil {
+		worth := g.Books.Rate.of(forUsage)
+		x.post(g.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: worth, TakenBack: -worth})
+	}
 }
 
 // sell grants an amount for a price. What the grant still holds moves to the account, and all of it gets one rate.

@@ -118,3 +118,16 @@ func (l *planLife) checkRevenue(packPrice int64) {
 		l.rt.Fatalf("%d of what was sold is not booked, and %d is deferred for %d credits of packs", sold, left, l.model.pack)
 	}
 }
+
+func TestAChargebackTakesBackTheWholePayment(t *testing.T) {
+	for _, used := range []int64{0, 400, 1000} {
+		w := newRig(t).wallet(0)
+		w.grant(CreditTerms{ID: "pack", Amount: 1000, Price: priceOf(6000)})
+		w.pay(used)
+		for _, half := range []string{"a", "b"} {
+			w.must(DebitCredits{Account: "acme", Assignment: w.a.ID, Terms: DebitTerms{ID: half, Amount: 500, Grant: "pack"}})
+		}
+		w.grant(CreditTerms{ID: "next", Amount: 2000, Price: priceOf(4000)})
+		w.booked(map[string]Revenue{"pack ": {Sold: 6000, TakenBack: 6000}, "next ": {Sold: 4000, Earned: 2 * used}})
+	}
+}

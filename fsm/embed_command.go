@@ -119,7 +119,8 @@ func (t *txn) checkViewForgets(tn *tenant, c ForgetValues) *Error {
 	for _, sp := range c.Spenders {
 		for r := range tn.records(sp) {
 			isVendors := r.terms.Default == "" && !r.terms.OfView
-			if limits := isVendors || t.s.isGoverned(tn, r); limits && c.Force {
+			limits := isVendors || t.s.isGoverned(tn, r)
+			if limits && c.Force {
 				return setFromAbove("a budget of %q", sp.Subject)
 			}
 		}

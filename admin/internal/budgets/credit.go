@@ -93,6 +93,7 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 }
 
 // checkChangesNoLimit keeps a caller who has only credit:grant from the grants that amount to a plan or a higher limit.
+// Their grants are goodwill, so it gives them a price of 0.
 func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignment, g *client.CreditGrant) (err error) {
 	if h.Allow(ctx, budget.Account, "assignment:write", budget.ID) == nil {
 		return nil
@@ -100,6 +101,10 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 	if g.Renews != nil {
 		return api.Forbidden("a grant that renews needs assignment:write; with credit:grant, leave renews out")
 	}
+	if price, _ := plan.ParsePrice(g.Price); price.Millionths > 0 { // the caller refuses one that cannot be read
+		return api.Forbidden("a grant with a price is a sale, and needs assignment:write; with credit:grant, leave price out")
+	}
+	g.Price = cmp.Or(g.Price, "0")
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
 			err = api.Forbidden("budget %q is a limit, and raising it needs assignment:write; grant to a prepaid balance", budget.ID)

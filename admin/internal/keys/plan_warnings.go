@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/budgets"
@@ -75,6 +76,12 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 	if then := stored.Then; then != nil && then.OverageLimit == nil && stored.OverageLimit > 0 {
 		if swaps := stored.Plan != "" && then.Plan != "" && then.Plan != stored.Plan; swaps {
 			warn("then.overage_limit: it is left out, so plan %q will permit the same overage; give 0 to end it", then.Plan)
+		}
+	}
+	if then := stored.Then; then != nil && stored.Period != nil && then.At.After(stored.Period.End) {
+		if start, end := v.Period(api.DomainCadence(*stored.Cadence), then.At.UnixMilli()); start != then.At.UnixMilli() {
+			warn("then.at: it is no boundary of the periods, so plan %q renews before it, with credits until %s; to end them then, make it the anchor",
+				stored.Plan, api.Moment(end).Format(time.RFC3339))
 		}
 	}
 	if given.Anchor != nil && stored.Cadence != nil {

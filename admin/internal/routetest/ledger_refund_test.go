@@ -83,6 +83,7 @@ func TestCreditGrantChangesNoLimit(t *testing.T) {
 	}{
 		{support, "PUT", grants + "goodwill", `{"amount":5,"price":0}`, 200},
 		{support, "PUT", grants + "monthly", `{"amount":5,"renews":"month"}`, 403},
+		{support, "PUT", grants + "sale", `{"amount":5,"price":9}`, 403},
 		{support, "DELETE", grants + "pack", "", 403},
 		{support, "PUT", limit + "/credit-grants/more", `{"amount":5}`, 403},
 		{support, "POST", limit + "/raises", `{"amount":5}`, 403},

@@ -423,7 +423,8 @@ func (b *specBuilder) plans(ctx context.Context, entities []string) {
 	plans := recorded(b, "plans", func(yield func(client.EntityPlan, error) bool) {
 		for _, id := range entities {
 			p, err := b.s.EntityPlan(ctx, b.Account, id)
-			if hasNone := p.Status == "none" || errors.Is(err, client.ErrNotFound); !hasNone && !yield(p, err) {
+			hasNone := p.Status == "none" || errors.Is(err, client.ErrNotFound)
+			if !hasNone && !yield(p, err) {
 				return
 			}
 		}

@@ -21,7 +21,7 @@ var written = map[string]func() *change.Setting{
 	"mcp-server set": change.Of[client.MCPServer], "policy set": change.Of[client.Policy], "policy bind": change.Of[client.Bindings],
 	"provider set": change.Of[client.Provider], "retention set": change.Of[client.Retention], "role set": change.Of[client.Role],
 	"sink set": change.Of[client.Sink], "statement buyer": change.Of[client.Party], "statement settings": change.Of[client.InvoiceSettings],
-	"trust set": change.Of[client.Trust],
+	"trust set": change.Of[client.Trust], "entity plan": change.Of[client.EntityPlan],
 }
 
 func TestEachFlagOfAnEditNamesDeclaredFields(t *testing.T) {

@@ -52,6 +52,13 @@ function fate(g: CreditGrant, capability: string, zone: string): string {
   return g.expires_at ? `expires on ${dayOf(g.expires_at, zone)}` : "does not expire";
 }
 
+/** A plan's amount differs from period to period, by roll-over and upgrades. */
+function originOf(g: CreditGrant, zone: string): string {
+  if (g.of_plan) return "in its latest period, with any roll-over";
+  const made = dayOf(g.created_at ?? "", zone);
+  return g.renews ? `every ${periodOf(g.renews)} since ${made}` : `granted on ${made}`;
+}
+
 const live = (g: CreditGrant) => g.status === "active" || !!g.renews_at;
 
 const statuses = { active: "Active", depleted: "Used up", expired: "Expired", voided: "Voided" };
@@ -67,7 +74,7 @@ export function GrantList({ grants, capability, voiding, ending }: { grants: Cre
         <li key={g.id}>
           <b>{g.reason || (g.of_plan ? "Plan allowance" : g.id)}</b>
           <span>{g.status === "active" ? <><Amount capability={capability} value={g.remaining} /> left</> : statuses[g.status ?? "active"]}</span>
-          <small>{[`${show(capability, g.amount)} ${g.renews ? `every ${periodOf(g.renews)} since` : "granted on"} ${dayOf(g.created_at ?? "", zone)}`, Number(g.debited) > 0 && `${show(capability, g.debited!)} taken back`, fate(g, capability, zone)].filter(Boolean).join(" · ")}</small>
+          <small>{[`${show(capability, g.amount)} ${originOf(g, zone)}`, Number(g.debited) > 0 && `${show(capability, g.debited!)} taken back`, fate(g, capability, zone)].filter(Boolean).join(" · ")}</small>
           {voiding && live(g) && !g.of_plan && (
             <span>
               {ending && g.renews_at && <Button variant="subtle" size="compact-xs" aria-label={`End ${g.reason || g.id}`} onClick={() => ending(g)}>End</Button>}

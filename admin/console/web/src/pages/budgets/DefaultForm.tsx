@@ -88,6 +88,9 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
           {list.fields}
           {!was && <FollowsPeriod entity={under} budgets={budgets} />}
+          {!was && place.root && (
+            <p className="note">It counts from now. What was used earlier in this period does not count against it.</p>
+          )}
           {!wrongTag && <DefaultReplay of={body} />}
           {delegates && <TextInput label="Leads may approve up to" description="For each member and period. Leads are the lead of the member’s team and the admins of their project." placeholder="Only owners approve" leftSection="$" inputMode="decimal"
             value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
