@@ -31,6 +31,9 @@ var readsOthers = map[string]int64{
 	// two of entity, type, member and subject together, or doubts in a part of an hour.
 	`~/(ledger|statements/preview|uncertain|unattributed|assignments/{id}/overspend)\?`:         1,
 	`~/usage.*(entity_type=|=subject:user (by entity|with its token)|=\S+ by (member|subject))`: 1,
+
+	// No stored sum has the subjects of one entity, so their names come from its lines, too.
+	`~/usage/subjects\? (by entity|with its token)`: 1,
 }
 
 // RoundTrip lets a client.Admin call the install.

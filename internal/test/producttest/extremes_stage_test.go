@@ -54,6 +54,12 @@ func (x *extremesRun) newStage(r *route) *stage {
 	}
 	s.ids = map[string]string{"/v1/accounts": s.account, accountPath + "/assignments": x.furnish(s.account), accountPath + "/entities": "team", accountPath + "/buyers": "team"}
 	s.key = decoded[apiKey](x.do("POST /v1/accounts/"+s.account+"/keys", object{"name": "x", "entity": "team"})).Secret
+	if r.String() == "POST ~/refunds" {
+		path := "PUT /v1/accounts/" + s.account
+		x.do(path+"/policies/paid", object{"allowance": object{"capability": "tokens", "amount": 1e6, "cadence": "month"}})
+		x.do(path+"/entities/team/plan", object{"plan": "paid"})
+		x.ingest(object{"id": "prepaid", "account": s.account, "entities": []string{"team"}, "usage": object{"tokens": 5}})
+	}
 	for _, first := range x.routes {
 		if first.String() == comesAfter[r.String()] {
 			s.send(first, first.usualRequest(), "")

@@ -39,6 +39,7 @@ var usualFields = map[string]string{
 	"POST /v1/preview":                 `{"path":"/v1/accounts/$account","body":{"name":"x"}}`,
 	"POST /v1/session":                 `{"email":"owner@example.test"}`,
 	"POST ~/adjustments":               `{"event_id":"first","kind":"adjust","id":"$new","reason":"x","usage":{"usd":1}}`,
+	"POST ~/refunds":                   `{"event_id":"prepaid"}`,
 	"POST ~/default-simulations":       `{"subject":"end_user"}`,
 	"PUT ~/defaults/{id}":              `{"subject":"end_user"}`,
 	"PUT ~/channels/{id}":              `{"url":"https://bursar.invalid/x"}`,
