@@ -51,7 +51,8 @@ type Governed struct {
 	at       time.Time // of its event
 
 	reservation *Reservation
-	counted     bool // rate limits have counted it for a reservation ahead, which it has given back
+	counted     bool // rate limits have counted it for a reservation that it has given back
+	waited      bool // for what other calls have reserved
 
 	turn  chan struct{} // a lock that may be held while the cluster is asked
 	meter meter.Call

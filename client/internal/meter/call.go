@@ -52,6 +52,8 @@ type Call struct {
 
 	limit outputLimit // of a strict call
 	run
+
+	usualTools int64 // input tokens beyond one use; see WithUsualTools
 }
 
 // Recall reads the account's history of the request's model.

@@ -32,7 +32,7 @@ func (c *Call) Wanted() Amount {
 		return Amount{media: r.MediaUsage(c.Guess.InTokens(), nil).Amounts()}
 	}
 	m := c.tokens(c.Full() || c.Unstoppable() || r.SpeaksInChat())
-	m.input, m.fees = m.input+c.toolInput(), c.toolFees()
+	m.input, m.fees = m.input+c.toolInput()+c.usualTools, c.toolFees()
 	needsMarks := r.Endpoint.CachesOnRequest() || strings.Contains(c.Model, "claude")
 	markedByGateway := r.Translated && needsMarks
 	if c.Full() || markedByGateway {
@@ -132,7 +132,7 @@ func (c *Call) Offers() []Offer {
 func (c *Call) onCache(m Amount) Amount {
 	r, known := c.Request, c.Known
 	m.input, m.cached = known.inputOf(r, &c.Guess)
-	m.input += c.toolInput()
+	m.input += c.toolInput() + c.usualTools
 	if m.heard = known.Audio; m.heard > 0 {
 		m.sound = min(m.input-m.cached, c.sound(m.heard))
 	}

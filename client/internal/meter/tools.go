@@ -98,14 +98,30 @@ func (c *Call) toolInput() (tokens int64) {
 }
 
 // WithUsualTools returns Reserved with as much input as tools have brought into any of the account's latest calls of the
-// model. more is false if that adds nothing. A call does without it if its budgets lack the room.
+// model, and has every later offer of the call include that. more is false if it adds nothing.
 func (c *Call) WithUsualTools() (m Amount, more bool) {
 	m, reserved := c.Reserved, c.toolInput()
-	if c.Full() || !c.Budgeted || m.OnCache() || reserved == 0 {
+	if c.Full() || !c.Budgeted || reserved == 0 {
 		return m, false
 	}
-	m.input += max(0, c.Guess.toolInput-reserved)
-	return m, m.input > c.Reserved.input
+	c.usualTools = max(0, c.Guess.toolInput-reserved)
+	m.input += c.usualTools
+	return m, c.usualTools > 0
+}
+
+// HalveUsualTools lowers what WithUsualTools has added, for a budget that cannot cover it even for one call. It reports
+// false if nothing was left.
+//
+// The tools may not run at all, so such a call is admitted. But the first amount that fits is over half of what remains,
+// so no second call runs beside it: with $0.60 left, a search that usually takes $1.10 reserves about $0.55.
+func (c *Call) HalveUsualTools() bool {
+	const leastTokens = 1_000
+	before := c.usualTools
+	c.usualTools /= 2
+	if c.usualTools < leastTokens {
+		c.usualTools = 0
+	}
+	return before > 0
 }
 
 // broughtIn returns how much of the reported input hosted tools have added; 0: nothing shows that any has run.

@@ -62,6 +62,7 @@ func TestSearchesTeachOnlyCallsWithToolsAndAreForgotten(t *testing.T) {
 	call.Learn(&provider.Answer{Usage: provider.Usage{Input: 401_000, Searches: 5}}, time.Time{})
 	for i := range keptToolCalls + 1 {
 		call.Recall()
+		call.usualTools = 0 // as in a new call
 		call.Reserved = call.Wanted()
 		usual, more := call.WithUsualTools()
 		if call.input() != 1_100 || more != (i < keptToolCalls) || more != (usual.input == 401_100) {
