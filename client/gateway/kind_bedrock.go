@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -73,9 +74,21 @@ func (bedrockKind) address(h hop) (string, string) {
 	return root + "/model/" + url.QueryEscape(model) + "/" + action, "" // with %3A and %2F, as AWS's SDKs write it
 }
 
+// beforeClaude47 matches the models for which Bedrock has only its first version of Anthropic's API:
+// https://platform.claude.com/docs/en/api/migration-2026-10-21
+var beforeClaude47 = regexp.MustCompile(`claude-(instant|v2|3|[a-z]+-4(-[0-6])?(-\d{8}|-v\d| |$))`)
+
+// takesLaterVersions reports whether Bedrock is known to take them for a model. An application profile's ARN names no model.
+func takesLaterVersions(family string) bool {
+	return strings.Contains(family, "claude") && !beforeClaude47.MatchString(family)
+}
+
 func (bedrockKind) adapt(h hop, out http.Header) {
 	if !h.native() {
 		h.filterBetas(out)
+		if !takesLaterVersions(h.to.family()) {
+			out.Del("Anthropic-Version")
+		}
 		h.request.Rewrite = h.request.ForBedrock(out.Get("Anthropic-Version"), list(strings.Join(out.Values("Anthropic-Beta"), ",")))
 		out.Del("Anthropic-Version")
 		out.Del("Anthropic-Beta")

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 	"path"
@@ -84,6 +85,7 @@ func (r route) translationTarget() translate.Target {
 	return translate.Target{
 		API: r.api, Model: r.model, Family: r.family() + " " + strings.ToLower(r.Quirks[translate.QuirkFamily]), Provider: r.scope() + "/" + r.ID,
 		OpenAI: r.isOpenAI(), Vertex: r.Kind == KindVertex, Bedrock: r.Kind == KindBedrock, Host: r.host(), Quirks: r.Quirks,
+		Seller: cmp.Or(r.Preset, r.PricePrefix),
 	}
 }
 

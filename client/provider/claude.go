@@ -47,7 +47,8 @@ func cloudVersion(version, first string) string {
 	return string(quoted)
 }
 
-// reshaped returns a valid object without some members, and with those of add that it lacks.
+// reshaped returns a valid object without some members, and with those of add that it lacks. The messages follow the tools,
+// because Vertex chooses a prompt cache by a body's first bytes: https://github.com/maximhq/bifrost/issues/6406
 func reshaped(object []byte, add [][2]string, drop ...string) []byte {
 	add = slices.Clone(add)
 	out := append(make([]byte, 0, len(object)+256), '{')
@@ -57,14 +58,20 @@ func reshaped(object []byte, add [][2]string, drop ...string) []byte {
 		}
 		out = append(append(append(append(out, '"'), name...), `":`...), value...)
 	}
+	var messages []byte
 	_ = members(object, func(raw, value []byte) bool {
 		name := string(unescaped(raw))
 		add = slices.DeleteFunc(add, func(m [2]string) bool { return m[0] == name })
-		if !slices.Contains(drop, name) {
+		if name == "messages" {
+			messages = value
+		} else if !slices.Contains(drop, name) {
 			put(raw, value)
 		}
 		return true
 	})
+	if messages != nil {
+		put([]byte("messages"), messages)
+	}
 	for _, m := range add {
 		put([]byte(m[0]), []byte(m[1]))
 	}

@@ -226,3 +226,11 @@ func FuzzCloudBodies(f *testing.F) {
 		}
 	})
 }
+
+func TestVertexGetsTheMessagesAfterWhatEveryTurnShares(t *testing.T) {
+	const body = `{"messages":[],"model":"m","system":"s","tools":[]}`
+	got := cloudRequest(t, "/v1/messages", body).ForVertex("v")([]byte(body))
+	if want := `{"system":"s","tools":[],"messages":[],"anthropic_version":"v"}`; string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

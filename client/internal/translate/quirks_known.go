@@ -35,7 +35,9 @@ func atCloud(t *Target) bool       { return t.Vertex || t.Bedrock }
 func atDeepSeek(t *Target) bool    { return t.Host == "api.deepseek.com" }
 func atBedrock(t *Target) bool     { return t.Bedrock }
 
-func atOpenRouter(t *Target) bool { return strings.Contains(t.Host+" "+t.Provider, "openrouter") }
+func atOpenRouter(t *Target) bool {
+	return strings.Contains(t.Host+" "+t.Provider+" "+t.Seller, "openrouter")
+}
 
 const openRouterCaching = "https://openrouter.ai/docs/guides/best-practices/prompt-caching"
 
@@ -111,7 +113,8 @@ var knownQuirks = []quirkRow{
 	{apis: []API{Gemini}, models: []string{"gemini-embedding-2"}, where: atVertex, quirks: quirks{quirkEmbeddings: "embed_content"}, source: "https://github.com/vercel/ai/pull/16238"},
 
 	// Mistral's models: Mistral, Mixtral, Ministral, Magistral, Codestral, Devstral, Pixtral.
-	{apis: []API{Chat}, models: []string{"stral", "xtral"}, quirks: quirks{quirkCallIDs: "nine_characters"}, source: "the validator of mistral-common"},
+	{apis: []API{Chat, Converse}, models: []string{"stral", "xtral"}, quirks: quirks{quirkCallIDs: "nine_characters"},
+		source: "the validator of mistral-common, and https://github.com/vercel/ai/issues/11802"},
 	{apis: []API{Chat, Converse}, models: []string{"stral", "xtral"}, quirks: quirks{quirkUserAfterTool: "false"}, source: "https://github.com/mistralai/mistral-common/issues/169"},
 
 	// DeepSeek, Kimi and GLM.

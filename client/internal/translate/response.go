@@ -185,6 +185,8 @@ func (r *Reply) readEvent(event []byte) {
 		r.stopWithoutReason()
 		r.finish()
 		return
+	case bytes.TrimSpace(data)[0] != '{' && string(name) != "error": // filler, such as null, which a native stream passes on
+		return
 	}
 	v, err := r.events.document.parse(data)
 	switch {

@@ -65,6 +65,7 @@ type Target struct {
 	Vertex   bool
 	Bedrock  bool
 	Host     string // of the provider's base URL
+	Seller   string // its preset, or else its prefix in the price book
 
 	MaxOutput int64             // tokens; 0: not known
 	Features  map[string]bool   // by the price map's keys; one that is missing is not known
