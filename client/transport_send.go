@@ -38,6 +38,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	g.spare, g.memory = spare, memory
 	g.traceParent, g.traceState = out.Header.Get("Traceparent"), strings.Join(out.Header.Values("Tracestate"), ",")
 	g.failure.Store(nil)
+	g.rejected.Store(false)
 	billed := g.event.ID != ""
 	if billed {
 		if err := g.t.journal().Begin(g.event); err != nil {
@@ -198,8 +199,8 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		if converted := stream.ConvertsTo(); converted != "" {
 			resp.Header.Set("Content-Type", converted)
 		}
-		if g.spare {
-			return events.withhold()
+		if g.withholds(ctx) {
+			return events.withhold(resp)
 		}
 		return nil
 	}
@@ -217,21 +218,16 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		g.unlock()
 		return g.failed(ctx, err)
 	}
-	if a.Failed {
-		g.failInResponse(whole)
-	}
-	if g.mayFailOver(a) {
-		return g.failed(ctx, errFailedEarly)
-	}
-	g.finishWith(a, resp)
 	resp.Body, resp.ContentLength = wholeBody{bytes.NewBuffer(whole)}, int64(len(whole))
 	resp.Header.Set("Content-Length", strconv.Itoa(len(whole)))
+	if a.Failed {
+		reading := g.failInResponse(whole)
+		if a.Unbilled() && g.withholds(ctx) {
+			return g.failed(ctx, earlyError(reading))
+		}
+	}
+	g.finishWith(a, resp)
 	return err
-}
-
-// mayFailOver reports whether another provider can take a call whose response is a.
-func (g *Governed) mayFailOver(a *provider.Answer) bool {
-	return g.spare && a.Unbilled() && !g.RequestWasRejected()
 }
 
 // beginsAsStream looks at the first bytes of a response: some servers send events under another Content-Type.
@@ -239,6 +235,9 @@ func beginsAsStream(resp *http.Response) bool {
 	ahead := readAhead(resp, provider.SniffLen)
 	for n := 1; ; n++ {
 		head, err := ahead.Peek(n)
+		if len(head) == 0 && err == io.EOF { // a stream without events
+			return true
+		}
 		if stream, sure := provider.Sniff(head); sure || err != nil {
 			return stream
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/sequence"
+	"github.com/bursar-dev/bursar/client/internal/vendorerror"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -149,10 +150,10 @@ func (s *governedStream) fill(more []byte, err error) {
 	case malformed != nil:
 		g.fail(FailureProvider)
 		s.last, err = provider.ErrorEvent(g.request, provider.BadProvider, "The response ends here: "+malformed.Error()+"."), io.EOF
+		err = s.failEarly(vendorerror.Reading{Cause: vendorerror.ServerError}, err)
 	case s.stream.Failed:
-		if g.failInResponse(s.ready); s.withholding && g.stopped == nil && g.mayFailOver(g.answer) {
-			g.stop(meter.ProviderFailed) // so nothing is settled or released
-			err = errFailedEarly
+		if g.Failure() == "" {
+			err = s.failEarly(g.failInResponse(s.ready), err)
 		}
 	case errors.Is(err, bodies.ErrFull):
 		g.fail(string(CodeUnavailable))

@@ -2,11 +2,14 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
-	"slices"
+	"net/http"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/failover"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/vendorerror"
 )
 
@@ -16,37 +19,34 @@ const (
 	withholdFor      = 2 * time.Second // from the first event; a model may reason for minutes
 	maxWithheld      = 256 << 10       // bytes; the Responses API repeats the request's tools
 	withheldReadSize = 4 << 10
-	maxErrorBytes    = 4 << 10 // at the end of a response, that are searched for the kind of its error
 )
-
-// errFailedEarly says that a response with success was an error before any output. The call keeps its reservation.
-var errFailedEarly error = &nothingDoneError{errors.New("the provider's response is an error")}
-
-// requestFaults are the names by which providers' errors blame the request.
-var requestFaults = []string{
-	"invalid_request", "invalid_prompt", "invalid_image", "context_length", "content_filter", "content_policy", "request_too_large",
-	"BadRequest", "validationException", "ValidationException", "INVALID_ARGUMENT", `"code":400`, `"code": 400`,
-}
-
-// blamesRequest reports whether the error at the end of a response says that the request is wrong.
-func blamesRequest(response []byte) bool {
-	end := response[max(0, len(response)-maxErrorBytes):]
-	if vendorerror.ReadLate(end).BlamesProvider() { // a rejected key or an empty balance may have one of those names
-		return false
-	}
-	return slices.ContainsFunc(requestFaults, func(name string) bool { return bytes.Contains(end, []byte(name)) })
-}
 
 // RequestWasRejected reports whether the error of a call whose Failure is FailureProvider blames the request, and
 // not the provider. It is safe for concurrent use. It is for the gateway alone.
 func (g *Governed) RequestWasRejected() bool { return g.rejected.Load() }
 
-// failInResponse notes an error within a response with success.
-func (g *Governed) failInResponse(response []byte) {
-	if g.Failure() == "" {
-		g.rejected.Store(blamesRequest(response))
-		g.fail(FailureProvider)
+// failInResponse notes and reads an error within a response with success.
+func (g *Governed) failInResponse(response []byte) vendorerror.Reading {
+	reading := vendorerror.ReadLate(response)
+	g.rejected.Store(!reading.BlamesProvider())
+	g.fail(FailureProvider)
+	return reading
+}
+
+// withholds reports whether the sender of a request has a use for a failover.EarlyError.
+func (g *Governed) withholds(ctx context.Context) bool { return g.spare || failover.MayResend(ctx) }
+
+func earlyError(r vendorerror.Reading) error {
+	return &nothingDoneError{&failover.EarlyError{Reading: r}}
+}
+
+// failEarly returns the error with which a failed stream ends: an early one if another attempt can follow.
+func (s *governedStream) failEarly(r vendorerror.Reading, otherwise error) error {
+	if !s.withholding || s.g.stopped != nil || !s.stream.Unbilled() {
+		return otherwise
 	}
+	s.g.stop(meter.ProviderFailed) // so nothing is settled or released
+	return earlyError(r)
 }
 
 // readResult is what one read of a provider's stream has returned.
@@ -56,8 +56,8 @@ type readResult struct {
 }
 
 // withhold reads the stream until its first output, and leaves all that it has read for the reader. It returns
-// errFailedEarly if the provider has failed by then.
-func (s *governedStream) withhold() error {
+// an early error if the provider has failed by then.
+func (s *governedStream) withhold(resp *http.Response) error {
 	var events []byte
 	var timeout <-chan time.Time
 	buffer := make([]byte, withheldReadSize)
@@ -78,10 +78,15 @@ func (s *governedStream) withhold() error {
 		}
 	}
 	s.returnBuffer()
-	if s.ready = events; s.err == errFailedEarly {
-		return s.err
+	if !errors.Is(s.err, ErrNothingDone) {
+		s.ready = events
+		return nil
 	}
-	return nil
+	if s.last != nil {
+		events = append(events, s.numbers.Number(s.last)...)
+	}
+	resp.Body = io.NopCloser(bytes.NewReader(events)) // to close s would end the call's next attempt
+	return s.err
 }
 
 func readInBackground(from io.Reader, into []byte) <-chan readResult {

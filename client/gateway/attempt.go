@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/attempt"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/internal/journal"
 	"github.com/bursar-dev/bursar/client/internal/translate"
@@ -39,7 +40,7 @@ type providerAttempt struct {
 
 	response    *http.Response       // nil: there is none to pass on
 	refusal     error                // that the client gets instead
-	reading     *vendorerror.Reading // of a response without success
+	reading     *vendorerror.Reading // of a response without success, or with an error before any output
 	mayFailOver bool
 	charged     bool // it has failed, and was settled by an estimate because the provider may bill it
 	external    bool // a proxy has made it, so it says nothing about the gateway's own providers
@@ -53,6 +54,9 @@ func (a *providerAttempt) close() {
 	a.watchdog.stop()
 	a.memory.Release()
 }
+
+// failedEarly reports whether the response has the status of success, and only an error. The call still has its reservation.
+func (a *providerAttempt) failedEarly() bool { return a.Succeeded() && a.reading != nil }
 
 // attempt sends the call to one provider, and waits until the response begins. spare: another provider may follow.
 func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
@@ -82,7 +86,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 		if a.Result == attempt.Failed || a.Result == attempt.Unanswered {
 			g.log.Warn("a provider has failed", "provider", to.ID, "cause", a.Cause, "error", err)
 		}
-	} else if a.classifyResponse(resp, c.request); a.Succeeded() {
+	} else if a.classifyResponse(resp, c.request); a.reading == nil {
 		maker.watch(resp, resp.ContentLength < 0)
 	}
 	g.responded(&a.Outcome)
@@ -91,6 +95,9 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 
 // send returns the provider's response once a first piece of it can be passed on.
 func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare bool) (*http.Response, error) {
+	if !spare && c.mayResend(to) {
+		ctx = failover.WithResend(ctx)
+	}
 	h := hop{to.incoming(c.r), to, c.request}
 	out, err := h.outgoing(ctx)
 	edited := c.request.HideUsage || c.request.Rewrite != nil || to.model != c.said || c.governed.OutputLimit() > 0
@@ -106,6 +113,13 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)
 	resp, err := c.governed.SendForGateway(a.watchdog, out, to.model, spare, a.memory)
+	if early, ok := errors.AsType[*failover.EarlyError](err); ok {
+		isOutage := early.BlamesProvider() && !early.Unexplained()
+		if !isOutage || !spare { // the client may yet get this response
+			a.reading, err = &early.Reading, nil
+			resp.Header.Del(client.HeaderEvent)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -123,6 +137,9 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		a.reading = new(readError(resp, vendor))
 	}
 	hideInFailure(resp, c.governed)
+	if a.reading != nil && resp.StatusCode/100 == 2 && resp.ContentLength < 0 {
+		peekUpTo(resp, maxTranslatedError) // credentials are hidden as it is read, which must be before the next attempt
+	}
 	h.restore(resp)
 	return resp, nil
 }
@@ -172,16 +189,20 @@ func (a *providerAttempt) providerFault(err error, to route) {
 
 // classifyResponse gives an attempt its outcome by the start of its response.
 func (a *providerAttempt) classifyResponse(resp *http.Response, request *provider.Request) {
-	if a.response, a.Status = resp, resp.StatusCode; a.Succeeded() {
+	a.response, a.Status = resp, resp.StatusCode
+	if a.reading == nil {
 		return
 	}
-	a.Result, a.Failure = attempt.Rejected, strconv.Itoa(a.Status)
-	if a.reading.BlamesProvider() {
-		a.Result, a.Cause = attempt.Failed, statusError(a.Status).explain(a.reading.Cause)
+	failure, cause := strconv.Itoa(a.Status), statusError(a.Status).explain(a.reading.Cause)
+	if a.failedEarly() {
+		failure, cause = client.FailureProvider, causeOf(errInResponse)
 	}
-	// A missing model pauses nobody, because any caller can name one.
-	lacksModel := a.reading.Cause == vendorerror.NotFound && !namesObjects(request)
-	anotherMayServe := a.reading.FailsOver() || lacksModel || a.refusesForeignContent()
+	a.Result, a.Failure = attempt.Rejected, failure
+	if a.reading.BlamesProvider() {
+		a.Result, a.Cause = attempt.Failed, cause
+	}
+	anotherMayHaveIt := a.reading.LacksSomething() && !namesObjects(request)
+	anotherMayServe := a.reading.FailsOver() || anotherMayHaveIt
 	charged := resp.Header.Get(client.HeaderEvent) != ""
 	a.mayFailOver = anotherMayServe && !charged
 }
@@ -194,6 +215,9 @@ func namesObjects(request *provider.Request) bool {
 
 // classifyEnd completes the outcome of a successful response that has ended.
 func (a *providerAttempt) classifyEnd() {
+	if a.failedEarly() {
+		return
+	}
 	switch a.Failure = a.governed.Failure(); {
 	case a.reply != nil && a.reply.Malformed():
 		a.Result, a.Failure, a.Cause = attempt.Failed, client.FailureProvider, causeOf(errInResponse)

@@ -13,11 +13,11 @@ import (
 const agentTurns = 20
 
 // converse holds one conversation. before returns the base URL of each turn.
-func (a codingAgent) converse(t *testing.T, before func(turn int) string) {
+func (a codingAgent) converse(t *testing.T, turns int, before func(turn int) string) {
 	program, home, project, temp := a.installed(t), t.TempDir(), t.TempDir(), t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	for turn := range agentTurns {
+	for turn := range turns {
 		args, env := a.start(before(turn), a.known)
 		args = args[:len(args)-1]
 		switch {
@@ -43,7 +43,7 @@ func inputCost(bills ...mock.Bill) (tokens int64) {
 	return tokens
 }
 
-// The turns alternate between two gateways. The first provider fails for two of them, so the provider changes twice.
+// The turns alternate between two gateways. The first provider fails for two of them, so the provider changes at most twice.
 //
 //	BURSAR_AGENTS_DIR=/tmp/agents go test ./client/gateway -run TwentyTurns -v
 func TestCodingAgentsHoldTwentyTurnsAcrossAFailure(t *testing.T) {
@@ -60,21 +60,21 @@ func TestCodingAgentsHoldTwentyTurnsAcrossAFailure(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			agent, alone := codingAgents[c.agent], &mock.Tenant{Name: "main"}
 			url := ports{}.serve(t, alone)
-			agent.converse(t, func(int) string { return url })
+			agent.converse(t, agentTurns, func(int) string { return url })
 			direct, _ := alone.Books()
 
 			r := newTwoTenants(t, ports{}, c.kind, c.change)
-			agent.converse(t, func(turn int) string {
+			agent.converse(t, agentTurns, func(turn int) string {
 				r.main.Down.Store(failsAt <= turn && turn < recoversAt)
 				return r.gateways[turn%2]
 			})
 			bills := r.equalBills()
 			atSpare, refused := r.spare.Books()
-			if len(direct) != agentTurns || len(bills) != agentTurns || len(atSpare) != recoversAt-failsAt {
+			if len(direct) != agentTurns || len(bills) != agentTurns || len(atSpare) < recoversAt-failsAt {
 				t.Fatalf("%d direct calls; %d through gateways, %d of them at the spare", len(direct), len(bills), len(atSpare))
 			}
-			if c.change == nil && refused != len(atSpare) {
-				t.Errorf("the spare has refused %d requests, want one in each of its turns", refused)
+			if c.agent == "claude-code" && refused > 1 {
+				t.Errorf("the spare has refused %d requests of a client that repairs its history", refused)
 			}
 			bound := inputCost(direct...)
 			for _, hit := range []mock.Bill{direct[failsAt], direct[recoversAt]} {
@@ -87,6 +87,36 @@ func TestCodingAgentsHoldTwentyTurnsAcrossAFailure(t *testing.T) {
 			t.Logf("input costs %d directly, %d through gateways, and %d with two lost caches", inputCost(direct...), inputCost(bills...), bound)
 			if inputCost(bills...) > bound {
 				t.Errorf("more than one cache is lost for each change: %v, and directly %v", bills, direct)
+			}
+		})
+	}
+}
+
+func TestCodingAgentsKeepTheirReasoningAfterARefusal(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		kind     string
+		mainDown func(turn int) bool
+		thoughts string // that the spare sees in each of its turns
+		refused  int    // by the spare
+	}{
+		"codex":       {KindOpenAI, func(turn int) bool { return turn == 0 }, "[0 1 2 3 4]", 0},
+		"claude-code": {KindAnthropic, func(turn int) bool { return turn > 0 }, "[0 1 2 3]", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newTwoTenants(t, ports{}, c.kind, nil)
+			codingAgents[name].converse(t, 5, func(turn int) string {
+				r.main.Down.Store(c.mainDown(turn))
+				return r.gateways[turn%2]
+			})
+			r.equalBills()
+			bills, refused := r.spare.Books()
+			var thoughts []int
+			for _, b := range bills {
+				thoughts = append(thoughts, b.Thoughts)
+			}
+			if fmt.Sprint(thoughts) != c.thoughts || refused != c.refused {
+				t.Errorf("the spare has seen %v thoughts and refused %d requests, want %s and %d", thoughts, refused, c.thoughts, c.refused)
 			}
 		})
 	}

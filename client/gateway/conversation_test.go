@@ -74,7 +74,7 @@ func TestAConversationSurvivesLeavingItsProvider(t *testing.T) {
 					r.main.Down.Store(turn == failsAt)
 					status, header, body := r.post(api.path, fmt.Sprintf(api.body, history))
 					want := ""
-					if turn >= max(1, failsAt) {
+					if failsAt > 0 && turn >= failsAt { // one that has begun at the spare stays there
 						want = api.dropped
 					}
 					if got := header.Get(client.HeaderDropped); status != http.StatusOK || got != want {
@@ -134,7 +134,7 @@ func TestATurnOnASocketGoesOnWithoutForeignReasoning(t *testing.T) {
 		r := newTwoTenants(t, on, KindOpenAI, nil)
 		p := (&socketRig{rig: r.rig}).dial("/v1/responses")
 		for range 2 {
-			p.turn(`"model":"m","store":false,"input":[` + sparesReasoning + `]`)
+			p.turn(`"model":"m","store":false,"input":[` + strings.Replace(sparesReasoning, "spare", "nobody", 1) + `]`)
 			if headers := p.expect("response.created").Headers; headers["bursar-dropped"] != "input.reasoning" {
 				t.Errorf("the headers are %v", headers)
 			}
@@ -151,7 +151,7 @@ func TestACompactionGoesToTheProviderThatCanReadIt(t *testing.T) {
 		mainDown         bool
 		status, refusals int
 	}{
-		{"spare", false, http.StatusOK, 2},
+		{"spare", false, http.StatusOK, 1},
 		{"main", true, http.StatusBadGateway, 2},
 		{"nobody", false, http.StatusBadRequest, 4},
 	} {

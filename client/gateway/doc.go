@@ -12,7 +12,7 @@
 //     (incoming.go). Bursar's own secrets in it are masked (mask.go, imported.go). It has subjects (subjects.go).
 //  3. Route. Its model tells which providers can answer (provider.go, aliases.go, sellers*.go). Weights and pauses order them,
 //     and stored objects that the request names choose among them (locate.go, grant.go). A conversation stays with
-//     its provider, and can go on at another (conversation.go).
+//     its provider, and can go on at another (conversation.go, conversation_search.go).
 //  4. Reserve. client.Transport plans and reserves what the call will probably take at that provider's prices
 //     (billing.go). A refusal may name another model to try (fallback.go), or wait for a raise and start
 //     again at step 1 (approval.go).

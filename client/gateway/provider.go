@@ -191,7 +191,7 @@ type route struct {
 	path        string        // of endpoint
 	translation *translate.Call
 
-	lacksReasoning bool // the provider has refused the request with its reasoning
+	lacksReasoning bool // request is the second that the provider gets
 }
 
 // routes returns the providers that serve the endpoint and have the model, in the order in which they are asked.

@@ -133,8 +133,11 @@ func isOutput(name []byte) bool {
 
 // Unbilled reports whether the response is an error that came before any output or usage. It costs
 // nothing, whatever its status.
-func (a *Answer) Unbilled() bool {
-	return a.Failed && !a.hasOutput && a.made == 0 && a.Cost == 0 && (a.Total() == (Usage{}) || a.onlyOpened) && a.report.marks == nil
+func (a *Answer) Unbilled() bool { return a.Failed && a.hasCostNothing() }
+
+func (a *Answer) hasCostNothing() bool {
+	noUsage := a.Total() == (Usage{}) || a.onlyOpened
+	return !a.hasOutput && a.made == 0 && a.Cost == 0 && noUsage && a.report.marks == nil
 }
 
 // envelope has the members of a response, or of one event of a chat, that are read further.

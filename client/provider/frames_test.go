@@ -116,7 +116,8 @@ func FuzzFrames(f *testing.F) {
 		all := slices.Concat(eventFrame(name[:min(len(name), 99)], payload), chunkFrame(payload), sealed(raw), raw)
 		for _, path := range []string{conversePath + "-stream", invokePath + "-with-response-stream"} {
 			out, err := feed(OpenStream(cloudRequest(t, path, "{}"), framesHeader), all, int(size)+1)
-			if !bytes.HasPrefix(all, out) || (err == nil) != (len(out) == len(all)) {
+			allRead := err == nil || err == errUnfinished
+			if !bytes.HasPrefix(all, out) || allRead != (len(out) == len(all)) {
 				t.Fatalf("%d of %d bytes passed: %v", len(out), len(all), err)
 			}
 			for from := bytes.NewReader(out); from.Len() > 0; {

@@ -2,10 +2,13 @@ package provider
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 )
 
 const typeEvents = "text/event-stream"
+
+var errUnfinished = errors.New("the provider closed the stream before the model had stopped")
 
 // OpenStream returns a reader for the response to r, or nil if its Content-Type is not that of a stream.
 func OpenStream(r *Request, header Header) *Stream {
@@ -61,7 +64,7 @@ func (s *Stream) feedEvents(to, more []byte) []byte {
 	return to
 }
 
-// Finish is Feed at the end of the stream.
+// Finish is Feed at the end of the stream. It is an error if that has had neither a stop reason nor a last event.
 func (s *Stream) Finish(to []byte) ([]byte, error) {
 	switch {
 	case s.Held() == 0:
@@ -74,7 +77,27 @@ func (s *Stream) Finish(to []byte) ([]byte, error) {
 		s.Ended = s.Ended || s.resumed
 		s.endInOrder()
 	}
-	return to, nil
+	if s.hasEnding() {
+		return to, nil
+	}
+	if s.Held() > 0 { // the caller's error must be an event of its own
+		to = append(to, "\n\n"...)
+	}
+	// Before any output it costs nothing, like an error event. Afterwards it is charged like a broken connection,
+	// behind which the provider may go on. So is a background response, which needs no connection.
+	s.Failed = s.hasCostNothing() && !s.request.Background
+	return to, errUnfinished
+}
+
+// hasEnding reports whether a stream has said that it is over.
+func (s *Stream) hasEnding() bool {
+	switch e := s.request.Endpoint; {
+	case e.kind == realtime: // its session ends it
+		return true
+	case e.Media(): // their last events have no common form
+		return s.begun || s.Held() > 0
+	}
+	return s.Ended || s.Failed || s.Final || s.finished > 0 || s.closingUsage
 }
 
 // Held returns how many bytes wait for the end of their event.

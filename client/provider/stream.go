@@ -68,6 +68,7 @@ func (s *Stream) Pass(event []byte) []byte {
 func (s *Stream) chunk(event, d []byte) []byte {
 	if text, ok := s.pattern.match(d); ok {
 		s.say(text)
+		s.closingUsage = false
 		if s.pattern.nullUsage && s.hidesUsage() {
 			return withoutUsage(event, d)
 		}
@@ -90,6 +91,7 @@ func (s *Stream) chunk(event, d []byte) []byte {
 		}
 		return true
 	})
+	s.closingUsage = choices == 0 && s.hasOutput && !isNull(e.usage)
 	if !isNull(e.usage) {
 		s.readUsage(r, e)
 		valid := (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})

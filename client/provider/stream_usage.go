@@ -7,9 +7,10 @@ package provider
 
 // completion follows how many choices of a stream have finished.
 type completion struct {
-	finished  int64
-	resumed   bool  // output has come after all had, so only the end of the stream is believed
-	interimAt int64 // the output that had come at the latest usage
+	finished     int64
+	resumed      bool  // output has come after all had, so only the end of the stream is believed
+	closingUsage bool  // the latest chunk of a chat had only usage, which is the last event of some servers
+	interimAt    int64 // the output that had come at the latest usage
 }
 
 // noteChoice takes in one choice of an event. made is the output before it.

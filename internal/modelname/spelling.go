@@ -32,6 +32,14 @@ func (f Forms) Next() Forms {
 	return FormsOf(withoutPrefix(f.whole))
 }
 
+// Plainest returns the last of a name's Forms, as its maker spells it. All sellers of a model agree on that.
+func Plainest(name string) string {
+	for f := FormsOf(Fold(name)); f.Name != ""; f = f.Next() {
+		name = f.Name
+	}
+	return cmp.Or(string(Respell(nil, name)), name)
+}
+
 // presetMark begins the name of settings that are kept at OpenRouter: https://openrouter.ai/docs/guides/features/presets
 const presetMark = "@preset/"
 

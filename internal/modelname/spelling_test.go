@@ -46,3 +46,17 @@ func FuzzFormsGetShorter(f *testing.F) {
 		}
 	})
 }
+
+func TestSellersAgreeOnThePlainestName(t *testing.T) {
+	for name, want := range map[string]string{
+		"us.anthropic.claude-haiku-4-5-20251001-v1:0": "claude-haiku-4-5",
+		"claude-haiku-4-5@20251001":                   "claude-haiku-4-5",
+		"anthropic/claude-haiku-4.5":                  "claude-haiku-4-5",
+		"azure/eu/GPT-5.5-2026-04-23":                 "gpt-5.5",
+		"gpt-5.5-mini":                                "gpt-5.5-mini",
+	} {
+		if got := Plainest(name); got != want {
+			t.Errorf("%s is %s, want %s", name, got, want)
+		}
+	}
+}

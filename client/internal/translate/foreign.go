@@ -1,12 +1,75 @@
 package translate
 
-import "strings"
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client/internal/failover"
+)
 
 // A native response has its reasoning as the provider has encrypted it, so nothing in a later request says who can read
 // which piece. After a refusal, all of it is removed. Each gateway then makes the same request, and that of the next
 // turn begins with it, so the provider's prompt cache goes on working.
 //
 // Invariant: a compaction stays, because it is the only copy of the conversation's beginning.
+
+// MayHaveReasoning is a quick test for the names of encrypted reasoning. Its words begin with a rare byte, which makes the search fast.
+func MayHaveReasoning(api API, body []byte) bool {
+	has := func(word string) bool { return bytes.Contains(body, []byte(word)) }
+	switch api {
+	case Responses:
+		return has(`ypted_content"`)
+	case Chat:
+		return has(`gnature"`) || has(`ypted"`)
+	}
+	return has(`gnature"`) || has(`"redacted`)
+}
+
+// EncryptedContent returns what the history of a request in any API has that only its issuer can read.
+func EncryptedContent(body []byte) (found failover.Content) {
+	d := documents.Get().(*document)
+	defer d.release()
+	root, _ := d.parse(body) // one that is too complex has no members
+	for _, history := range []string{"input", "messages", "contents"} {
+		findEncrypted(root.get(history), &found)
+	}
+	return found
+}
+
+func findEncrypted(v value, found *failover.Content) {
+	for element := range v.elements() {
+		findEncrypted(element, found)
+	}
+	kind := v.get("type").str()
+	isReasoning := kind == "" || kind == "thought" || strings.HasSuffix(kind, "thinking") || strings.HasPrefix(kind, "reasoning")
+	for member, content := range v.members() {
+		switch name := member.str(); {
+		case slices.Contains(toolData, name), content.empty():
+		case !content.isString():
+			findEncrypted(content, found)
+		case !isEncrypted(kind, name), content.str() == unsigned:
+		case isReasoning:
+			found.Reasoning = true
+		default:
+			found.Essential = true
+		}
+	}
+}
+
+// toolData names the arguments and results of tools, whose members may have any name.
+var toolData = []string{"input", "args", "arguments", "response", "result", "json", "tools"}
+
+// isEncrypted reports whether a member of an object of that type is encrypted, or a signature.
+func isEncrypted(kind, member string) bool {
+	switch member {
+	case "signature", "thoughtSignature", "thought_signature", "redactedContent":
+		return true
+	case "data":
+		return kind == "redacted_thinking" || kind == "reasoning.encrypted"
+	}
+	return strings.HasPrefix(member, "encrypted_")
+}
 
 // WithoutReasoning returns a request without its encrypted or signed reasoning, and the names of what it has removed.
 // It returns nil if there is none. body must be valid JSON.
@@ -95,9 +158,11 @@ func (e *edits) replaceSignatures(contents value) (dropped []string) {
 	return []string{"contents.reasoning"}
 }
 
-// replaceCallSignatures does the same in Google's Chat Completions.
+// replaceCallSignatures does the same in Google's Chat Completions, and removes OpenRouter's and LiteLLM's signed reasoning.
 func (e *edits) replaceCallSignatures(messages value) (dropped []string) {
 	for m := range messages.elements() {
+		e.removeMembers(m, func(name, _ value) bool { return name.str() == "reasoning_details" || name.str() == "thinking_blocks" })
+		e.unsign(m.get("extra_content", "google", "thought_signature"))
 		for call := range m.get("tool_calls").elements() {
 			e.unsign(call.get("extra_content", "google", "thought_signature"))
 		}

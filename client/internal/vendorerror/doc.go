@@ -15,5 +15,7 @@
 //	reading.go    causes, what is billed, and what follows from both
 //	response.go   an error response, and the parts of its body
 //	table.go      the rows, and how one is matched
+//	late.go       an error that comes with success, whole or within a stream
+//	overflow.go   the words for an input that is too long
 //	bounds.go     the numbers in a rejection of an output limit
 package vendorerror

@@ -5,17 +5,20 @@ type Cause int
 
 // The causes.
 const (
-	BadRequest     Cause = iota // the request is wrong, or no row knows better
-	NotFound                    // the model, or a stored object that the request names
-	RequestTimeout              // a 408, which blames the sender
-	Timeout                     // the provider, or a proxy in front of it, has given up waiting
-	KeyRejected                 // the credential is wrong or has expired
-	Forbidden                   // the credential may not use the model or the region
-	OutOfCredit                 // the account at the provider has no money left, or has reached its spend limit
-	RateLimited                 // the same request can pass later
-	ServerError                 // the provider is overloaded or has failed
-	OutputRefused               // the model has run, and the provider does not return its output
-	ForeignContent              // the request has reasoning or a compaction that this provider cannot decrypt or verify
+	BadRequest        Cause = iota // the request is refused, and no row knows why
+	NotFound                       // the model, or a stored object that the request names
+	RequestTimeout                 // a 408, which blames the sender
+	Timeout                        // the provider, or a proxy in front of it, has given up waiting
+	KeyRejected                    // the credential is wrong or has expired
+	Forbidden                      // the credential may not use the model or the region
+	OutOfCredit                    // the account at the provider has no money left, or has reached its spend limit
+	RateLimited                    // the same request can pass later
+	ServerError                    // the provider is overloaded or has failed
+	OutputRefused                  // the model has run, and the provider does not return its output
+	Blocked                        // a content filter has stopped the prompt or its output
+	RequestFault                   // the request is too long, or has a wrong parameter or image
+	UnmetPrecondition              // of the account at the provider, or of a file that the request names
+	Unnamed                        // an error within a response with success, whose code no row has
 
 	// These are found only in a Response with an added limit.
 
@@ -49,11 +52,20 @@ type Reading struct {
 // BlamesProvider reports whether the provider, its credential or its credit has failed, and not the request.
 func (r Reading) BlamesProvider() bool {
 	switch r.Cause {
-	case Timeout, KeyRejected, Forbidden, OutOfCredit, RateLimited, ServerError:
+	case Timeout, KeyRejected, Forbidden, OutOfCredit, RateLimited, ServerError, Unnamed:
 		return true
 	}
 	return false
 }
+
+// Unexplained reports whether an error is an unbilled refusal whose reason the table does not know.
+func (r Reading) Unexplained() bool {
+	return r.Cause == BadRequest || r.Cause == UnmetPrecondition || r.Cause == Unnamed
+}
+
+// LacksSomething reports whether this provider lacks what another may have. Any caller can cause that, such as by
+// naming a model, so it pauses nobody.
+func (r Reading) LacksSomething() bool { return r.Cause == NotFound || r.Cause == UnmetPrecondition }
 
 // FailsOver reports whether another provider can take the call without its being billed twice.
 func (r Reading) FailsOver() bool { return r.BlamesProvider() && r.Billing == BillsNothing }

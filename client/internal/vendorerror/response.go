@@ -2,9 +2,12 @@ package vendorerror
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -65,7 +68,7 @@ type part int
 const (
 	inBody    part = iota // all of it, up to a copy of the request
 	inMessage             // the message of an error in JSON
-	inCodes               // its code and the reasons in its details, one on a line
+	inCodes               // its code, type and status, and the reasons in its details, one on a line
 	partCount
 )
 
@@ -84,33 +87,64 @@ func split(body []byte) *[partCount]string {
 	}
 
 	// A field that is missing, or has another type, stays empty.
-	var envelope struct{ Error json.RawMessage }
+	var outer, inner errorObject
 	first := bytes.TrimLeft(body, "[ \t\r\n") // Google may send a list of one error
-	_ = json.NewDecoder(bytes.NewReader(first)).Decode(&envelope)
-	var e struct {
-		Message, Code string
-		Details       []struct{ Reason string }
+	_ = json.NewDecoder(bytes.NewReader(first)).Decode(&outer)
+	if json.Unmarshal(outer.Error, &inner.Message) != nil { // xAI's error is a string
+		_ = json.Unmarshal(outer.Error, &inner)
 	}
-	if json.Unmarshal(envelope.Error, &e.Message) != nil { // xAI's error is a string
-		_ = json.Unmarshal(envelope.Error, &e)
+	if outer.isFlatError() {
+		inner.Message = cmp.Or(inner.Message, outer.Message)
 	}
-
-	if !strings.Contains(e.Message, unknownFieldWords) {
-		parts[inMessage] = e.Message
+	if !strings.Contains(inner.Message, unknownFieldWords) {
+		parts[inMessage] = inner.Message
 	}
-	codes := []string{e.Code}
-	for _, detail := range e.Details {
-		codes = append(codes, detail.Reason)
-	}
-	parts[inCodes] = strings.Join(codes, "\n")
+	parts[inCodes] = strings.Join(append(inner.codes(), outer.codes()...), "\n")
 	return &parts
 }
 
-// ReadLate reads an error that has come with the status of success: the whole body, or the last event of a stream.
-// It is read like a 400, so only its words can blame the provider.
-func ReadLate(end []byte) Reading {
-	const field = "data:"
-	lastEvent := end[bytes.LastIndex(end, []byte("\n"+field))+1:]
-	body := bytes.TrimPrefix(lastEvent, []byte(field))
-	return Read(Response{Status: http.StatusBadRequest, Body: func() []byte { return body }})
+// errorObject is an error, or the object around one.
+type errorObject struct {
+	Error                 json.RawMessage
+	Message, Type, Object string
+	Code, Status          any // a name or a number
+	Details               []struct{ Reason string }
+}
+
+// isFlatError reports whether the object is itself the error, as in a stream of Responses and at older vLLM.
+func (e *errorObject) isFlatError() bool { return e.Type == "error" || e.Object == "error" }
+
+func (e *errorObject) hasError() bool { return len(e.Error) > len("null") }
+
+func (e *errorObject) codes() []string {
+	codes := []string{e.Type}
+	for _, code := range []any{e.Code, e.Status} {
+		switch code.(type) {
+		case string, float64:
+			codes = append(codes, fmt.Sprint(code))
+		}
+	}
+	for _, detail := range e.Details {
+		codes = append(codes, detail.Reason)
+	}
+	return codes
+}
+
+// unwrap returns the error of a failed response or interaction, and any other JSON as it is.
+func unwrap(body []byte) (_ []byte, isError bool) {
+	var e struct {
+		errorObject
+		Response, Interaction errorObject
+	}
+	_ = json.NewDecoder(bytes.NewReader(body)).Decode(&e) // what is malformed is no error
+	failed := []errorObject{e.Response, e.Interaction}
+	if e.Status == "failed" {
+		failed = append(failed, e.errorObject)
+	}
+	for _, f := range failed {
+		if f.hasError() {
+			return slices.Concat([]byte(`{"error":`), f.Error, []byte("}")), true
+		}
+	}
+	return body, e.hasError() || e.isFlatError()
 }

@@ -16,6 +16,10 @@ type row struct {
 	limit    limitCondition
 	in       part
 	words    *regexp.Regexp
+	codes    *regexp.Regexp // one of the error's codes and types
+
+	// names is no condition. It has the codes and types that stand for the first of statuses within a response with success.
+	names *regexp.Regexp
 
 	cause   Cause
 	billing Billing
@@ -54,16 +58,29 @@ var (
 const (
 	azureFAQ = "https://github.com/MicrosoftDocs/azure-ai-docs/blob/016eedc9fcc4/articles/ai-services/openai/faq.yml"
 
+	anthropicErrors  = "https://platform.claude.com/docs/en/api/errors"
+	googleErrors     = "https://ai.google.dev/gemini-api/docs/api-errors"
+	openAIErrors     = "https://github.com/openai/openai-python/blob/main/src/openai/types/responses/response_error.py"
 	groqErrors       = "https://console.groq.com/docs/errors"
 	openRouterErrors = "https://openrouter.ai/docs/api-reference/errors"
 )
+
+// oneOf matches a whole code, in any case.
+func oneOf(codes ...string) *regexp.Regexp {
+	return regexp.MustCompile(`(?im)^(` + strings.Join(codes, "|") + `)$`)
+}
+
+// partOf matches a part of a code, since vendors add words of their own to the same stem.
+func partOf(stems ...string) *regexp.Regexp {
+	return regexp.MustCompile(`(?i)` + strings.Join(stems, "|"))
+}
 
 // table has the rows in the order in which they are tried.
 var table = []row{
 	// Errors after which the provider has worked. They come first, so that no other row has the request sent again.
 	{
-		vendor: AzureOpenAI, statuses: []int{400}, in: inCodes, words: regexp.MustCompile(`(?m)^content_filter$`),
-		cause: BadRequest, billing: BillsPrompt,
+		vendor: AzureOpenAI, statuses: []int{400}, codes: oneOf("content_filter"),
+		cause: Blocked, billing: BillsPrompt,
 		source: azureFAQ,
 	},
 	{ // OpenAI's words, which the source has, and Groq's
@@ -76,6 +93,37 @@ var table = []row{
 		cause: OutputRefused, billing: BillsUnknown,
 		source: "https://github.com/lucagrippa/obsidian-ai-tagger/issues/34",
 	},
+	{
+		statuses: invalid, codes: oneOf("malformed_(function|tool)_call", "unexpected_tool_call", "too_many_tool_calls", "no_image"),
+		cause: OutputRefused, billing: BillsUnknown,
+		source: googleErrors,
+	},
+
+	// Content filters. To ask another provider would be to get around one.
+	{
+		statuses: invalid,
+		codes: oneOf("(image_)?(safety|recitation|prohibited_content)", "language", "spii", "blocklist", "jailbreak",
+			"image_other", "content_blocked"),
+		cause:  Blocked,
+		source: googleErrors,
+	},
+	{
+		statuses: []int{400, 403},
+		codes:    partOf("invalid_prompt", "content_(filter|policy)", "(cyber|bio|misalignment)_policy", "moderation_blocked"),
+		cause:    Blocked,
+		source:   openAIErrors,
+	},
+	{ // Claude, also at the clouds
+		statuses: []int{400}, words: regexp.MustCompile(`Output blocked by content filtering policy`),
+		cause:  Blocked,
+		source: "https://github.com/anthropics/claude-code/issues/6195",
+	},
+	{ // xAI
+		statuses: []int{400, 403}, in: inMessage, words: regexp.MustCompile(`^Content violates usage guidelines`),
+		cause:  Blocked,
+		source: "https://github.com/UKGovernmentBEIS/inspect_ai/pull/2267",
+	},
+	{statuses: []int{403}, words: regexp.MustCompile(`"flagged_input"|input was flagged`), cause: Blocked, source: openRouterErrors},
 
 	// Timeouts. Only a vendor's own statement makes one free.
 	{
@@ -94,7 +142,7 @@ var table = []row{
 
 	// A 400 for what others say with 401 or 402. Only the start of a message counts: the rest may quote the request.
 	{ // Google
-		statuses: []int{400}, in: inCodes, words: regexp.MustCompile(`(?m)^API_KEY_INVALID$`),
+		statuses: []int{400}, codes: oneOf("API_KEY_INVALID"),
 		cause:  KeyRejected,
 		source: "https://github.com/continuedev/continue/issues/11336",
 	},
@@ -118,24 +166,23 @@ var table = []row{
 		cause:  OutOfCredit,
 		source: "https://github.com/anthropics/claude-code/issues/55998",
 	},
-
-	// What another organization, resource or cloud has encrypted.
-	{ // OpenAI; Azure may send the words without the code
-		statuses: []int{400},
-		words:    regexp.MustCompile(`invalid_encrypted_content|[Ee]ncrypted content .{0,200}(could not be (verified|decrypted)|did not match)`),
-		cause:    ForeignContent,
-		source:   "https://github.com/openai/codex/issues/8145",
+	{ // Anthropic
+		statuses: []int{400}, in: inMessage, words: regexp.MustCompile(`^This organization has been disabled`),
+		cause:  KeyRejected,
+		source: "https://github.com/anthropics/claude-code/issues/8327",
 	},
-	{ // Claude
-		statuses: []int{400}, words: regexp.MustCompile("Invalid `?(signature|data)`? in `?(redacted_)?thinking`? block"),
-		cause:  ForeignContent,
-		source: "https://github.com/tombii/better-ccflare/issues/52",
+	{
+		statuses: []int{400}, codes: oneOf("blocked_api_access"),
+		cause:  OutOfCredit,
+		source: "https://console.groq.com/docs/spend-limits",
 	},
-	{ // between the Gemini API and Vertex
-		statuses: []int{400}, words: regexp.MustCompile(`(Corrupted|Invalid) thought signature`),
-		cause:  ForeignContent,
-		source: "https://github.com/BerriAI/litellm/issues/32140",
+	{
+		statuses: []int{400}, codes: oneOf("failed_precondition"),
+		in: inMessage, words: regexp.MustCompile(`^Billing |enable billing`),
+		cause:  OutOfCredit,
+		source: googleErrors,
 	},
+	{statuses: []int{400}, codes: oneOf("failed_precondition"), cause: UnmetPrecondition, source: googleErrors},
 
 	// An added limit against a plan or a balance.
 	{ // Groq with 413, OpenAI with 429
@@ -199,13 +246,35 @@ var table = []row{
 		source: "https://github.com/DaviRain-Su/hyper-grok-build/issues/44",
 	},
 
-	// What the statuses mean everywhere. The sources are examples.
-	{statuses: []int{401}, cause: KeyRejected, source: azureFAQ},
-	{statuses: []int{402}, cause: OutOfCredit, source: openRouterErrors},
-	{statuses: []int{403}, cause: Forbidden, source: groqErrors},
-	{statuses: []int{404}, cause: NotFound, source: groqErrors},
-	{statuses: []int{429}, cause: RateLimited, source: azureFAQ},
-	{statuses: []int{any5xx}, cause: ServerError, source: groqErrors},
+	// Faults of the request that have nothing to do with its encrypted content. An agent compacts after an overflow.
+	{statuses: invalid, words: overflowWords, cause: RequestFault, source: "https://github.com/anomalyco/opencode/pull/45834"},
+	{statuses: []int{400, 416}, codes: oneOf("parameter_unknown", "out_of_range"), cause: RequestFault, source: googleErrors},
+	{statuses: invalid, codes: partOf("image_", "_image", "context_length"), cause: RequestFault, source: openAIErrors},
+
+	// What the statuses mean everywhere. The sources are examples. OpenAI gives most errors the type of a 400, and
+	// Bedrock's come to Anthropic's clients with that of a 500, so those two are last.
+	{statuses: []int{401}, names: partOf("authenticat", "invalid_api_key"), cause: KeyRejected, source: azureFAQ},
+	{statuses: []int{402}, names: partOf("payment_required", "billing"), cause: OutOfCredit, source: openRouterErrors},
+	{statuses: []int{403}, names: partOf("permission", "accessDenied"), cause: Forbidden, source: groqErrors},
+	{statuses: []int{404}, names: partOf("not_?found"), cause: NotFound, source: groqErrors},
+	{statuses: []int{413}, names: partOf("too_large"), cause: RequestFault, source: anthropicErrors},
+	{
+		statuses: []int{429}, names: partOf("rate_?limit", "quota", "too_many_requests", "throttling", "resource_exhausted"),
+		cause:  RateLimited,
+		source: azureFAQ,
+	},
+	{statuses: []int{498}, names: partOf("capacity"), cause: ServerError, source: "https://console.groq.com/docs/flex-processing"},
+	{
+		statuses: []int{400}, names: partOf("invalid", "bad_?request", "validation", "missing_", "already_exists"),
+		cause:  BadRequest,
+		source: googleErrors,
+	},
+	{
+		statuses: []int{500, any5xx},
+		names:    partOf("server", "api_error", "internal", "overloaded", "unavailable", "timeout", "deadline", "modelStreamError"),
+		cause:    ServerError,
+		source:   groqErrors,
+	},
 }
 
 // Read returns what the first row that applies says of a response. Without one, it is an unbilled BadRequest.
@@ -223,6 +292,9 @@ func Read(r Response) Reading {
 	for i := range table {
 		row := &table[i]
 		if !row.covers(r) || !row.limit.holds(r.Added, text) {
+			continue
+		}
+		if row.codes != nil && !row.codes.MatchString(text(inCodes)) {
 			continue
 		}
 		var groups []string

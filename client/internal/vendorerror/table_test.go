@@ -34,10 +34,19 @@ var errorCases = []struct {
 	{AnyVendor, 400, saying("Your credit balance is too low to access"), OutOfCredit, BillsNothing, true},
 	{AnyVendor, 400, saying("You have reached your specified API usage limits."), OutOfCredit, BillsNothing, true},
 
-	{AnyVendor, 400, `{"error":{"code":"invalid_encrypted_content"}}`, ForeignContent, BillsNothing, false},
-	{AzureOpenAI, 400, saying("The encrypted content could not be verified."), ForeignContent, BillsNothing, false},
-	{AnyVendor, 400, saying("messages.1.content.0: Invalid `signature` in `thinking` block"), ForeignContent, BillsNothing, false},
-	{Vertex, 400, saying("Corrupted thought signature."), ForeignContent, BillsNothing, false},
+	{AnyVendor, 400, `{"error":{"code":"invalid_encrypted_content"}}`, BadRequest, BillsNothing, false},
+	{AzureOpenAI, 400, saying("The encrypted content could not be verified."), BadRequest, BillsNothing, false},
+	{AnyVendor, 400, saying("messages.1.content.0: Invalid `signature` in `thinking` block"), BadRequest, BillsNothing, false},
+	{Vertex, 400, saying("Corrupted thought signature."), BadRequest, BillsNothing, false},
+
+	{AnyVendor, 400, saying("This organization has been disabled."), KeyRejected, BillsNothing, true},
+	{AnyVendor, 400, `{"error":{"code":"blocked_api_access"}}`, OutOfCredit, BillsNothing, true},
+	{AnyVendor, 498, "", ServerError, BillsNothing, true},
+	{Gemini, 400, `{"error":{"code":"failed_precondition","message":"Billing is off."}}`, OutOfCredit, BillsNothing, true},
+	{Gemini, 400, `{"error":{"status":"FAILED_PRECONDITION","message":"The File is not ready."}}`, UnmetPrecondition, BillsNothing, false},
+	{Gemini, 400, `{"error":{"code":"image_safety"}}`, Blocked, BillsNothing, false},
+	{Gemini, 400, `{"error":{"code":"parameter_unknown"}}`, RequestFault, BillsNothing, false},
+	{AnyVendor, 403, `{"error":{"code":403,"metadata":{"flagged_input":"x"}}}`, Blocked, BillsNothing, false},
 
 	// A caller's words.
 	{Gemini, 400, saying(`Unknown name "API_KEY_INVALID"`), BadRequest, BillsNothing, false},
@@ -54,8 +63,8 @@ var errorCases = []struct {
 	{AnyVendor, 408, saying("Late."), RequestTimeout, BillsUnknown, false},
 	{AzureOpenAI, 408, "", RequestTimeout, BillsPrompt, false},
 
-	{AzureOpenAI, 400, azuresFilter, BadRequest, BillsPrompt, false},
-	{AnyVendor, 400, azuresFilter, BadRequest, BillsNothing, false},
+	{AzureOpenAI, 400, azuresFilter, Blocked, BillsPrompt, false},
+	{AnyVendor, 400, azuresFilter, Blocked, BillsNothing, false},
 	{AnyVendor, 400, saying("max_tokens or model output limit was reached."), OutputRefused, BillsLimit, false},
 	{AnyVendor, 400, `{"failed_generation":"max completion tokens reached"}`, OutputRefused, BillsLimit, false},
 	{AnyVendor, 400, `{"error":{"failed_generation":"max_tokens"}}`, OutputRefused, BillsUnknown, false},
@@ -64,7 +73,7 @@ var errorCases = []struct {
 	{AnyVendor, 402, "", OutOfCredit, BillsNothing, true},
 	{AnyVendor, 403, "", Forbidden, BillsNothing, true},
 	{AnyVendor, 404, "", NotFound, BillsNothing, false},
-	{AnyVendor, 413, "Request Entity Too Large", BadRequest, BillsNothing, false},
+	{AnyVendor, 413, "Request Entity Too Large", RequestFault, BillsNothing, false},
 	{AnyVendor, 429, "", RateLimited, BillsNothing, true},
 	{AnyVendor, 529, "", ServerError, BillsNothing, true},
 }
@@ -100,7 +109,7 @@ var limitCases = []struct {
 	{400, "The maximum tokens you requested exceeds the model limit of 4096.",
 		Reading{Cause: LimitTooLarge, MaxOutput: 4096}},
 	{400, "too large: 32000. This model's maximum context length is 4096", Reading{Cause: LimitTooLarge, Window: 4096}},
-	{400, "This model's maximum context length is 4096, and your messages have 5000", Reading{}},
+	{400, "This model's maximum context length is 4096, and your messages have 5000", Reading{Cause: RequestFault}},
 	{400, "max_tokens: supports at most 4096 completion tokens", Reading{Cause: LimitTooLarge, MaxOutput: 4096}},
 	{400, "`max_tokens` must be less than or equal to `8192`", Reading{Cause: LimitTooLarge, MaxOutput: 8192}},
 	{400, "`n` must be less than or equal to `1`", Reading{}},
@@ -143,7 +152,7 @@ func TestCerebrassHeaderTellsASpentMinuteFromALargeRequest(t *testing.T) {
 }
 
 func TestAFailoverDoesNotWaitForABodyThatDecidesNothing(t *testing.T) {
-	for _, status := range []int{200, 401, 402, 403, 404, 429, 500, 503} {
+	for _, status := range []int{200, 401, 402, 404, 429, 500, 503} {
 		Read(Response{Vendor: Gemini, Status: status, Body: func() []byte {
 			t.Errorf("the body of a %d is read", status)
 			return nil
@@ -151,12 +160,32 @@ func TestAFailoverDoesNotWaitForABodyThatDecidesNothing(t *testing.T) {
 	}
 }
 
-func TestALateErrorIsReadFromTheLastEvent(t *testing.T) {
+func TestACodeMeansTheSameBeforeAStreamAndWithinIt(t *testing.T) {
+	for code, status := range map[string]int{
+		"safety": 400, "invalid_prompt": 400, "parameter_unknown": 400, "failed_precondition": 400, "blocked_api_access": 400,
+		"invalid_encrypted_content": 400, "invalid-argument": 400, "image_too_small": 400, "context_length_exceeded": 400, "no_image": 400,
+		"authentication": 401, "billing_error": 402, "permission_denied": 403, "model_not_found": 404, "request_too_large": 413,
+		"422": 422, "insufficient_quota": 429, "capacity_exceeded": 498, "api_error": 500, "overloaded_error": 529,
+	} {
+		want := Read(Response{Status: status, Body: bodyOf(`{"error":{"code":"` + code + `"}}`)})
+		for _, form := range []string{
+			`{"error":{"type":%q}}`,
+			"data: {\"error\":null}\n\ndata: {\"type\":\"error\",\ndata: \"code\":%q}\n\ndata: [DONE]\n\n",
+			`data: {"response":{"error":{"code":%q},"instructions":"` + strings.Repeat("The prompt is too long. ", 500) + `"}}`,
+		} {
+			if got := ReadLate(fmt.Appendf(nil, form, code)); got != want {
+				t.Errorf("%s in %.50q is read as %+v, want %+v", code, form, got, want)
+			}
+		}
+	}
+}
+
+func TestALateErrorIsReadFromItsEvent(t *testing.T) {
 	for end, want := range map[string]Cause{
 		googlesKey:                     KeyRejected,
 		"data: " + googlesKey + "\n\n": KeyRejected,
 		"data: {}\n\nevent: error\ndata: " + googlesKey + "\n\n": KeyRejected,
-		"data: " + saying("data: "+googlesKey):                   BadRequest,
+		"data: " + saying("data: "+googlesKey):                   Unnamed,
 	} {
 		if got := ReadLate([]byte(end)).Cause; got != want {
 			t.Errorf("%q has cause %d, want %d", end, got, want)

@@ -33,7 +33,7 @@ var vendorErrorBugs = []bug{
 		name:   "vendor errors: a field's name passes for the provider's message",
 		breaks: "any caller can pause a provider",
 		file:   "client/internal/vendorerror/response.go",
-		old:    "!strings.Contains(e.Message, unknownFieldWords)",
+		old:    "!strings.Contains(inner.Message, unknownFieldWords)",
 		new:    "true",
 		test:   "TestAnErrorHasItsCauseAndItsBill",
 		in:     "client/internal/vendorerror",

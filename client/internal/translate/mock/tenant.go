@@ -34,6 +34,7 @@ const TenantAnswer = "The turn is served."
 type Bill struct {
 	Model                  string
 	Input, Cached, Written int64
+	Thoughts               int // earlier ones that the model has seen
 }
 
 // Books returns the bills so far, and how many requests were refused for another's content.
@@ -107,6 +108,7 @@ func (t *Tenant) respond(api string, body object) (status int, whole string, eve
 	}
 	bill := t.readAndCache(prompt, api == Responses)
 	bill.Model = Text(body, "model")
+	bill.Thoughts = strings.Count(encode(prompt), `"`+t.Seal())
 	t.bills = append(t.bills, bill)
 	a := Answer{Thought: "Let me think.", Signature: t.Seal(), Text: TenantAnswer, id: fmt.Sprint(t.Name, len(t.bills)), bill: &bill}
 	whole, events = a.Respond(api, Halves)
@@ -138,7 +140,7 @@ func (t *Tenant) unreadable(prompt list) string {
 		kind := Text(piece, "type")
 		switch sealed := Text(piece, "encrypted_content"); {
 		case sealed != "" && sealed != t.Seal():
-			return "The encrypted content " + sealed + " could not be verified."
+			return "This item belongs to another resource."
 		case kind == "thinking" && Text(piece, "signature") != t.Seal():
 			return "messages.1.content.0: Invalid `signature` in `thinking` block"
 		case kind == "redacted_thinking" && Text(piece, "data") != "R"+t.Seal():

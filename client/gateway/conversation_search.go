@@ -1,0 +1,193 @@
+package gateway
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client/internal/attempt"
+	"github.com/bursar-dev/bursar/client/internal/failover"
+	"github.com/bursar-dev/bursar/client/internal/translate"
+	"github.com/bursar-dev/bursar/client/internal/vendorerror"
+	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// errIssuerFailed takes the place of a spare's 400, after which an agent would not retry.
+var errIssuerFailed = &badProviderError{message: "A provider has failed, and no other can read this conversation's " +
+	"encrypted content, such as a compaction. Retry the request."}
+
+// issuerSearch is what a call does once a provider has refused its encrypted content. Package failover has the rules.
+type issuerSearch struct {
+	failover.Search[route]
+	first *providerAttempt // the first refusal, which stays open in case all attempts fail; nil: there is no search
+}
+
+func (s *issuerSearch) begun() bool { return s.first != nil }
+
+// close ends the first refusal, unless the client gets it.
+func (s *issuerSearch) close(g *Gateway) {
+	if s.begun() {
+		s.first.Result = attempt.Canceled
+		g.failOver(s.first)
+	}
+}
+
+// isUnexplained reports whether the provider may have refused the request for its encrypted content.
+func (a *providerAttempt) isUnexplained() bool {
+	return a.reading != nil && a.reading.Unexplained() && !a.external
+}
+
+func (a *providerAttempt) isOutage() bool { return a.Result == attempt.Failed && !a.isUnexplained() }
+
+// goesOn takes in an attempt at the first of routes, and reports whether another may follow it.
+func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerSearch) bool {
+	to := routes[0]
+	if !s.begun() {
+		if a.isUnexplained() {
+			g.beginSearch(c, a, routes, s)
+		}
+		return s.begun() || a.mayFailOver
+	}
+	// A limit or a parameter of this provider alone must not keep the call from the one that has refused it.
+	unfit := a.reading != nil && a.reading.Cause == vendorerror.RequestFault && !to.lacksReasoning && !s.Essential
+	failsAnyway := a.mayFailOver && to.lacksReasoning
+	switch {
+	case a.isUnexplained() && !failsAnyway:
+		s.Refused(to)
+	case a.mayFailOver, unfit:
+		s.Failed()
+	default:
+		return false
+	}
+	if !a.charged { // any caller can start a search, so it says nothing about a provider's health
+		a.Result = attempt.Canceled
+	}
+	return true
+}
+
+// beginSearch begins a search after a refusal at the first of routes, if the request has encrypted content.
+func (g *Gateway) beginSearch(c *call, refusal *providerAttempt, routes []route, s *issuerSearch) {
+	by := routes[0]
+	if by.request.Endpoint.Media() {
+		return
+	}
+	by.request.Rewrite = nil // each attempt sets its own
+	s.Content = translate.EncryptedContent(by.request.PlainBody(by.model))
+	if s.Content == (failover.Content{}) {
+		return
+	}
+	s.first, s.ClientRepairs = refusal, c.repairsHistory(by)
+	refusal.Result = attempt.Rejected
+	failsOver := refusal.mayFailOver && !s.Resends() // no later attempt could show that the error is an outage
+	for _, to := range routes[1:] {
+		sameModel := to.api == by.api && to.resolvedModel(c.said) == by.resolvedModel(c.said)
+		s.Add(to, sameModel || failsOver, g.health.Paused(c.who.Account, to.target()))
+	}
+	s.Refused(by)
+}
+
+// resolvedModel returns the maker's name for a route's model. A deployment or a profile whose name says nothing is taken
+// for the model that the client has named.
+func (r route) resolvedModel(said string) string {
+	model, listed := r.model, r.Sellers.Directory != nil && r.Sellers.Lists(KindAzure, r.model)
+	switch {
+	case r.PriceAs[model] != "":
+		model = r.PriceAs[model]
+	case r.Kind == KindAzure && !listed, strings.HasPrefix(model, "arn:"):
+		model = said
+	}
+	return modelname.Plainest(model)
+}
+
+// routesAfter returns the routes that follow the first of routes. A search gives one at a time.
+func (g *Gateway) routesAfter(c *call, routes []route, s *issuerSearch) []route {
+	if !s.begun() {
+		routes, _ = g.usable(c, routes[1:])
+		return routes
+	}
+	for {
+		to, withoutReasoning, ok := s.Next()
+		if !ok {
+			return nil
+		}
+		if withoutReasoning {
+			if to, ok = c.withoutReasoning(to); !ok {
+				continue
+			}
+		}
+		if routes, _ = g.usable(c, []route{to}); len(routes) > 0 {
+			return routes
+		}
+	}
+}
+
+// endSearch returns the result of a search without success. failed is a later attempt that is still open, or nil.
+func (g *Gateway) endSearch(c *call, s *issuerSearch, failed *providerAttempt, outage bool) (*providerAttempt, error) {
+	if failed != nil {
+		g.failOver(failed)
+	}
+	first := s.first
+	if outage && s.NeedsIssuer() {
+		return first, errIssuerFailed
+	}
+	s.first = nil
+	// An attempt that was charged has taken the first reservation and record with it.
+	c.governed = cmp.Or(c.governed, first.governed)
+	first.governed, first.record = c.governed, c.record
+	return first, nil
+}
+
+// repairsHistory reports whether the client removes its reasoning by itself when this provider refuses it.
+// Claude Code knows only Claude's refusal.
+func (c *call) repairsHistory(at route) bool {
+	return isClaudeCode(c.r.Header) && at.translation == nil
+}
+
+// mayResend reports whether a refusal by the last provider could be followed by a request without reasoning. It spares
+// other streams the withholding of their first events.
+func (c *call) mayResend(to route) bool {
+	r := c.request
+	if to.external || r.Tentative || r.Endpoint.Media() || c.repairsHistory(to) {
+		return false
+	}
+	hasReasoning := func(piece []byte) bool { return translate.MayHaveReasoning(reasoningAPI(r.Endpoint), piece) }
+	return !r.Stream || slices.ContainsFunc(r.BodyPieces(to.model, true), hasReasoning)
+}
+
+// withoutReasoning returns a route whose request lacks the reasoning. It reports false if there is none, or no memory.
+func (c *call) withoutReasoning(to route) (_ route, ok bool) {
+	refused := to.request
+	refused.Rewrite = nil // each attempt sets its own
+	body, dropped := translate.WithoutReasoning(reasoningAPI(refused.Endpoint), refused.PlainBody(to.model))
+	if body == nil {
+		return to, false
+	}
+	var err error
+	if !refused.Translated {
+		to.request, err = c.readChanged(body)
+	} else if err = c.memory.Grow(int64(len(body))); err == nil {
+		to.request, err = c.asked.ReadTranslation(to.endpoint, body)
+	}
+	if err != nil {
+		return to, false
+	}
+	to.request.Past, to.request.LimitAdded = refused.Past, refused.LimitAdded
+	to.dropped, to.lacksReasoning = slices.Concat(to.dropped, dropped), true
+	return to, true
+}
+
+// reasoningAPI returns the API in whose form an endpoint's requests have their reasoning.
+func reasoningAPI(e *provider.Endpoint) translate.API {
+	switch {
+	case strings.HasPrefix(e.Action, "converse"):
+		return translate.Converse
+	case e.Dialect == provider.Anthropic, e.Dialect == provider.Bedrock:
+		return translate.Messages
+	case e.Dialect == provider.Gemini:
+		return translate.Gemini
+	case e.Path == "/v1/chat/completions":
+		return translate.Chat
+	}
+	return translate.Responses
+}
