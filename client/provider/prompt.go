@@ -72,6 +72,7 @@ type promptMarks struct {
 
 	fileTokens  int64 // estimated, of all images and files
 	audioTokens int64 // of those
+	fileSurplus int64 // beyond those
 	fileWork    attachment.Work
 }
 
@@ -80,6 +81,7 @@ func (m *promptMarks) add(o promptMarks) {
 	m.longestTTL, m.breakpoint, m.recordings = max(m.longestTTL, o.longestTTL), m.breakpoint || o.breakpoint, m.recordings+o.recordings
 	m.fileTokens += o.fileTokens
 	m.audioTokens += o.audioTokens
+	m.fileSurplus += o.fileSurplus
 	m.fileWork.Add(o.fileWork)
 }
 
@@ -280,6 +282,7 @@ func (w *promptWalk) addFile() {
 	}
 	w.Tokens += tokens
 	w.fileTokens += tokens
+	w.fileSurplus += w.file.Surplus
 	w.file = attachment.File{}
 }
 

@@ -9,7 +9,7 @@ func init() {
 }
 
 func (r *Request) uncounted() attachment.Uncounted {
-	u := attachment.Uncounted{Files: min(r.prompt.fileTokens, r.Input)}
+	u := attachment.Uncounted{Files: min(r.prompt.fileTokens, r.Input), Surplus: r.prompt.fileSurplus}
 	u.ToolsOff = r.toolLimits.none && !r.offers(attachment.WebPlugin) // a plugin runs without being chosen
 	if r.toolLimits.fetchTokens < maxToolLimit {
 		u.FetchTokens = r.toolLimits.fetchTokens

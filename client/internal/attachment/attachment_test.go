@@ -25,6 +25,7 @@ var files = map[string]struct {
 	"pages":              {header + strings.Repeat(page, 50), 50 * PageTokens},
 	"one page, often":    {header + "<</Count 70/Kids[]/Type/Pages>>" + page, 70 * PageTokens},
 	"too low a count":    {header + "<</Type/Pages/Count 1>>" + page + "<</Type%\n/P#61ge>>", 2 * PageTokens},
+	"saved again":        {header + node(1, "/Count 1") + page + page, PageTokens},
 	"bookmarks":          {header + "<</Type/Pages/Count 400 0 R>><</Type/Outlines/Count 90>>" + page, PageTokens},
 	"object streams":     {header + objectStream(strings.Repeat(page, 20)) + objectStream(page) + page, 22 * PageTokens},
 	"encrypted":          {header + page + "<</Type/ObjStm>>stream\n" + strings.Repeat("\x93", 200<<10), 50 * PageTokens},
@@ -53,6 +54,35 @@ func TestAFileIsEstimatedInEverySpelling(t *testing.T) {
 	}
 }
 
+func node(kids int, rest string) string {
+	return "<</Type/Pages/Kids[" + strings.Repeat("3 0 R ", kids) + "]" + rest + ">>\n"
+}
+
+func TestOldPagesOfAnEditedPDFCountOnlyIfItsTreeIsInDoubt(t *testing.T) {
+	branches := strings.Repeat(node(6, "/Parent 2 0 R/Count 6"), 5)
+	for name, c := range map[string]struct {
+		tree  string
+		pages int64
+	}{
+		"flat":                 {node(30, "/Count 30"), 30},
+		"deep":                 {branches + node(5, "/Count 30"), 30},
+		"pages were added":     {node(2, "/Count 2") + node(30, "/Count 30"), 30},
+		"inherited resources":  {branches + node(5, "/Resources<</Font<</F<</A<ab>>>>>>>/Count 30"), 30},
+		"after stray brackets": {strings.Repeat("<<x", 40) + ">>>" + node(30, "/Count 30"), 30},
+		"an indirect count":    {node(1, "/Count 1") + branches + node(5, "/Count 9 0 R"), 90},
+		"no root":              {branches, 90},
+		"fewer than its kids":  {node(30, "/Count 1"), 90},
+		"fewer than a branch":  {branches + node(5, "/Count 5"), 90},
+	} {
+		for _, tree := range []string{c.tree, objectStream(c.tree)} {
+			file := base64.StdEncoding.AppendEncode(nil, []byte(header+strings.Repeat(page, 90)+tree))
+			if got := Inline(file, PageTokens, Work{}); got.Tokens != c.pages*PageTokens || got.Tokens+got.Surplus != 90*PageTokens {
+				t.Errorf("%s: %+v, want %d of 90 pages", name, got, c.pages)
+			}
+		}
+	}
+}
+
 func zeros(n int) string { return strings.Repeat("\x00", n) }
 
 // minutes has a minute of audio in each format.
@@ -72,7 +102,7 @@ var minutes = map[string]string{
 
 func TestAudioIsEstimatedByItsLength(t *testing.T) {
 	for name, content := range minutes {
-		if got := Inline(base64.StdEncoding.AppendEncode(nil, []byte(content)), PageTokens, Work{}); got != (File{1_920, 1_920, true, Work{}}) {
+		if got := Inline(base64.StdEncoding.AppendEncode(nil, []byte(content)), PageTokens, Work{}); got != (File{1_920, 1_920, true, Work{}, 0}) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

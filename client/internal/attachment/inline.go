@@ -33,6 +33,8 @@ type File struct {
 	AsAudio int64 // its tokens if the request says that it is audio
 	IsAudio bool  // its content or its data URL says so
 	Work    Work  // that reading it has taken
+
+	Surplus int64 // further tokens, if a PDF has more pages than it states
 }
 
 // Inline estimates a file in base64, or a data URL. s is the inside of a JSON string, and before the work on the
@@ -47,15 +49,16 @@ func Inline(s []byte, pageTokens int64, before Work) File {
 	kind, size := http.DetectContentType(head[:n]), int64(len(s))*3/4
 	asAudio, isAudio := audioTokens(head, decoded(s), size)
 	isAudio = isAudio || bytes.HasPrefix(label, []byte("data:audio"))
-	var tokens int64
+	var tokens, surplus int64
 	var work Work
 	switch {
 	case bytes.Contains(head, []byte("%PDF-")), bytes.Contains(label, []byte("/pdf")):
-		pages, sure, took := countPages(decoded(s), size, before)
+		pages, most, sure, took := countPages(decoded(s), size, before)
 		if !sure {
 			pages = max(pages, guessPages(size))
 		}
 		tokens = pages * pageTokens
+		surplus = max(0, bounded(most*pageTokens)-bounded(tokens))
 		work = took
 	case isAudio:
 		tokens = asAudio
@@ -67,7 +70,7 @@ func Inline(s []byte, pageTokens int64, before Work) File {
 	case strings.HasPrefix(kind, "video/"):
 		tokens = size / videoBytesAToken
 	}
-	return File{bounded(tokens), bounded(asAudio), isAudio, work}
+	return File{bounded(tokens), bounded(asAudio), isAudio, work, surplus}
 }
 
 func bounded(tokens int64) int64 { return min(max(tokens, ImageTokens), maxTokens) }

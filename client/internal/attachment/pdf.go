@@ -12,12 +12,15 @@ import (
 // A PDF has a dictionary of /Type /Page for each page, below a tree of /Type /Pages whose root has their /Count. Both may
 // be in compressed object streams (ISO 32000-1, 7.7.3 and 7.5.7). One pass over the names finds them. It follows no
 // reference, so no file can make it loop.
+//
+// A file that was stamped or saved again keeps its old pages beside the new ones, so a consistent tree's count wins.
 const (
 	maxPDFBytes      = 32 << 20 // that are read of a file
 	maxInflatedBytes = 16 << 20 // of all object streams of a request's files
 	maxInflation     = 32       // of one file's, as a multiple of its size
 	maxNames         = 1 << 20  // that are looked at in a request's files, which takes most of the time
 	maxNamesAByte    = 2        // of the file
+	maxDepth         = 16       // of the dictionaries that are told apart
 	maxPages         = 1 << 20
 
 	lookAhead  = 48 // bytes for a name and its number
@@ -40,6 +43,9 @@ type pageCounter struct {
 	stated int64 // the highest Count in the tree
 	unread bool  // some object stream is encrypted, damaged or too large
 
+	ofRoot       int64 // the highest Count of a root
+	inconsistent bool  // a node of the tree has no Count that can be read, or more Kids than that
+
 	namesLeft int64
 
 	inflater io.ReadCloser
@@ -47,8 +53,9 @@ type pageCounter struct {
 	objects  *bufio.Reader // of inflated
 }
 
-// countPages returns the pages of a PDF of that size. Unless it is sure, there may be more.
-func countPages(file io.Reader, size int64, before Work) (pages int64, sure bool, took Work) {
+// countPages returns the pages of a PDF of that size. Unless it is sure, there may be more. most also has the
+// pages that its tree does not count.
+func countPages(file io.Reader, size int64, before Work) (pages, most int64, sure bool, took Work) {
 	allowed := Work{
 		names:         max(0, min(maxNames-before.names, maxNamesAByte*size)),
 		inflatedBytes: max(0, min(maxInflatedBytes-before.inflatedBytes, maxInflation*size)),
@@ -56,25 +63,68 @@ func countPages(file io.Reader, size int64, before Work) (pages int64, sure bool
 	c := pageCounter{namesLeft: allowed.names, inflated: io.LimitedReader{N: allowed.inflatedBytes}}
 	c.scan(bufio.NewReader(io.LimitReader(file, maxPDFBytes)))
 	took = Work{names: allowed.names - c.namesLeft, inflatedBytes: allowed.inflatedBytes - c.inflated.N}
-	pages = max(c.pages, c.stated)
-	return pages, pages > 0 && !c.unread && size <= maxPDFBytes, took
+	most = max(c.pages, c.stated)
+	sure = most > 0 && !c.unread && size <= maxPDFBytes
+	hasWholeTree := c.ofRoot > 0 && c.ofRoot == c.stated && !c.inconsistent
+	if sure && hasWholeTree {
+		return c.stated, most, true, took
+	}
+	return most, most, sure, took
 }
 
-// dictionary is what the names since the last ">>" have said.
+// dictionary is what the names of one dictionary have said.
 type dictionary struct {
-	isTree bool
-	count  int64
+	isTree, hasParent bool
+	count, kids       int64
+	inKids            bool // its last name was Kids
+}
+
+// nesting has the open dictionaries. It is a ring, so that stray brackets in a stream's data do no lasting harm.
+type nesting struct {
+	open  [maxDepth]dictionary
+	depth uint
+	last  byte // that may be the first of two brackets
+}
+
+func (n *nesting) innermost() *dictionary { return &n.open[n.depth%maxDepth] }
+
+// readBetweenNames opens and closes dictionaries, and counts the references among Kids.
+func (c *pageCounter) readBetweenNames(text []byte, n *nesting) {
+	for _, b := range text {
+		isDouble := b == n.last
+		n.last = b
+		switch {
+		case b == '<' && isDouble:
+			n.depth++
+			*n.innermost(), n.last = dictionary{}, 0
+		case b == '>' && isDouble:
+			c.addNode(n.innermost())
+			*n.innermost(), n.last = dictionary{}, 0
+			n.depth--
+		case b == 'R' && n.innermost().inKids:
+			n.innermost().kids++
+		}
+	}
+}
+
+// addNode takes in a dictionary that has ended, if it is of the tree. Bookmarks have a Count, too.
+func (c *pageCounter) addNode(d *dictionary) {
+	switch {
+	case !d.isTree:
+	case d.kids > d.count:
+		c.inconsistent = true
+	case d.kids > 0 && !d.hasParent:
+		c.ofRoot = max(c.ofRoot, d.count)
+	}
 }
 
 func (c *pageCounter) scan(r *bufio.Reader) {
-	var open dictionary
+	var dictionaries nesting
 	var afterType bool
 	var plain [lookAhead]byte
 	for {
 		between, err := r.ReadSlice('/')
-		if bytes.Contains(between, []byte(">>")) { // bookmarks have a Count, too
-			open = dictionary{}
-		}
+		c.readBetweenNames(between, &dictionaries)
 		if err == bufio.ErrBufferFull {
 			continue
 		}
@@ -91,6 +141,8 @@ func (c *pageCounter) scan(r *bufio.Reader) {
 		name, rest := cutWord(ahead)
 		isType := afterType
 		afterType = false
+		open := dictionaries.innermost()
+		open.inKids = false
 		switch string(appendPlainName(plain[:0], name)) {
 		case "Type":
 			afterType = true
@@ -100,6 +152,10 @@ func (c *pageCounter) scan(r *bufio.Reader) {
 			}
 		case "Pages":
 			open.isTree = open.isTree || isType
+		case "Kids":
+			open.inKids = true
+		case "Parent":
+			open.hasParent = true
 		case "Count":
 			open.count = directNumber(rest)
 		case "ObjStm":

@@ -95,6 +95,9 @@ func (c *Call) input() int64 {
 	if c.Mode == Strict && !c.Request.Endpoint.InputOnly() {
 		tokens += templateTokens
 	}
+	if c.Mode == Strict { // the caller has written the count that a PDF states
+		tokens += int64(c.Guess.fileInput(attachment.Of(c.Request).Surplus))
+	}
 	return tokens
 }
 
