@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,8 +22,6 @@ import (
 const (
 	// strictWait is how long a call waits for others to end. It outlasts the reservations of a gateway that has died.
 	strictWait = 2 * aiHoldTTL
-	// unknownModelLimit is added to a request without a limit, if the price book does not have the model's maximum.
-	unknownModelLimit = 16_384
 	// addedToolCalls is the limit of hosted tools for a request that has none, as Codex's with its web search.
 	addedToolCalls = 10
 	maxRaises      = 4 // tries for a fair part: each may meet another budget
@@ -49,7 +46,7 @@ func modeOf(d *CheckResponse) meter.Mode {
 	return meter.Probable
 }
 
-// askLimit makes the call a strict one that wants its request's output limit, or else its model's maximum.
+// askLimit makes the call a strict one that wants its request's output limit, or else its model's default.
 func (g *Governed) askLimit(ctx context.Context) error {
 	r := g.request
 	g.meter.Mode = meter.Strict
@@ -67,7 +64,7 @@ func (g *Governed) askLimit(ctx context.Context) error {
 		return nil
 	}
 	facts, _ := g.t.FactsAt(ctx, g.asked.Account, g.route, g.said) // a token that is not a gateway's gets none
-	limit, err := r.LimitToAdd(cmp.Or(facts.MaxOutputTokens, unknownModelLimit))
+	limit, err := r.LimitToAdd(meter.DefaultLimit(r, g.main.PriceAs, facts.MaxOutputTokens))
 	if g.meter.AskLimit(limit, false); !statesZero { // a zero stays, and the server may take it for no limit
 		g.askAddedLimit(limit)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
-	builtin "github.com/bursar-dev/bursar/fsm/price/catalog"
+	"github.com/bursar-dev/bursar/fsm/price/listing"
 )
 
 // Quotation is what usage costs, in nano-dollars.
@@ -72,8 +72,7 @@ func (e *Enforcer) Facts(names []string) (price.Facts, error) {
 	if err != nil {
 		return 0, err
 	}
-	known, err := builtin.Facts()
-	return price.FactsOf(price.Stack(p.book, known), names), err
+	return listing.Facts(p.book, names)
 }
 
 // note notes what the cost of a part lacks.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/routing"
@@ -116,6 +117,7 @@ func (g *Gateway) translate(c *call, to *route) error {
 		return err
 	}
 	target := to.translationTarget()
+	target.Family += " " + strings.ToLower(to.Sellers.Predecessor(to.identity().Seller, to.model)) // a new model has its quirks
 	target.MaxOutput, target.Features, target.Client = facts.MaxOutputTokens, facts.Features, translate.ClientOf(c.r.UserAgent())
 	call, body, err := translate.Request(clientAPI(c.asked.Endpoint), c.body, c.asked.Endpoint.Free, target)
 	if why, ok := errors.AsType[*translate.Error](err); ok {

@@ -20,6 +20,8 @@ type Offer struct {
 
 	fit   fit
 	makes bool // the name is of a closed model's next version, and this is its maker
+
+	hasPredecessor bool // the name is the plain next version of a closed model that this seller lists
 }
 
 // isOperators reports whether the operator has said that the provider has the model.
@@ -52,7 +54,7 @@ type choice struct {
 //
 //  1. A provider gets what the operator has listed for it, and what the price book lists for its seller.
 //  2. A name that no configured seller lists stays with the providers where the operator chooses the names, if one of
-//     them may have it.
+//     them may have it. But the plain next version of a closed model goes where that model goes.
 //  3. Otherwise it goes to the sellers that it fits best.
 //
 // Without a directory, as beside a node of release 0.6.0, a preset serves what it did in that release.
@@ -126,7 +128,18 @@ func (d *Directory) newChoice(offers []Offer) *choice {
 	c.ofClosedFamily = !c.name.looksOpen() && slices.ContainsFunc(family, func(m *model) bool { return m.closed })
 	isUnknownAtAzure := c.exclusive && !slices.ContainsFunc(family, func(m *model) bool { return m.Seller == "azure" })
 	c.fitsAzure = c.name.mayBeDeployment() && !isUnknownAtAzure
+	if c.exclusive && c.best != listed {
+		d.markSellersOf(d.plainPredecessor(text, &c.name), offers)
+	}
 	return c
+}
+
+// markSellersOf notes which offers' sellers list a name's predecessor, which may be nil.
+func (d *Directory) markSellersOf(predecessor *model, offers []Offer) {
+	for i := range offers {
+		o := &offers[i]
+		o.hasPredecessor = predecessor != nil && o.Seller != nil && d.Lists(o.Seller.ID, predecessor.Name)
+	}
 }
 
 // parsed is parse, without its work for a listed name.
@@ -179,6 +192,10 @@ func (c *choice) reachesPrivate(o *Offer) bool {
 		return sells || other.ByName
 	}
 	if o.isAzure() {
+		inherits := func(other *Offer) bool { return other.hasPredecessor && !other.isPrivate() && c.reaches(other) }
+		if !o.hasPredecessor && c.any(inherits) {
+			return false
+		}
 		return c.fitsAzure && !c.any(claims) && !c.isSelfHosted()
 	}
 	return !c.exclusive && !c.any(func(other *Offer) bool { return claims(other) && !o.precedes(other) })
@@ -199,7 +216,7 @@ func (c *choice) staysPrivate(vendor *Offer) bool {
 			return false
 		case o.isAzure():
 			goesToMakerFirst := c.exclusive && isSpare
-			return c.fitsAzure && !goesToMakerFirst
+			return c.fitsAzure && !goesToMakerFirst && !vendor.hasPredecessor
 		}
 		resells := o.Seller == nil && o.isOperators() && isSpare && c.ofClosedFamily // as a second server for gpt-*
 		return !c.exclusive && !resells

@@ -254,8 +254,7 @@ func (d *Directory) fitOfRouter(text string, n *name) (f fit, exclusive bool) {
 // gpt-4o-local is.
 func (d *Directory) isClosed(n *name) bool {
 	const wordsOfNewLine = 2
-	const withoutPoint = 30 // deployments are often called gpt-35 or gpt-41
-	if n.generation() >= withoutPoint {
+	if n.lacksPoint() {
 		return false
 	}
 	hasFamily, isNewest := false, len(n.version) > 0

@@ -9,4 +9,5 @@
 //	identity.go   which seller a provider is
 //	choose.go     the providers that a name may reach
 //	stand_in.go   a model's nearest relative
+//	successor.go  what else a new version takes from the one before it
 package seller

@@ -136,6 +136,9 @@ func (n *name) generation() int {
 	return n.version[0]
 }
 
+// lacksPoint reports whether a version is written as in gpt-35 or gpt-41, which deployments are often called.
+func (n *name) lacksPoint() bool { return n.generation() >= 30 }
+
 // looksOpen reports whether a name is written like those of the models that people host themselves.
 func (n *name) looksOpen() bool { return n.sized || n.tagged }
 

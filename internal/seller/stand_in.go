@@ -77,17 +77,15 @@ func nearest(family []*model, n *name) (near []*model) {
 	return near
 }
 
-// predecessors returns the models of a line that have a name's version, as for a new snapshot, or else those of the two
-// versions before it: a price that has just been cut may rise again.
+// predecessors returns the models of a line that have a name's version, as for a new snapshot, or else those of the
+// latest version before it.
 func predecessors(line []*model, n *name) []*model {
 	if same := where(line, func(m *model) bool { return slices.Equal(m.version, n.version) }); len(same) > 0 {
 		return same
 	}
 	line = prefer(line, func(m *model) bool { return slices.Compare(m.version, n.version) < 0 })
 	last := slices.MaxFunc(line, byVersion)
-	earlier := prefer(line, func(m *model) bool { return byVersion(m, last) < 0 })
-	lastButOne := slices.MaxFunc(earlier, byVersion)
-	return where(line, func(m *model) bool { return byVersion(m, lastButOne) >= 0 })
+	return where(line, func(m *model) bool { return byVersion(m, last) == 0 })
 }
 
 // ofGeneration returns the latest generation of a family up to a name's, for the first model of a new line.

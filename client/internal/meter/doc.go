@@ -20,6 +20,7 @@
 //	tools.go      the fees and the input of hosted tools, and what has no worst case
 //	limit.go      output limits that a provider may pass
 //	strict.go     the output limit that a strict call can pay for
+//	defaults.go   the output limit of a request that sets none
 //	rejection.go  the output limit that a provider takes, and the errors that are charged
 //	run.go        the growths of a running call
 //	steps.go      their sizes

@@ -170,3 +170,20 @@ func TestTheClustersRefreshKeepsPricesAndReportsLargeChanges(t *testing.T) {
 		t.Errorf("the audit trail has %s", note.Detail)
 	}
 }
+
+func TestWaitingLinesBringARefreshAtOnceAndThenHourly(t *testing.T) {
+	for succeeds, want := range map[bool]string{true: "[0 10 70 130 1440]", false: "[0 10 70 130 190]"} {
+		var s refreshSchedule
+		var minutes []int
+		for minute := 0; len(minutes) < 5; minute++ {
+			linesWait := minute >= 10 && minute < 150
+			s.runIfDue(time.Unix(int64(minute)*60, 0), 0, linesWait, func(bool) bool {
+				minutes = append(minutes, minute)
+				return succeeds
+			})
+		}
+		if got := fmt.Sprint(minutes); got != want {
+			t.Errorf("succeeds=%v: it runs in the minutes %s, want %s", succeeds, got, want)
+		}
+	}
+}

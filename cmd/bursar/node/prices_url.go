@@ -24,6 +24,7 @@ import (
 const (
 	refreshEvery   = 24 * time.Hour
 	refreshRetry   = time.Hour // after a failure
+	refreshEarly   = time.Hour // while lines have stand-in prices
 	refreshTimeout = 2 * time.Minute
 	refreshPoll    = 2 * time.Second // for a change of the setting
 	maxNamedModels = 4               // in a summary, for each kind of change
@@ -35,30 +36,57 @@ const (
 // actionRefresh is a refresh in the audit trail. One that changes prices has a prices.put, too.
 const actionRefresh = "prices.refresh"
 
-// priceRefresh brings the imported prices up to date: when a node begins to lead, when somebody asks, and daily.
+// priceRefresh brings the imported prices up to date: when a node begins to lead, when somebody asks, daily, and
+// sooner while ledger lines wait for a new model's price.
 type priceRefresh struct {
 	url     *url.URL // of --prices-url, which replaces all imports and wins over the cluster's setting; may be nil
 	merges  bool     // url is the cluster's setting
 	request uint64   // see fsm.View.PriceRefreshRequest
+	early   bool     // only waiting lines have made this run due
 	machine *fsm.Machine
 	log     *slog.Logger
 }
 
 // Run implements cluster.Config.Duties.
 func (p priceRefresh) Run(ctx context.Context, propose proposer) {
-	var served uint64
-	var due time.Time
+	var schedule refreshSchedule
 	for {
-		now := p.withSetting()
-		isDue := now.request != served || !time.Now().Before(due)
-		if now.url != nil && isDue {
-			served, due = now.request, time.Now().Add(refreshEvery)
-			if !now.once(ctx, propose) {
-				due = time.Now().Add(refreshRetry)
-			}
+		if now := p.withSetting(); now.url != nil {
+			_, linesWait, _ := p.machine.NextStandInGroup(fsm.StandInGroup{}) // duty.StandIns logs a failure
+			schedule.runIfDue(time.Now(), now.request, linesWait, func(early bool) bool {
+				now.early = early
+				return now.once(ctx, propose)
+			})
 		}
 		if !pause.For(ctx, refreshPoll) {
 			return
+		}
+	}
+}
+
+// refreshSchedule has the times of a leader's next refreshes. The zero value is due.
+type refreshSchedule struct {
+	served  uint64    // the last request
+	regular time.Time // of the next daily run, or its retry
+	early   time.Time // before which waiting lines cause no run
+}
+
+func (s *refreshSchedule) runIfDue(now time.Time, request uint64, linesWait bool, run func(early bool) (ok bool)) {
+	switch {
+	case request != s.served, !now.Before(s.regular):
+		s.served, s.regular = request, now.Add(refreshEvery)
+		if !run(false) {
+			s.regular = now.Add(refreshRetry)
+		}
+	case linesWait && !now.Before(s.early):
+		run(true)
+	default:
+		return
+	}
+	if linesWait {
+		s.early = now.Add(refreshEarly)
+		if s.regular.Before(s.early) {
+			s.regular = s.early
 		}
 	}
 }
@@ -136,6 +164,9 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) (summary st
 		if err := propose(ctx, put); err != nil {
 			return "", err
 		}
+	}
+	if p.early { // every run holds back the same prices, and one alert a day is enough
+		heldBack = nil
 	}
 	_, after, err := p.present()
 	return summarize(before, after, heldBack), err

@@ -131,7 +131,21 @@ func TestWhereANameGoes(t *testing.T) {
 		gpt-9.1-astra                           | cerebras groq ollama openai     | openai
 		gpt-9-nova                              | cerebras ollama openai          | openai
 		gpt-9-nova                              | old-groq old-openai             | openai
-		gpt-9.1-astra                           | azure openai                    | azure
+		gpt-9.1-astra                           | azure openai                    | azure openai
+		gpt-9-1-astra                           | azure openai                    | azure
+		gpt-9.1-astra-eu                        | azure openai                    | azure
+		GPT-9.1-astra                           | azure openai                    | azure
+		gpt-6.2-astra-2                         | azure openai                    | azure
+		gpt-9-nova                              | azure openai                    | azure
+		gpt-4o-2                                | azure openai                    | azure
+		gpt-41                                  | azure openai                    | azure
+		claude-opus-9-9                         | azure anthropic                 | anthropic
+		claude-opus-9-20290105                  | azure anthropic vllm            | anthropic
+		claude-opus-9                           | azure !anthropic                | azure
+		claude-opus-9                           | azure=claude-opus-9 anthropic   | azure
+		claude-opus-5-5-2                       | azure anthropic                 | azure
+		claude-opus-5-2                         | azure anthropic                 | azure
+		claude-opus-9-prod                      | azure anthropic                 | azure
 		gpt-9.1-astra                           | azure=prod openai               | openai
 		gpt-9.1-astra                           | !azure openai                   | openai
 		gpt-4o-prod                             | azure openai                    | azure
@@ -235,5 +249,21 @@ func BenchmarkChoose(b *testing.B) {
 				route(d, name, "anthropic", "groq", "openai")
 			}
 		})
+	}
+}
+
+func TestBesideAzureANextVersionGoesWhereItsPredecessorGoes(t *testing.T) {
+	_, d := builtin()
+	for name, maker := range map[string]string{
+		"claude-opus-19": "anthropic", "claude-sonnet-19-1": "anthropic", "claude-haiku-19": "anthropic",
+		"gpt-19.1-astra": "openai", "gpt-19-mini": "openai", "o19-mini": "openai", "gemini-19-flash": "gemini",
+	} {
+		predecessor := d.Predecessor(new(preset.Find(maker)), name)
+		for _, others := range []string{"azure", "azure^-1", "azure^1", "azure vllm", "azure groq ollama"} {
+			providers := append(strings.Fields(others), maker)
+			if got, want := route(d, name, providers...), route(d, predecessor, providers...); !slices.Equal(got, want) {
+				t.Errorf("of %v, %s reaches %v, and %s %v", providers, name, got, predecessor, want)
+			}
+		}
 	}
 }

@@ -41,12 +41,12 @@ func TestTheNearestRelativeStandsIn(t *testing.T) {
 	d := seller.NewDirectory(seller.Listing{Models: listed})
 	for call, want := range map[string]string{
 		"anthropic=claude-opus-5-5":               "",
-		"anthropic=claude-opus-5-6":               "claude-opus-5",
+		"anthropic=claude-opus-5-6":               "claude-opus-5-5",
 		"anthropic=claude-opus-5-5-20270105":      "claude-opus-5-5",
 		"anthropic=claude-sonnet-6":               "claude-sonnet-5",
 		"anthropic=claude-nova-6":                 "claude-opus-5",
 		"bedrock=eu.anthropic.claude-opus-6-v1:0": "eu.anthropic.claude-opus-5",
-		"vertex=claude-opus-6@20270105":           "claude-opus-5",
+		"vertex=claude-opus-6@20270105":           "claude-opus-5-5",
 		"openai=gpt-6.1-luna":                     "gpt-6-luna",
 		"openai=gpt-6-luna-pro":                   "gpt-5.5-pro",
 		"openai=gpt-7":                            "gpt-6-astra",
