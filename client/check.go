@@ -26,6 +26,7 @@ const (
 	CodeMemberBlocked   Code = "member_blocked"
 	CodeEntityBlocked   Code = "entity_blocked"
 	CodeProviderBlocked Code = "provider_blocked"
+	CodeTierBlocked     Code = "tier_blocked"
 	CodeKeyUnknown      Code = "key_unknown"
 	CodeKeyRevoked      Code = "key_revoked"
 	CodeKeyExpired      Code = "key_expired"

@@ -20,12 +20,13 @@ func RefusalMessage(why *CheckResponse) string {
 func explainRefusal(why *CheckResponse) string {
 	d := why.DeniedBy
 	mayBeToken := why.Code == CodeKeyUnknown || why.Code == CodeKeyExpired
+	isAboutModel := why.Code == CodeModelBlocked || why.Code == CodeTierBlocked
 	switch {
 	case why.Detail == stillReservedAhead:
 		return stillReservedAhead
 	case why.Foreign: // the key's holder may not read that entity
 		return "A limit or a policy of an entity that this request names refuses it."
-	case why.Code == CodeModelBlocked && why.Detail != "": // a vendor's customers read this, and the policy's id is the vendor's
+	case isAboutModel && why.Detail != "": // a vendor's customers read this, and the policy's id is the vendor's
 		return "This call is refused: " + why.Detail + "."
 	case d == nil && why.Policy != "" && why.Detail != "":
 		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
@@ -61,6 +62,7 @@ var reasons = map[Code]string{
 	CodeAccountFrozen:  "The account is frozen.",
 	CodeEntityArchived: "The entity that this request is for is archived.",
 	CodeModelBlocked:   "This API key may not use this model.",
+	CodeTierBlocked:    "This API key may not use this service tier.",
 	CodeToolBlocked:    "This API key may not use this tool.",
 	CodeIPBlocked:      "This API key may not be used from this address.",
 	CodeMemberBlocked:  "This API key may not be used for this member.",

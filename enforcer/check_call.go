@@ -127,6 +127,7 @@ const (
 	CodeMemberBlocked   Code = "member_blocked"
 	CodeEntityBlocked   Code = "entity_blocked"
 	CodeProviderBlocked Code = "provider_blocked"
+	CodeTierBlocked     Code = "tier_blocked"
 	CodeAccountFrozen   Code = "account_frozen"
 	CodeEntityArchived  Code = "entity_archived"
 	CodeTooManySubjects Code = "too_many_subjects"

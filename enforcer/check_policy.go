@@ -170,6 +170,9 @@ func (e *Enforcer) judge(c *Call, d *Decision, cat *catalog, ap *accountPlans, s
 		}
 		isExempt := len(b.rules.ModelsExcept) > 0 && e.isInTeam(b.rules.ModelsExcept, cat, ap, sc)
 		sc.facts.AnyModel = isExempt
+		if lists.Parts&policy.Tiers != 0 {
+			sc.facts.Premium = c.premiumTier()
+		}
 		v := lists.Judge(&sc.facts)
 		for n := 0; v == policy.Passes && lists.Parts&policy.Models != 0 && !isExempt && n < c.others(); n++ {
 			if err := e.facts(c, c.other(n), sc, now); err != nil {
@@ -188,6 +191,19 @@ func (e *Enforcer) judge(c *Call, d *Decision, cat *catalog, ap *accountPlans, s
 		return i, nil
 	}
 	return -1, nil
+}
+
+// premiumTier returns the first expensive tier that a call asks for with any of its models, or "".
+func (c *Call) premiumTier() string {
+	of := func(p CallPart) string { return policy.PremiumTier(view(p.Model), p.Tier, view(p.Conditions.Speed)) }
+	tier := of(c.own())
+	for n := 0; tier == "" && n < c.others(); n++ {
+		// An alternative without a model says how a provider has served earlier calls, which the caller has not chosen.
+		if n >= len(c.Alternatives) || len(c.Alternatives[n].Model) > 0 {
+			tier = of(c.other(n))
+		}
+	}
+	return tier
 }
 
 // noteForGateways adds to a decision what the call's policies leave to a gateway: guardrails, and lists of tools.
@@ -213,7 +229,7 @@ func (sc *scratch) noteForGateways(c *Call, d *Decision) {
 
 var partCodes = map[policy.Parts]Code{
 	policy.Models: CodeModelBlocked, policy.IPs: CodeIPBlocked, policy.Members: CodeMemberBlocked, policy.Tools: CodeToolBlocked,
-	policy.Providers: CodeProviderBlocked,
+	policy.Providers: CodeProviderBlocked, policy.Tiers: CodeTierBlocked,
 }
 
 // facts fills in the facts that policies look at, with one of the call's models.

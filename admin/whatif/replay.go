@@ -65,14 +65,17 @@ func (r *Replay) Call(e *fsm.Event) {
 
 // judge asks in the order in which a check does: lists, rate limits, budgets.
 func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
-	var priceAs []string
+	var conditions fsm.Conditions
 	if e.Billing != nil {
-		priceAs = e.Billing.Conditions.PriceAs
+		conditions = e.Billing.Conditions
 	}
-	facts := []policy.Facts{r.facts(e, e.Model, priceAs)}
+	facts := []policy.Facts{r.facts(e, e.Model, conditions.PriceAs)}
+	premium := policy.PremiumTier(e.Model, e.Tier, conditions.Speed)
 	for _, p := range e.Parts() {
 		facts = append(facts, r.facts(e, p.Model, p.Conditions.PriceAs))
+		premium = cmp.Or(premium, policy.PremiumTier(p.Model, p.Tier, p.Conditions.Speed))
 	}
+	facts[0].Premium = premium
 	if e.Billing != nil && e.Billing.Requested != "" {
 		facts = append(facts, r.facts(e, e.Billing.Requested, nil))
 	}

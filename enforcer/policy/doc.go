@@ -16,6 +16,7 @@
 //	lists of names                                 names.go
 //	all the names of a call's model                model.go
 //	a policy's lists, and what they say of a call  policy.go
+//	the service tiers that cost extra              tier.go
 //	the model to try when a budget refuses         fallback.go
 //	hints for the author of an accepted policy     advice.go
 package policy

@@ -42,6 +42,7 @@ const (
 	Members
 	Tools
 	Providers
+	Tiers
 )
 
 // Facts are what policies look at. Names are folded; see Fold.
@@ -56,6 +57,8 @@ type Facts struct {
 	Tool   string     // SERVER/TOOL, not folded; with it, the lists of tools count and those of models do not
 
 	Provider string // id of the provider that the call is sent to; empty: it names none
+
+	Premium string // the expensive tier that the call asks for; see PremiumTier
 
 	AnyModel bool // the policy that is asked exempts the call's team from its lists of models
 }
@@ -86,6 +89,9 @@ func Compile(p *access.Policy) *Policy {
 	if p.Providers != nil {
 		c.Parts |= Providers
 		c.providers = lists{NewNames(p.Providers.Allow), NewNames(p.Providers.Block)}
+	}
+	if p.ForbidPremiumTiers {
+		c.Parts |= Tiers
 	}
 	return c
 }
@@ -160,6 +166,7 @@ const (
 	ProviderBlocked
 	ProviderNotAllowed
 	ProviderMissing
+	TierBlocked
 )
 
 // Part returns the part because of which a call is refused.
@@ -203,6 +210,9 @@ func (p *Policy) Judge(f *Facts) Verdict {
 		return ToolBlocked
 	case !l.allow.Empty() && !l.allow.Has(f.Tool):
 		return ToolNotAllowed
+	}
+	if p.Parts&Tiers != 0 && f.Premium != "" {
+		return TierBlocked
 	}
 	return p.judgeProvider(f)
 }
@@ -263,6 +273,8 @@ func (v Verdict) Detail(f *Facts) string {
 		return fmt.Sprintf("provider %q is not among those allowed", f.Provider)
 	case ProviderMissing:
 		return "the call names no provider, and only some are allowed"
+	case TierBlocked:
+		return fmt.Sprintf("the service tier or speed %q is not allowed; use the standard one, or turn off fast mode", f.Premium)
 	case ModelBlocked:
 		if hidesModel(f) {
 			return fmt.Sprintf("%q may run a model that is blocked; name the model, as in MODEL@preset/NAME", f.Model)

@@ -93,6 +93,7 @@ func newMetrics(e *enforcer.Enforcer) *metrics {
 	for _, code := range []enforcer.Code{
 		enforcer.CodeOK, enforcer.CodeUngoverned, enforcer.CodeBudgetExhausted, enforcer.CodeExceedsLimit, enforcer.CodeKeyUnknown,
 		enforcer.CodeKeyRevoked, enforcer.CodeKeyExpired, enforcer.CodeKeyDisabled,
+		enforcer.CodeTierBlocked,
 		enforcer.CodeModelBlocked, enforcer.CodeModelUnpriced, enforcer.CodeToolBlocked, enforcer.CodeIPBlocked, enforcer.CodeMemberBlocked, enforcer.CodeEntityBlocked, enforcer.CodeProviderBlocked, enforcer.CodeRateLimited,
 		enforcer.CodeAccountFrozen, enforcer.CodeEntityArchived, enforcer.CodeTooManySubjects, codeUnavailable,
 	} {

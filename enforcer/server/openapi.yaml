@@ -551,6 +551,7 @@ components:
         tool_blocked: A policy blocks the tool.
         ip_blocked: A policy blocks the address.
         provider_blocked: A policy does not let the call be sent to this provider.
+        tier_blocked: A policy forbids the premium service tier or speed that the call asks for.
         entity_blocked: A policy refuses names outside the key's own part of the tree.
         member_blocked: A policy blocks the member.
         key_unknown: There is no such API key.

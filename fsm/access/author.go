@@ -44,7 +44,7 @@ func (p *Policy) IsPlan() bool { return len(p.Budgets) > 0 || p.Allowance != nil
 func (p *Policy) OnlyLimits() bool {
 	listed := func(l *Lists) bool { return l != nil && len(l.Allow)+len(l.Block) > 0 }
 	hasLists := listed(&p.Models) || listed(&p.IPs) || listed(&p.Members) || listed(p.Tools) || len(p.Guardrails) > 0
-	forbids := p.RefuseUnpriced || p.RefuseUnpricedTools || p.ForbidChildKeys || p.ConfineObjects || p.OwnNames
+	forbids := p.RefuseUnpriced || p.RefuseUnpricedTools || p.ForbidChildKeys || p.ConfineObjects || p.OwnNames || p.ForbidPremiumTiers
 	return !hasLists && !forbids
 }
 

@@ -77,6 +77,7 @@ type policyDocument struct {
 	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty"`
+	ForbidPremiumTiers  bool `json:"forbid_premium_tiers,omitempty"`
 	ConfineObjects      bool `json:"confine_objects,omitempty"`
 
 	NamedEntities string   `json:"named_entities,omitempty"`
@@ -124,7 +125,7 @@ func (p *Policy) document() any {
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
 		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, WaitOwnKeysOnly: p.WaitOwnKeysOnly, Guardrails: p.Guardrails, Strict: p.Strict,
-		ModelsExcept: p.ModelsExcept, Allowance: fsm.AllowanceDocumentOf(p.Allowance),
+		ModelsExcept: p.ModelsExcept, ForbidPremiumTiers: p.ForbidPremiumTiers, Allowance: fsm.AllowanceDocumentOf(p.Allowance),
 	}
 	if p.OwnNames {
 		d.NamedEntities = "own"

@@ -40,6 +40,8 @@ type Policy struct {
 
 	ModelsExcept []string `msgpack:"models_except,omitempty"` // teams to which Models does not apply, ascending; from cluster version 8 on
 
+	ForbidPremiumTiers bool `msgpack:"no_premium_tiers,omitempty"` // from cluster version 9 on
+
 	Fallbacks []Fallback `msgpack:"fallbacks,omitempty"` // from cluster version 3 on
 
 	// From cluster version 5 on.

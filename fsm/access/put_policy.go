@@ -30,7 +30,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.Allowance != nil {
+	if c.Policy.Allowance != nil || c.Policy.ForbidPremiumTiers {
 		return fsm.Version9
 	}
 	if fsm.AnyCarries(c.Policy.Budgets) || len(c.Policy.ModelsExcept) > 0 {

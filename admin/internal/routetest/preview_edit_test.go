@@ -323,6 +323,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"named_entities", "6", "policies/a", `{"name":"A"%s}`, `,"named_entities":"own"`},
 		{"wait_own_keys_only", "6", "policies/b", `{"wait_for_approval_ms":1000%s}`, `,"wait_own_keys_only":true`},
 		{"allowance", "8", "policies/d", `{"name":"D"%s}`, `,"allowance":{"capability":"usd","amount":1,"cadence":"month"}`},
+		{"forbid_premium_tiers", "8", "policies/e", `{"name":"E"%s}`, `,"forbid_premium_tiers":true`},
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
 	}
 	p := newPlane(t)

@@ -262,3 +262,12 @@ func IsSnapshot(served, model string) bool {
 	date, ok := strings.CutPrefix(served, model)
 	return ok && (date == "" || len(date) >= len("-0613") && strings.Trim(date, "-@0123456789") == "")
 }
+
+// TermsToJudge returns a call's service tier and speed for a check that only asks policies. A check takes no unknown
+// tier, which may well cost extra, so that goes as a speed.
+func TermsToJudge(tier, speed string) (checkedTier, checkedSpeed string) {
+	if name, known := provider.TierOf(tier); known {
+		return name, speed
+	}
+	return "", cmp.Or(speed, tier)
+}

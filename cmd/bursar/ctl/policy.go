@@ -50,6 +50,9 @@ var policyColumns = []column[client.Policy]{
 		if len(p.ModelsExcept) > 0 {
 			models += " (except for " + describeLists(p.ModelsExcept, nil) + ")"
 		}
+		if p.ForbidPremiumTiers {
+			models = strings.TrimSpace(models + " (no premium tiers)")
+		}
 		return models
 	}},
 	{title: "IPS", cell: func(p client.Policy) string { return describeLists(p.IPs.Allow, p.IPs.Block) }},
@@ -122,6 +125,7 @@ type policySetCmd struct {
 	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
 	RefuseUnpriced      bool `help:"Under a hard dollar budget, refuse every check whose model, tier or speed has no price, as the gateway does. Otherwise the decision only warns."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
+	ForbidPremiumTiers  bool `help:"Refuse calls that ask for an expensive service tier: priority, ultrafast or fast mode."`
 	ForbidChildKeys     bool `help:"Forbid child keys, and refuse existing ones."`
 	ConfineObjects      bool `help:"Confine files, batches and stored responses to the project that made them."`
 

@@ -92,6 +92,19 @@ var controls = []control{
 		c.envoysProvider = "" // so it might go anywhere
 		c.refuses(modelCall{}, client.CodeProviderBlocked)
 	}},
+	{name: "premium tiers", fields: "forbid_premium_tiers", policy: object{"forbid_premium_tiers": true}, holds: func(c *cell) {
+		for _, tier := range []string{"priority", "fast", "ultrafast", "unheard-of"} {
+			switch c.by.name {
+			case overRealtime: // its API has no tiers
+			case translated: // this provider is not sent the field
+				c.passes(modelCall{tier: tier})
+			default:
+				c.refuses(modelCall{tier: tier}, client.CodeTierBlocked)
+			}
+		}
+		c.passes(modelCall{})
+		c.passes(modelCall{tier: "standard"})
+	}},
 	{name: "allowed tools", fields: "tools.allow", policy: object{"tools": object{"allow": []string{"github/*"}}}, holds: func(c *cell) {
 		c.refusesTool(hostedMCP, client.CodeToolBlocked)
 		c.passes(modelCall{})

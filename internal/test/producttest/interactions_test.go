@@ -21,6 +21,9 @@ func (c *cell) interact(m modelCall) outcome {
 	if m.tool != nil {
 		body["tools"] = []object{interactionTools[m.tool["type"]]}
 	}
+	if m.tier != "" {
+		body["service_tier"] = m.tier
+	}
 	if m.previous != "" {
 		body["previous_interaction_id"] = m.previous
 	}

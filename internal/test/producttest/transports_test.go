@@ -24,6 +24,7 @@ type modelCall struct {
 	model    string   // empty: large
 	text     string   // empty: Hello
 	tool     object   // a hosted one
+	tier     string   // its service_tier
 	previous string   // the response that it continues
 	headers  []string // names and values
 }
@@ -54,6 +55,9 @@ var transports = []transport{
 		if m.tool != nil {
 			body["tools"] = []object{m.tool}
 		}
+		if m.tier != "" {
+			body["service_tier"] = m.tier
+		}
 		return c.serveHTTP(c.request(m, "/v1/chat/completions", body))
 	}},
 	{overTurns, func(c *cell, m modelCall) outcome {
@@ -79,6 +83,9 @@ func (m modelCall) response() object {
 	body := object{"model": m.model, "stream": true, "max_output_tokens": callLimit, "input": m.text}
 	if m.tool != nil {
 		body["tools"] = []object{m.tool}
+	}
+	if m.tier != "" {
+		body["service_tier"] = m.tier
 	}
 	if m.previous != "" {
 		body["previous_response_id"] = m.previous

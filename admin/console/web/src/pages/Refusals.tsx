@@ -60,7 +60,7 @@ const columnsOf = (zone: string): Column<Refused>[] => [
 ];
 
 /** What a check from the console cannot repeat: it has no address, member, secret or provider. */
-const unrepeatable = ["invalid_request", "ip_blocked", "member_blocked", "entity_blocked", "key_unknown", "model_unpriced", "no_provider", "provider_blocked", "provider_failed", "too_many_subjects", "guardrail_blocked", "guardrail_unavailable", "guardrail_unsupported"];
+const unrepeatable = ["invalid_request", "ip_blocked", "member_blocked", "entity_blocked", "key_unknown", "model_unpriced", "no_provider", "provider_blocked", "tier_blocked", "provider_failed", "too_many_subjects", "guardrail_blocked", "guardrail_unavailable", "guardrail_unsupported"];
 
 function Reason({ of: r }: { of: Refused }) {
   const { name } = useNames(namedIn(r));

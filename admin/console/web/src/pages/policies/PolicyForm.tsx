@@ -70,7 +70,8 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           </SimpleGrid>
           {whole && box("Default policy", "Applies to every call in the account, after all other policies. Otherwise you choose its keys, teams and projects.", p.default, (on) => ({ default: on }))}
           <div className="rule-groups">
-            <RuleGroup id="models" title="Models" hint="All models" of={{ models: p.models, models_except: p.models_except, providers: p.providers }}>
+            <RuleGroup id="models" title="Models" hint="All models"
+              of={{ models: p.models, models_except: p.models_except, providers: p.providers, forbid_premium_tiers: p.forbid_premium_tiers }}>
               <Pair>
                 {tags("Allowed models", "All, or e.g. openai/*", p.models?.allow, (allow) => ({ models: { ...p.models, allow } }))}
                 {tags("Blocked models", "e.g. gpt-4o", p.models?.block, (block) => ({ models: { ...p.models, block } }))}
@@ -80,6 +81,12 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
               {teams.length > 0 && (
                 <MultiSelect {...longPicker} label="Exempt teams" description="The lists of models do not apply to their members and shared keys."
                   data={teams} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
+              )}
+              {box(
+                "Forbid premium service tiers",
+                "Refuses priority, ultrafast and fast mode, which cost about twice as much or more.",
+                p.forbid_premium_tiers,
+                (on) => ({ forbid_premium_tiers: on || undefined }),
               )}
             </RuleGroup>
             <RuleGroup id="tools" title="MCP tools" hint="All tools" of={{ tools: p.tools }}>
@@ -194,6 +201,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
     ...(p.allowance && allowanceFlags(p.allowance)),
     concurrent: p.concurrent, observe: p.mode === "observe", strict: p.strict, "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects, "named-entities": p.named_entities,
+    "forbid-premium-tiers": p.forbid_premium_tiers,
     "models-except": p.models_except, guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`, "wait-own-keys-only": p.wait_own_keys_only,
     fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced": p.refuse_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;

@@ -16,6 +16,7 @@ export const rules = (p: Policy): string[] => [
   p.allowance ? `Allowance: ${allowanceText(p.allowance)}` : "",
   list("Allowed models", p.models?.allow), list("Blocked models", p.models?.block), list("Exempt teams", p.models_except),
   list("Allowed providers", p.providers?.allow), list("Blocked providers", p.providers?.block),
+  p.forbid_premium_tiers ? "No premium service tiers" : "",
   list("Allowed tools", p.tools?.allow), list("Blocked tools", p.tools?.block),
   list("Allowed IPs", p.ips?.allow), list("Blocked IPs", p.ips?.block),
   list("Allowed members", p.members?.allow), list("Blocked members", p.members?.deny),
