@@ -131,3 +131,7 @@ func (c *Call) onlyAsks() bool {
 	_, counted := givenOf(c.Usage, fsm.CapRequests)
 	return counted && !slices.ContainsFunc(c.Usage, func(u Usage) bool { return u.Amount != 0 })
 }
+
+// AmongMany notes that a check has come in a list. If it only asks about a provider's model, a gateway is listing the
+// models that a key may use. A policy that refuses one has refused no call.
+func (c *Call) AmongMany() { c.asked = len(c.Provider) > 0 && c.onlyAsks() }

@@ -29,7 +29,7 @@
 // agents_budget.go shows Codex its budget, from balances.go, and agents_thread.go tells an agent's subagents apart.
 // refusal_report.go lets a refusal be found by its request id.
 //
-// objects*.go serve files, conversations and stored responses, and models.go and resolve.go the models. cors.go answers browsers.
+// objects*.go serve files, conversations and stored responses, and models.go, models_apis.go and resolve.go the models. cors.go answers browsers.
 // probe.go tests the connection to a provider without a call, and probe_services.go to an MCP server or a guardrail.
 // service_health.go reports the health of those two.
 //

@@ -76,6 +76,10 @@ func (g *Gateway) models(w http.ResponseWriter, r *http.Request) {
 		g.deny(w, r, d, err)
 		return
 	}
+	if r.URL.Query().Get("bursar") == "apis" {
+		g.serveModelAPIs(w, r, who)
+		return
+	}
 	names, err := g.allowed(r, who, g.names(r, d, who.Account))
 	if err != nil {
 		g.deny(w, r, d, err)

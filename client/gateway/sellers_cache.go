@@ -57,6 +57,11 @@ func (g *Gateway) refreshSellers(ctx context.Context, account string) error {
 	if !needsSellers(g.opts.Providers.Providers(account)) {
 		return nil
 	}
+	return g.loadSellers(ctx, account)
+}
+
+// loadSellers brings the directory up to date.
+func (g *Gateway) loadSellers(ctx context.Context, account string) error {
 	s := &g.sellers
 	s.mu.Lock()
 	isDue := !s.answered || time.Since(s.asked) >= sellersFresh

@@ -4,5 +4,5 @@
 //
 //	archive.go   the flags of the ledger's archive
 //	nodes.go     the names and ports of nodes, and how they stop
-//	words.go     the program's version; text for messages and shells
+//	words.go     the program's version; text for messages
 package cmdline

@@ -120,7 +120,8 @@ func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type printTokenCmd struct {
-	Control bool `env:"-" help:"Print the token for the control plane instead. Give that one to no agent."`
+	Control bool `env:"-" help:"Print the token for the control plane instead. Give that one to no agent." xor:"token"`
+	OfRun   bool `env:"-" help:"Inside bursar run, print the key of that run instead." xor:"token"`
 }
 
 // Help is shown below the flags' summary.
@@ -133,6 +134,9 @@ func (*printTokenCmd) Help() string {
 }
 
 func (c *printTokenCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.OfRun {
+		return printKeyOfRun(k.Stdout)
+	}
 	at, err := lineOf(k).chosen()
 	if err != nil {
 		return err

@@ -94,7 +94,11 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return c.explain(err)
 	}
-	args, env := pointAt(c.gateway(), key.Secret, c.MCP, c.Command, withoutSecrets(os.Environ(), parent))
+	to := runTarget{gateway: c.gateway(), key: key.Secret, servers: c.MCP}
+	if programName(c.Command[0]) == "opencode" {
+		to.models = opencodeModels(ctx, to, k.Stderr)
+	}
+	args, env := pointAt(to, c.Command, withoutSecrets(os.Environ(), parent))
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, os.Stdin, k.Stdout, k.Stderr
 

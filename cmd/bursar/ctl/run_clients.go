@@ -1,16 +1,22 @@
 package ctl
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/url"
+	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // withheld are variables that a run's command does not get: with them it could spend past its key, or
@@ -25,16 +31,26 @@ var withheld = []string{
 func withoutSecrets(environ []string, parent string) map[string]string {
 	env := map[string]string{}
 	for _, pair := range environ {
-		if name, value, ok := strings.Cut(pair, "="); ok && !slices.Contains(withheld, name) && !strings.Contains(pair, parent) {
+		name, value, ok := strings.Cut(pair, "=")
+		isWithheld := slices.Contains(withheld, strings.ToUpper(name)) // Windows ignores the case
+		if ok && !isWithheld && !strings.Contains(pair, parent) {
 			env[name] = value
 		}
 	}
 	return env
 }
 
+// runTarget is what a run's command is pointed at.
+type runTarget struct {
+	gateway, key string
+	servers      []string            // ids of MCP servers
+	models       map[string][]string // that the key may use, by opencode's provider; nil: not known
+}
+
 // pointAt returns the arguments and the environment with which a command calls a gateway, and some of its MCP servers,
 // with a key. The key is in the environment alone, because other users can read arguments.
-func pointAt(gateway, key string, servers, command []string, env map[string]string) (args, environ []string) {
+func pointAt(to runTarget, command []string, env map[string]string) (args, environ []string) {
+	gateway, key, servers := to.gateway, to.key, to.servers
 	maps.Copy(env, map[string]string{
 		envKey: key, "BURSAR_GATEWAY_URL": gateway, "BURSAR_IN_RUN": "true",
 		"OPENAI_API_KEY": key, "OPENAI_BASE_URL": gateway + "/v1", "OPENAI_API_BASE": gateway + "/v1",
@@ -47,7 +63,7 @@ func pointAt(gateway, key string, servers, command []string, env map[string]stri
 	case "claude": // its settings files win over the environment, and may have the parent key
 		delete(env, "ANTHROPIC_API_KEY")
 		delete(env, "ANTHROPIC_AUTH_TOKEN")
-		settings := map[string]any{"apiKeyHelper": "printenv " + envKey, "env": map[string]string{
+		settings := map[string]any{"apiKeyHelper": keyHelper(runtime.GOOS, ownProgram()), "env": map[string]string{
 			"ANTHROPIC_BASE_URL": gateway, "ANTHROPIC_API_KEY": "", "ANTHROPIC_AUTH_TOKEN": "",
 			"CLAUDE_CODE_USE_BEDROCK": "", "CLAUDE_CODE_USE_VERTEX": "", "CLAUDE_CODE_USE_FOUNDRY": "",
 		}}
@@ -64,19 +80,8 @@ func pointAt(gateway, key string, servers, command []string, env map[string]stri
 		for _, id := range servers {
 			options = append(options, "-c", fmt.Sprintf(`mcp_servers.%s={url=%s,bearer_token_env_var=%q}`, mcpName(id), compact(mcpURL(gateway, id)), envKey))
 		}
-	case "opencode": // it wants /v1 in both URLs
-		provider := map[string]any{"options": map[string]string{"baseURL": gateway + "/v1", "apiKey": "{env:" + envKey + "}"}}
-		config := map[string]any{}
-		_ = json.Unmarshal([]byte(env["OPENCODE_CONFIG_CONTENT"]), &config) // the rest of it stays, if there is any
-		if len(servers) > 0 {
-			entries := mcpEntries(gateway, servers, "remote", "{env:"+envKey+"}")
-			others, _ := config["mcp"].(map[string]any)
-			for name, entry := range entries {
-				others = merged(others, name, entry)
-			}
-			config = merged(config, "mcp", others)
-		}
-		env["OPENCODE_CONFIG_CONTENT"] = compact(merged(config, "provider", map[string]any{"openai": provider, "anthropic": provider}))
+	case "opencode":
+		pointOpencodeAt(to, env)
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		environ = append(environ, name+"="+env[name])
@@ -84,8 +89,32 @@ func pointAt(gateway, key string, servers, command []string, env map[string]stri
 	return slices.Concat(command[:1], options, command[1:]), environ
 }
 
+// ownProgram returns the path of this program, which need not be on the PATH.
+func ownProgram() string {
+	self, _ := os.Executable() // empty after an error
+	return cmp.Or(self, "bursar")
+}
+
+// keyHelper returns the command by which Claude Code gets the run's key. It runs in sh, or on Windows in cmd.
+func keyHelper(system, program string) string {
+	quoted := input.ShellWord(program)
+	if system == "windows" { // no path has a double quote there
+		quoted = `"` + program + `"`
+	}
+	return quoted + " print-token --of-run"
+}
+
+func printKeyOfRun(out io.Writer) error {
+	key := os.Getenv(envKey)
+	if key == "" || os.Getenv("BURSAR_IN_RUN") == "" {
+		return UsageError{errors.New("--of-run works only in a command that bursar run has started; leave it out for your login's token")}
+	}
+	_, err := fmt.Fprintln(out, key)
+	return err
+}
+
 func programName(path string) string {
-	return strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	return strings.ToLower(strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)))
 }
 
 // checkMCPServers returns why --mcp cannot give a program these servers.

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // statusRefreshSeconds lets a raise show while Claude Code is idle. It also runs the command after each message.
@@ -18,11 +20,7 @@ func claudeStatusLine(env map[string]string) map[string]any {
 	if slices.ContainsFunc(claudeSettingsFiles(env), hasStatusLine) {
 		return nil
 	}
-	self, err := os.Executable() // it need not be on the PATH
-	if err != nil {
-		self = "bursar"
-	}
-	quoted := "'" + strings.ReplaceAll(filepath.ToSlash(self), "'", `'\''`) + "'"
+	quoted := input.ShellWord(filepath.ToSlash(ownProgram())) // PowerShell takes a quoted path for a text
 	return map[string]any{"type": "command", "command": quoted + " key balance --line", "refreshInterval": statusRefreshSeconds}
 }
 
