@@ -41,6 +41,18 @@ type Provider struct {
 	Preset        string   `json:"preset,omitempty" since:"8" doc:"the well-known provider that it is, such as groq. It fills in what is left out. Without models, it serves what the price book lists for that seller, and new models of the same families"`
 	StandInPrices *bool    `json:"stand_in_prices,omitempty" since:"8" label:"stand-in prices" doc:"a model without a price is charged as its nearest relative, and corrected when its price arrives. Default: true with a hosted preset"`
 	Warnings      []string `json:"warnings,omitempty" readOnly:"true" doc:"what is unclear about the models that it serves"`
+
+	AliasesWithoutSpare []AliasWithoutSpare `json:"aliases_without_spare,omitempty" readOnly:"true" doc:"up to 20 of its aliases that cannot fail over, although another provider serves their model"`
+}
+
+// AliasWithoutSpare is an alias that only one provider has, while another serves its model.
+type AliasWithoutSpare struct {
+	Alias    string `json:"alias"`
+	Model    string `json:"model" doc:"as the spare names it"`
+	Spare    string `json:"spare,omitempty" doc:"id of the provider that would become its spare by getting the same alias; absent: one that only operators see"`
+	SpareOwn bool   `json:"spare_own,omitempty" doc:"the spare is the account's own provider"`
+	Detail   string `json:"detail"`
+	Command  string `json:"command,omitempty" doc:"the command that gives the spare the alias"`
 }
 
 // Sink gets a copy of an account's calls. Headers are only ever sent: answers have their names.

@@ -32,6 +32,7 @@
 //	edit.go               keeping a write from undoing a concurrent one, or what its program cannot know
 //	sandbox.go            the same routes over a copy of the state, and requests that a handler makes as its caller
 //	providers.go          an account's providers, as a gateway routes by them
+//	providers_spare.go    their aliases that cannot fail over
 //	secret.go, vault.go   new secrets; secrets that are read back later
 //	wire*.go              times, cadences and names on the wire
 //	openapi*.go           the OpenAPI document

@@ -206,6 +206,7 @@ func (p *run) try(ctx context.Context) error {
 		}
 	}
 	p.warnOfTakenModels(ctx, providers, p.providers())
+	p.warnOfAliasesWithoutSpare(ctx, providers, p.providers())
 	p.passOnAdvice(change.Texts(response["warnings"]))
 	p.warnOfBudgets(ctx, budgets, p.box.Budgets(p.account, now))
 	p.warnOfNoEffect(overruled, p.overruled(ctx))

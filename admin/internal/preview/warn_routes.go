@@ -18,9 +18,9 @@ import (
 // maxRouteComparisons bounds the work of one preview, in names times providers.
 const maxRouteComparisons = 50_000
 
-// providers returns the sandbox's providers if the write sets one, and otherwise nothing.
+// providers returns the sandbox's providers if the write sets or deletes one, and otherwise nothing.
 func (p *run) providers() (all []gateway.Provider) {
-	if p.Method != http.MethodPut || !strings.Contains(p.Path, "/providers/") {
+	if p.Method == http.MethodPost || !strings.Contains(p.Path, "/providers/") {
 		return nil
 	}
 	sellers, err := p.real.Sellers()
@@ -67,6 +67,34 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	for _, loser := range sortedKeys(taken) {
 		p.warn(warning, "%s takes the calls of %s from %s. To prevent that, give %s a higher priority number or a list of models.",
 			p.id, change.Some(taken[loser]), loser, p.id)
+	}
+}
+
+// warnOfAliasesWithoutSpare names the aliases that the write leaves behind their models: a new alias, or an old one
+// beside a new provider.
+func (p *run) warnOfAliasesWithoutSpare(ctx context.Context, before, after []gateway.Provider) {
+	if len(after) < 2 {
+		return
+	}
+	var operates bool
+	p.real.Machine().View(func(v *fsm.View) { operates = api.Caller(ctx).Operates(v) })
+	former := api.SpareSearch{Providers: before, Account: p.account, Operates: operates}
+	present := api.SpareSearch{Providers: after, Account: p.account, Operates: operates}
+	warning := client.WriteWarning{Code: "no_spare", Expected: true} // one of two providers has to get the alias first
+	for _, x := range after {
+		if x.Own != (p.account != "") {
+			continue
+		}
+		known := former.Of(x.ID)
+		for _, alias := range present.Of(x.ID) {
+			switch {
+			case slices.Contains(known, alias):
+			case alias.Command == "":
+				p.warn(warning, "%s Give a second provider the same alias.", alias.Detail)
+			default:
+				p.warn(warning, "%s If its prompts may go there, run: %s", alias.Detail, alias.Command)
+			}
+		}
 	}
 }
 

@@ -19,13 +19,13 @@ func (h *Handlers) providerRoutes() {
 	const all, own = "/v1/providers", "/v1/accounts/{account}/providers"
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: all, ID: "list-providers", Tag: "providers",
 		Summary: "List the providers for all accounts, without their credentials", Reach: api.OfAll},
-		func(_ context.Context, _ *struct{}) (*api.Response[client.List[client.Provider]], error) {
-			return h.listProviders("")
+		func(ctx context.Context, _ *struct{}) (*api.Response[client.List[client.Provider]], error) {
+			return h.listProviders(ctx, "")
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: all + "/{id}", ID: "get-provider", Tag: "providers",
 		Summary: "Get a provider of the cluster, without its credential", Reach: api.OfAll},
-		func(_ context.Context, in *api.IDInput) (*api.Response[client.Provider], error) {
-			return h.getProvider("", in.ID)
+		func(ctx context.Context, in *api.IDInput) (*api.Response[client.Provider], error) {
+			return h.getProvider(ctx, "", in.ID)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: all + "/{id}", ID: "put-provider", Tag: "providers",
 		Summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", Reach: api.OfAll},
@@ -38,13 +38,13 @@ func (h *Handlers) providerRoutes() {
 
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: own, ID: "list-account-providers", Tag: "providers",
 		Summary: "List an account's own providers, which are tried before the cluster's", Reach: api.OfAccount, Needs: "provider:read"},
-		func(_ context.Context, in *api.AccountInput) (*api.Response[client.List[client.Provider]], error) {
-			return h.listProviders(in.Account)
+		func(ctx context.Context, in *api.AccountInput) (*api.Response[client.List[client.Provider]], error) {
+			return h.listProviders(ctx, in.Account)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: own + "/{id}", ID: "get-account-provider", Tag: "providers",
 		Summary: "Get an account's own provider, without its credential", Reach: api.OfAccount, Needs: "provider:read"},
-		func(_ context.Context, in *api.ObjectInput) (*api.Response[client.Provider], error) {
-			return h.getProvider(in.Account, in.ID)
+		func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Provider], error) {
+			return h.getProvider(ctx, in.Account, in.ID)
 		})
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: own + "/{id}", ID: "put-account-provider", Tag: "providers",
 		Summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", Reach: api.OfAccount, Needs: "provider:write"},
@@ -77,7 +77,7 @@ type putAccountProviderInput struct {
 	Body    client.Provider
 }
 
-func (h *Handlers) listProviders(account string) (*api.Response[client.List[client.Provider]], error) {
+func (h *Handlers) listProviders(ctx context.Context, account string) (*api.Response[client.List[client.Provider]], error) {
 	out := &api.Response[client.List[client.Provider]]{Body: client.List[client.Provider]{Items: []client.Provider{}}}
 	index, err := h.View(func(v *fsm.View) error {
 		for _, p := range stored.Of(v).Providers(account) {
@@ -86,10 +86,15 @@ func (h *Handlers) listProviders(account string) (*api.Response[client.List[clie
 		return api.MustHaveAccountOrNone(v, account)
 	})
 	out.Index = index
+	search := h.spareSearch(ctx, account)
+	for i := range out.Body.Items {
+		x := &out.Body.Items[i]
+		x.AliasesWithoutSpare = search.Of(x.ID)
+	}
 	return out, err
 }
 
-func (h *Handlers) getProvider(account, id string) (*api.Response[client.Provider], error) {
+func (h *Handlers) getProvider(ctx context.Context, account, id string) (*api.Response[client.Provider], error) {
 	out := new(api.Response[client.Provider])
 	index, err := h.View(func(v *fsm.View) error {
 		if err := api.MustHaveAccountOrNone(v, account); err != nil {
@@ -103,6 +108,7 @@ func (h *Handlers) getProvider(account, id string) (*api.Response[client.Provide
 		return nil
 	})
 	out.Index = index
+	out.Body.AliasesWithoutSpare = h.spareSearch(ctx, account).Of(id)
 	return out, err
 }
 
@@ -159,7 +165,7 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	if err := h.Propose(ctx, stored.Body(stored.Command{PutProvider: p})); err != nil {
 		return nil, err
 	}
-	return h.getProvider(account, id)
+	return h.getProvider(ctx, account, id)
 }
 
 func (h *Handlers) deleteProvider(ctx context.Context, account, id string) (*api.Done, error) {

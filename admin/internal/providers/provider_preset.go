@@ -3,6 +3,7 @@ package providers
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -52,6 +53,27 @@ func withWarnings(v *fsm.View, p *stored.Provider) client.Provider {
 		x.Warnings = []string{warning}
 	}
 	return x
+}
+
+// spareSearch returns the search among an account's providers. It must not be called within View.
+func (h *Handlers) spareSearch(ctx context.Context, account string) *api.SpareSearch {
+	search := &api.SpareSearch{Account: account}
+	var hasAliases bool
+	h.Machine().View(func(v *fsm.View) {
+		hasAliases = slices.ContainsFunc(stored.Of(v).Providers(account), func(p *stored.Provider) bool { return len(p.Aliases) > 0 })
+	})
+	if !hasAliases { // the directory takes a while to build
+		return search
+	}
+	sellers, err := h.Sellers()
+	if err != nil { // the providers can be shown without advice
+		return search
+	}
+	h.Machine().View(func(v *fsm.View) {
+		search.Providers = api.Routable(v, account, sellers)
+		search.Operates = api.Caller(ctx).Operates(v)
+	})
+	return search
 }
 
 func (h *Handlers) modelRouteRoutes() {

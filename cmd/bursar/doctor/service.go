@@ -64,6 +64,13 @@ func checkProviders(ctx context.Context, r *Report, admin *client.Admin, account
 			for _, warning := range p.Warnings {
 				c.Warn(warning, "run `"+listModels+"`")
 			}
+			for _, alias := range p.AliasesWithoutSpare {
+				fix := "give a second provider the same alias"
+				if alias.Command != "" {
+					fix = "if its prompts may go there, run `" + alias.Command + "`"
+				}
+				c.Warn(alias.Detail, fix)
+			}
 		}
 	}
 	if len(r.Findings) == before {

@@ -8,6 +8,7 @@ import { useMe } from "../api/me";
 import { presets } from "../api/presets";
 import { clientAPIs, routing, takes, useHealth, useProviders, useRoutes, type Answering, type ClientAPI, type Health, type Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
+import { AliasSpares } from "../parts/AliasSpares";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
 import { Confirm } from "../parts/Confirm";
@@ -53,6 +54,7 @@ export function Providers() {
               <Badge component="span" size="xs" variant="light" color="yellow">Unclear</Badge> <b>{p.id}:</b> {p.warnings?.join(" ")}
             </Text>
           ))}
+          <AliasSpares providers={items ?? []} />
           {rows > 0 && (
             <div className="table-scroll" tabIndex={0}><table aria-label="Providers">
               <thead><tr><th scope="col">Name</th>{healthHeads}<th scope="col" className="text">Models</th><th scope="col">Priority</th><th scope="col">Weight</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
