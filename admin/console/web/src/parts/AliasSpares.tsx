@@ -19,9 +19,14 @@ export function AliasSpares({ providers }: { providers: Provider[] }) {
     <>
       {aliases.map((a) => (
         <Text key={a.detail} size="sm" mb="xs">
-          <Badge component="span" size="xs" variant="light" color="yellow">No spare</Badge> {a.detail}{" "}
+          <Badge component="span" size="xs" variant="light" color="yellow">
+            No spare
+          </Badge>{" "}
+          {a.detail}{" "}
           {mayAdd(a) && (
-            <Button size="compact-xs" variant="subtle" onClick={() => choose(a)}>Add {a.alias} to {a.spare}</Button>
+            <Button size="compact-xs" variant="subtle" onClick={() => choose(a)}>
+              Add {a.alias} to {a.spare}
+            </Button>
           )}
         </Text>
       ))}
@@ -37,9 +42,21 @@ function AddSpare({ of: a, close }: { of: Alias; close: () => void }) {
   const step = put(a.command?.replace(/^bursar /, ""), path, { aliases: { [a.alias]: a.model } }, { aliases: {} });
   const add = useChange((_: void) => run([step]));
   return (
-    <Confirm title={`Add the alias “${a.alias}” to ${spare}?`} action="Add alias" calm close={close} change={add} same={step}>
+    <Confirm
+      title={`Add the alias “${a.alias}” to ${spare}?`}
+      action="Add alias"
+      calm
+      close={close}
+      change={add}
+      same={step}
+    >
       <ul className="says">
-        <li><b>Prompts for {a.alias} can then go to {spare},</b> as {a.model}. Do not add it if the alias keeps them in one region.</li>
+        <li>
+          <b>
+            Prompts for {a.alias} can then go to {spare},
+          </b>{" "}
+          as {a.model}. Do not add it if the alias keeps them in one region.
+        </li>
         <li>Priorities and weights decide which provider is tried first.</li>
         {!a.spare_own && <li>All accounts can call the alias.</li>}
       </ul>
