@@ -98,7 +98,7 @@ func TestARunKeepsTheUsersOwnStatusLine(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(root, file), []byte(settings), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			args, _ := pointAt("http://g", "bk_child", nil, []string{"claude"}, map[string]string{"HOME": filepath.Join(root, "home"), "CLAUDE_CONFIG_DIR": config})
+			args, _ := pointAt(runTarget{gateway: "http://g", key: "bk_child"}, []string{"claude"}, map[string]string{"HOME": filepath.Join(root, "home"), "CLAUDE_CONFIG_DIR": config})
 			if strings.Contains(args[2], "key balance --line") != adds {
 				t.Errorf("with %s in %s: %v", settings, file, args)
 			}
