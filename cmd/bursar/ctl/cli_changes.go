@@ -228,7 +228,7 @@ func (t *changeTransport) preview(write *http.Request, w client.PreviewRequest) 
 // print writes warnings. What a write is usually for is said only at a terminal.
 func (t *changeTransport) print(warnings []client.WriteWarning) {
 	for _, w := range warnings {
-		if !w.Expected {
+		if !w.Expected || w.Code == "no_spare" { // that needs no confirmation, but a script must not hide it
 			fmt.Fprintln(t.stderr, "warning:", visible(w.Detail))
 		} else if t.terminal {
 			fmt.Fprintln(t.stderr, "note:", visible(w.Detail))
