@@ -49,7 +49,7 @@ type Policy struct {
 
 	ModelsExcept []string `json:"models_except,omitempty" since:"8" label:"exempt teams" nullable:"false" maxItems:"1000" doc:"ids of the teams or projects to which models does not apply: their members' own keys, and their shared keys. With models.block, only they may call those models"`
 
-	ForbidPremiumTiers bool `json:"forbid_premium_tiers,omitempty" since:"9" label:"ban on premium service tiers" doc:"calls that ask for the service tier priority or ultrafast, or for a speed such as fast, are refused with tier_blocked"`
+	ForbidPremiumTiers *bool `json:"forbid_premium_tiers,omitempty" since:"9" label:"ban on premium service tiers" doc:"calls that ask for the service tier priority or ultrafast, or for a speed such as fast, are refused with tier_blocked"`
 
 	Allowance *PlanAllowance `json:"allowance,omitempty" since:"9" doc:"credits for each customer that is put on this plan, for each seat. A binding gives none. An edit takes effect at each customer's next renewal"`
 }

@@ -275,7 +275,10 @@ func wirePolicy(p *access.Policy) client.Policy {
 		Members:    client.MemberLists{Allow: api.OrNone(p.Members.Allow), Deny: api.OrNone(p.Members.Block)},
 		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval, WaitOwnKeysOnly: p.WaitOwnKeysOnly,
 		CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
-		ModelsExcept: p.ModelsExcept, ForbidPremiumTiers: p.ForbidPremiumTiers, Allowance: wireAllowance(p.Allowance),
+		ModelsExcept: p.ModelsExcept, Allowance: wireAllowance(p.Allowance),
+	}
+	if p.ForbidPremiumTiers {
+		x.ForbidPremiumTiers = new(true)
 	}
 	if p.Providers != nil {
 		x.Providers = &client.ProviderLists{Allow: api.OrNone(p.Providers.Allow), Block: api.OrNone(p.Providers.Block)}
@@ -320,7 +323,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
 		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: budgets.DomainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
 		WaitForApproval: x.WaitForApprovalMS, WaitOwnKeysOnly: x.WaitOwnKeysOnly, Guardrails: x.Guardrails, Strict: x.Strict, OwnNames: x.NamedEntities == client.NamedEntitiesOwn,
-		ModelsExcept: x.ModelsExcept, ForbidPremiumTiers: x.ForbidPremiumTiers,
+		ModelsExcept: x.ModelsExcept, ForbidPremiumTiers: x.ForbidPremiumTiers != nil && *x.ForbidPremiumTiers,
 	}
 	if l := x.Providers; l != nil && len(l.Allow)+len(l.Block) > 0 {
 		p.Providers = &access.Lists{Allow: l.Allow, Block: l.Block}

@@ -50,7 +50,7 @@ var policyColumns = []column[client.Policy]{
 		if len(p.ModelsExcept) > 0 {
 			models += " (except for " + describeLists(p.ModelsExcept, nil) + ")"
 		}
-		if p.ForbidPremiumTiers {
+		if p.ForbidPremiumTiers != nil && *p.ForbidPremiumTiers {
 			models = strings.TrimSpace(models + " (no premium tiers)")
 		}
 		return models
