@@ -109,9 +109,14 @@ var table = []row{
 	},
 	{
 		statuses: []int{400, 403},
-		codes:    partOf("invalid_prompt", "content_(filter|policy)", "(cyber|bio|misalignment)_policy", "moderation_blocked"),
+		codes:    partOf("invalid_prompt", "content_(filter|policy)", "(cyber|bio|misalignment)_policy"),
 		cause:    Blocked,
 		source:   openAIErrors,
+	},
+	{
+		statuses: []int{400}, codes: oneOf("moderation_blocked"),
+		cause:  Blocked,
+		source: "https://developers.openai.com/api/docs/guides/image-generation",
 	},
 	{ // Claude, also at the clouds
 		statuses: []int{400}, words: regexp.MustCompile(`Output blocked by content filtering policy`),

@@ -45,6 +45,7 @@ var errorCases = []struct {
 	{Gemini, 400, `{"error":{"code":"failed_precondition","message":"Billing is off."}}`, OutOfCredit, BillsNothing, true},
 	{Gemini, 400, `{"error":{"status":"FAILED_PRECONDITION","message":"The File is not ready."}}`, UnmetPrecondition, BillsNothing, false},
 	{Gemini, 400, `{"error":{"code":"image_safety"}}`, Blocked, BillsNothing, false},
+	{AnyVendor, 400, `{"error":{"code":"moderation_blocked","type":"image_generation_user_error"}}`, Blocked, BillsNothing, false},
 	{Gemini, 400, `{"error":{"code":"parameter_unknown"}}`, RequestFault, BillsNothing, false},
 	{AnyVendor, 403, `{"error":{"code":403,"metadata":{"flagged_input":"x"}}}`, Blocked, BillsNothing, false},
 
