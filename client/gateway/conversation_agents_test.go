@@ -50,12 +50,17 @@ func TestCodingAgentsHoldTwentyTurnsAcrossAFailure(t *testing.T) {
 	t.Parallel()
 	const failsAt, recoversAt = 10, 12
 	for name, c := range map[string]struct {
-		agent, kind string
-		change      func(*Provider)
+		agent, kind     string
+		served, refused int // by the spare
+		change          func(*Provider)
 	}{
-		"codex":                  {"codex", KindOpenAI, nil},
-		"claude-code":            {"claude-code", KindAnthropic, nil},
-		"claude-code-translated": {"claude-code", KindOpenAI, func(p *Provider) { p.Translate, p.APIs = true, []string{APIChat} }},
+		// Codex keeps both providers' reasoning, so both refuse each later turn before it goes without.
+		"codex": {"codex", KindOpenAI, 2, 10, nil},
+		// Claude Code removes the first provider's reasoning once, and then stays where its new reasoning is read.
+		"claude-code": {"claude-code", KindAnthropic, 10, 1, nil},
+		"claude-code-translated": {"claude-code", KindOpenAI, 2, 0, func(p *Provider) {
+			p.Translate, p.APIs = true, []string{APIChat}
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			agent, alone := codingAgents[c.agent], &mock.Tenant{Name: "main"}
@@ -70,11 +75,11 @@ func TestCodingAgentsHoldTwentyTurnsAcrossAFailure(t *testing.T) {
 			})
 			bills := r.equalBills()
 			atSpare, refused := r.spare.Books()
-			if len(direct) != agentTurns || len(bills) != agentTurns || len(atSpare) < recoversAt-failsAt {
+			if len(direct) != agentTurns || len(bills) != agentTurns || len(atSpare) != c.served {
 				t.Fatalf("%d direct calls; %d through gateways, %d of them at the spare", len(direct), len(bills), len(atSpare))
 			}
-			if c.agent == "claude-code" && refused > 1 {
-				t.Errorf("the spare has refused %d requests of a client that repairs its history", refused)
+			if refused != c.refused {
+				t.Errorf("the spare has refused %d requests, want %d", refused, c.refused)
 			}
 			bound := inputCost(direct...)
 			for _, hit := range []mock.Bill{direct[failsAt], direct[recoversAt]} {
