@@ -1167,8 +1167,8 @@ var coreBugs = []bug{
 		name:   "parts: policies see the first model only",
 		breaks: "a blocked model runs as an advisor or a fallback",
 		file:   "enforcer/check_policy.go",
-		old:    "n < c.others(); n++ {",
-		new:    "n < 0; n++ {",
+		old:    "!isExempt && n < c.others(); n++ {",
+		new:    "!isExempt && n < 0; n++ {",
 		test:   "TestPoliciesJudgeEveryModelOfACall",
 	},
 	{
