@@ -92,6 +92,15 @@ export type Alert = {
   "used"?: Integer;
 };
 
+export type AliasWithoutSpare = {
+  "alias": string;
+  "command"?: string;
+  "detail": string;
+  "model": string;
+  "spare"?: string;
+  "spare_own"?: boolean;
+};
+
 export type Allowance = {
   "approval_limit"?: Integer;
   "assignment"?: string;
@@ -579,7 +588,7 @@ export type CreditStatement = {
   "voided": Integer;
 };
 
-export type DecisionCode = "account_frozen" | "budget_exhausted" | "entity_archived" | "entity_blocked" | "exceeds_limit" | "ip_blocked" | "key_disabled" | "key_expired" | "key_revoked" | "key_unknown" | "member_blocked" | "model_blocked" | "model_unpriced" | "ok" | "provider_blocked" | "rate_limited" | "too_many_subjects" | "tool_blocked" | "ungoverned" | "unavailable";
+export type DecisionCode = "account_frozen" | "budget_exhausted" | "entity_archived" | "entity_blocked" | "exceeds_limit" | "ip_blocked" | "key_disabled" | "key_expired" | "key_revoked" | "key_unknown" | "member_blocked" | "model_blocked" | "model_unpriced" | "ok" | "provider_blocked" | "rate_limited" | "tier_blocked" | "too_many_subjects" | "tool_blocked" | "ungoverned" | "unavailable";
 
 export type Default = {
   "approval_limits"?: Record<string, Integer>;
@@ -1896,6 +1905,7 @@ export type Policy = {
   "default"?: boolean;
   "fallbacks"?: Array<Fallback> | null;
   "forbid_child_keys"?: boolean;
+  "forbid_premium_tiers"?: boolean;
   "guardrails"?: Array<string> | null;
   "holds"?: "full";
   "id"?: string;
@@ -2025,6 +2035,7 @@ export type ProposedPolicy = {
 export type Provider = {
   "aliases"?: Record<string, string>;
   "aliases_only"?: boolean;
+  "aliases_without_spare"?: Array<AliasWithoutSpare> | null;
   "apis"?: Array<string> | null;
   "base_url"?: string;
   "created_at"?: string;

@@ -366,6 +366,15 @@ Alert = TypedDict("Alert", {
     "used": NotRequired[int],
 })
 
+AliasWithoutSpare = TypedDict("AliasWithoutSpare", {
+    "alias": str,
+    "command": NotRequired[str],
+    "detail": str,
+    "model": str,
+    "spare": NotRequired[str],
+    "spare_own": NotRequired[bool],
+})
+
 Approval = TypedDict("Approval", {
     "amount": NotRequired[int],
     "until": NotRequired[str],
@@ -638,7 +647,7 @@ Channel = TypedDict("Channel", {
     "url": NotRequired[str],
 })
 
-DecisionCode = Literal["account_frozen", "budget_exhausted", "entity_archived", "entity_blocked", "exceeds_limit", "ip_blocked", "key_disabled", "key_expired", "key_revoked", "key_unknown", "member_blocked", "model_blocked", "model_unpriced", "ok", "provider_blocked", "rate_limited", "too_many_subjects", "tool_blocked", "ungoverned", "unavailable"]
+DecisionCode = Literal["account_frozen", "budget_exhausted", "entity_archived", "entity_blocked", "exceeds_limit", "ip_blocked", "key_disabled", "key_expired", "key_revoked", "key_unknown", "member_blocked", "model_blocked", "model_unpriced", "ok", "provider_blocked", "rate_limited", "tier_blocked", "too_many_subjects", "tool_blocked", "ungoverned", "unavailable"]
 
 Denial = TypedDict("Denial", {
     "cadence": Cadence,
@@ -1910,6 +1919,7 @@ Policy = TypedDict("Policy", {
     "default": NotRequired[bool],
     "fallbacks": NotRequired[list[Fallback] | None],
     "forbid_child_keys": NotRequired[bool],
+    "forbid_premium_tiers": NotRequired[bool],
     "guardrails": NotRequired[list[str] | None],
     "holds": NotRequired[Literal["full"]],
     "id": NotRequired[str],
@@ -1942,6 +1952,7 @@ ListPolicy = TypedDict("ListPolicy", {
 Provider = TypedDict("Provider", {
     "aliases": NotRequired[dict[str, str]],
     "aliases_only": NotRequired[bool],
+    "aliases_without_spare": NotRequired[list[AliasWithoutSpare] | None],
     "apis": NotRequired[list[str] | None],
     "base_url": NotRequired[str],
     "created_at": NotRequired[str],
