@@ -2,10 +2,10 @@ package meter
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client/internal/jsonscan"
 	"github.com/bursar-dev/bursar/client/provider"
-	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // The hazard: most vendors let a request without an output limit run to the model's maximum, but some stop it far
@@ -29,7 +29,7 @@ const (
 // DefaultLimit returns the output limit of one choice for a request that sets none. names are its model's in the price
 // book, and most is that model's maximum, or 0.
 func DefaultLimit(r *provider.Request, names []string, most int64) int64 {
-	namesGemini := func(name string) bool { return modelname.Match("*gemini-*", name) }
+	namesGemini := func(name string) bool { return strings.Contains(name, "gemini-") }
 	isGemini := namesGemini(r.Model) || slices.ContainsFunc(names, namesGemini)
 	decodesLong := isGemini && most > geminiLimit
 	isAt := func(vendor string) bool { return slices.Contains(names, vendor+"/"+r.Model) }
