@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -56,10 +57,20 @@ func (g *Gateway) serveModelAPIs(w http.ResponseWriter, r *http.Request, who cli
 func routedNames(providers []Provider, e *provider.Endpoint, models []string) (names []name) {
 	for _, model := range models {
 		for _, to := range slices.Concat(allRoutes(providers, e, model, nil)) {
-			names = append(names, name{model, to.billing()})
+			if !to.lacksMessagesAPI() {
+				names = append(names, name{model, to.billing()})
+			}
 		}
 	}
 	return names
+}
+
+// lacksMessagesAPI reports whether a route takes Anthropic's API to another maker's model at a cloud, which would refuse
+// it. An ARN may stand for Claude.
+func (r route) lacksMessagesAPI() bool {
+	atCloud := r.Kind == KindBedrock || r.Kind == KindVertex || r.Kind == KindAzure
+	mayBeClaude := strings.Contains(r.family(), "claude") || strings.HasPrefix(r.model, "arn:")
+	return atCloud && r.endpoint.Dialect == provider.Anthropic && !mayBeClaude
 }
 
 // likelyModels returns the models that a provider's settings name, and those that it lists. If it lists none that it
