@@ -96,7 +96,11 @@ func TestPremiumTiersAreRefusedInEveryAPI(t *testing.T) {
 		{bedrock + "converse", `{"messages":[],"performanceConfig":{"latency":"optimized"}}`},
 		{bedrock + "invoke", `{"max_tokens":9,"messages":[]}`, bedrockTier + ": priority"},
 	} {
-		if got := v.send(c[0], c[1], c[2]); !strings.HasPrefix(got, "403 tier_blocked") {
+		want := "403 tier_blocked"
+		if strings.HasPrefix(c[0], bedrock) { // whose clients take a 403 for expired keys
+			want = "400 tier_blocked"
+		}
+		if got := v.send(c[0], c[1], c[2]); !strings.HasPrefix(got, want) {
 			t.Errorf("%q gets %s", c, got)
 		}
 	}
