@@ -18,6 +18,7 @@ func (p *Provider) serveInteraction(w http.ResponseWriter, q *http.Request) {
 		Stream       bool
 		Input, Tools json.RawMessage
 		Previous     string `json:"previous_interaction_id"`
+		Tier         string `json:"service_tier"`
 		Config       struct {
 			Limit int64 `json:"max_output_tokens"`
 		} `json:"generation_config"`
