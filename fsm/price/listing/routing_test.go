@@ -131,7 +131,7 @@ func TestWhereANameGoes(t *testing.T) {
 		gpt-9.1-astra                           | cerebras groq ollama openai     | openai
 		gpt-9-nova                              | cerebras ollama openai          | openai
 		gpt-9-nova                              | old-groq old-openai             | openai
-		gpt-9.1-astra                           | azure openai                    | azure openai
+		gpt-9.1-astra                           | azure openai                    | openai
 		gpt-9-1-astra                           | azure openai                    | azure
 		gpt-9.1-astra-eu                        | azure openai                    | azure
 		GPT-9.1-astra                           | azure openai                    | azure
@@ -139,8 +139,8 @@ func TestWhereANameGoes(t *testing.T) {
 		gpt-9-nova                              | azure openai                    | azure
 		gpt-4o-2                                | azure openai                    | azure
 		gpt-41                                  | azure openai                    | azure
-		claude-opus-9-9                         | azure anthropic                 | anthropic
-		claude-opus-9-20290105                  | azure anthropic vllm            | anthropic
+		claude-opus-9-9                         | azure anthropic                 | azure anthropic
+		claude-opus-9-20290105                  | azure anthropic vllm            | azure anthropic
 		claude-opus-9                           | azure !anthropic                | azure
 		claude-opus-9                           | azure=claude-opus-9 anthropic   | azure
 		claude-opus-5-5-2                       | azure anthropic                 | azure
