@@ -40,7 +40,7 @@ function AddSpare({ of: a, close }: { of: Alias; close: () => void }) {
   const spare = a.spare!;
   const path = a.spare_own ? pathOf(account, "providers", spare) : `/v1/providers/${encodeURIComponent(spare)}`;
   const step = put(a.command?.replace(/^bursar /, ""), path, { aliases: { [a.alias]: a.model } }, { aliases: {} });
-  const add = useChange(() => run([step]));
+  const add = useChange<void, unknown>(() => run([step]));
   return (
     <Confirm
       title={`Add the alias “${a.alias}” to ${spare}?`}
