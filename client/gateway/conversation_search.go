@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/attempt"
 	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/translate"
@@ -40,6 +41,16 @@ func (a *providerAttempt) isUnexplained() bool {
 
 func (a *providerAttempt) isOutage() bool { return a.Result == attempt.Failed && !a.isUnexplained() }
 
+func (a *providerAttempt) isTimeoutOrNotFound() bool {
+	causes := []vendorerror.Cause{vendorerror.Timeout, vendorerror.RequestTimeout, vendorerror.NotFound}
+	return a.reading != nil && slices.Contains(causes, a.reading.Cause)
+}
+
+// isRecorded reports whether an error response has a ledger line, because the provider may bill it.
+func (a *providerAttempt) isRecorded() bool {
+	return a.response != nil && a.response.Header.Get(client.HeaderEvent) != ""
+}
+
 // goesOn takes in an attempt at the first of routes, and reports whether another may follow it.
 func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerSearch) bool {
 	to := routes[0]
@@ -51,11 +62,13 @@ func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerS
 	}
 	// A limit or a parameter of this provider alone must not keep the call from the one that has refused it.
 	unfit := a.reading != nil && a.reading.Cause == vendorerror.RequestFault && !to.lacksReasoning && !s.Essential
+	// Nor must its timeout, or a 404 for an id that it has never seen.
+	cannotHelp := a.isTimeoutOrNotFound() && !to.lacksReasoning && !a.isRecorded()
 	failsAnyway := a.mayFailOver && to.lacksReasoning
 	switch {
 	case a.isUnexplained() && !failsAnyway:
 		s.Refused(to)
-	case a.mayFailOver, unfit:
+	case a.mayFailOver, unfit, cannotHelp:
 		s.Failed()
 	default:
 		return false

@@ -35,6 +35,8 @@ func TestTheRequestDecidesWhatFollowsARefusal(t *testing.T) {
 		"in a stream":          {withThinking, late, later, "m", false, "ABa", 200},
 		"alone in a stream":    {withThinking, late, nil, "", false, "Aa", 200},
 		"the others are down":  {withThinking, refuses, down, "m", false, "ABa", 400},
+		"a spare's 408":        {withThinking, refuses, failsWith(408, "Slow."), "m", false, "ABa", 400},
+		"a spare's 504":        {withThinking, refuses, failsWith(504, "Slow."), "m", false, "ABa", 400},
 		"another model":        {withThinking, refuses, later, "n us.m-20260101-v1:0", false, "ACa", 400},
 		"many providers":       {withThinking, refuses, later, "m m m m m m m m m", false, "ABCDEFGHa", 400},
 		"Claude Code":          {withThinking, refuses, down, "m", true, "AB", 400},
