@@ -378,7 +378,7 @@ func compareResponses(c *e2e.Cluster, i int, dir string) {
 				return err
 			}
 			want, changed := recorded.responseAt(c.T, path, time.Now())
-			lost := lostValue(want, decode(c.T, got), grows)
+			lost := lostValue(withoutPartPermissions(want), withoutPartPermissions(decode(c.T, got)), grows)
 			if lost == "" {
 				return nil
 			}
@@ -429,6 +429,21 @@ func lostValue(was, is any, grows bool) string {
 		}
 	}
 	return ""
+}
+
+// withoutPartPermissions takes from the built-in roles of a list the newer permissions that are a part of one that the
+// role has. They add no right.
+func withoutPartPermissions(response any) any {
+	partOf := map[any]any{"usage:read": "ledger:read", "credit:grant": "assignment:write"}
+	page, _ := response.(map[string]any)
+	items, _ := page["items"].([]any)
+	for _, item := range items {
+		role, _ := item.(map[string]any)
+		if all, ok := role["permissions"].([]any); ok && role["builtin"] == true {
+			role["permissions"] = slices.DeleteFunc(slices.Clone(all), func(p any) bool { return slices.Contains(all, partOf[p]) })
+		}
+	}
+	return response
 }
 
 func decode(t *testing.T, data []byte) (v any) {
