@@ -224,19 +224,24 @@ func TestDashboardAndRulesGetDataFromPrometheus(t *testing.T) {
 }
 
 func spendEqualsLedger(prometheus, admin, token string) error {
-	text, err := body("GET", "http://"+admin+"/v1/accounts/acme/usage?bucket=month&from=2020-01-01T00:00:00Z", token, "")
-	var sums struct {
-		Items []struct{ Usage client.Usage }
-	}
-	if err == nil {
-		err = json.Unmarshal([]byte(text), &sums)
-	}
 	var nano int64
-	for _, month := range sums.Items {
-		nano += month.Usage["usd"]
+	for _, account := range []string{"acme", "quill"} {
+		text, err := body("GET", "http://"+admin+"/v1/accounts/"+account+"/usage?bucket=month&from=2020-01-01T00:00:00Z", token, "")
+		var sums struct {
+			Items []struct{ Usage client.Usage }
+		}
+		if err == nil {
+			err = json.Unmarshal([]byte(text), &sums)
+		}
+		if err != nil {
+			return err
+		}
+		for _, month := range sums.Items {
+			nano += month.Usage["usd"]
+		}
 	}
-	if err != nil || nano == 0 {
-		return fmt.Errorf("no spend in the ledger: %v", err)
+	if nano == 0 {
+		return errors.New("no spend in the ledger")
 	}
 	for _, expr := range []string{"min(bursar_spend_usd)", "max(bursar_spend_usd)", "sum(max by (model) (bursar_model_spend_usd))", "sum(max by (account) (bursar_account_spend_usd))"} {
 		if usd, err := query(prometheus, expr); err != nil || int64(usd*1e9+0.5) != nano {
