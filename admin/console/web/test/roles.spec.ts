@@ -91,7 +91,7 @@ const ledgerPages = ["Overview", "Explore", "Ledger", "Refusals", "Prices"];
 const menus: Record<string, string[]> = {
   "entity:read": [], entity: ["Overview", "Budgets"], assignment: ["Overview", "Budgets"], key: ["Keys"], "key:own": ["Home", "Explore", "Ledger", "Refusals", "Keys"], policy: ["Policies"],
   member: ["Members"], role: ["Members"], ledger: ledgerPages, statement: ["Statements"], alert: ["Alerts"], request: ["Approvals"],
-  usage: ["Explore"], credit: [],
+  usage: ["Explore"], credit: ["Overview", "Budgets"],
   provider: ["Prices", "Providers"], content: ["Policies", "Settings"], audit: ["Audit"], token: ["Settings"], account: ["Prices", "Settings"],
 };
 
