@@ -200,7 +200,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 			resp.Header.Set("Content-Type", converted)
 		}
 		if g.withholds(ctx) {
-			return events.withhold(resp)
+			return events.withhold(ctx, resp)
 		}
 		return nil
 	}

@@ -16,8 +16,7 @@ import (
 // A provider may respond with 200 and then fail before any output. That costs nothing, so another provider can
 // take the call, if the client has seen nothing yet. So the start of a stream is withheld until its first output.
 const (
-	withholdFor      = 2 * time.Second // from the first event; a model may reason for minutes
-	maxWithheld      = 256 << 10       // bytes; the Responses API repeats the request's tools
+	maxWithheld      = 256 << 10 // bytes; the Responses API repeats the request's tools
 	withheldReadSize = 4 << 10
 )
 
@@ -34,7 +33,7 @@ func (g *Governed) failInResponse(response []byte) vendorerror.Reading {
 }
 
 // withholds reports whether the sender of a request has a use for a failover.EarlyError.
-func (g *Governed) withholds(ctx context.Context) bool { return g.spare || failover.MayResend(ctx) }
+func (g *Governed) withholds(ctx context.Context) bool { return g.spare || failover.Withheld(ctx) > 0 }
 
 func earlyError(r vendorerror.Reading) error {
 	return &nothingDoneError{&failover.EarlyError{Reading: r}}
@@ -57,7 +56,7 @@ type readResult struct {
 
 // withhold reads the stream until its first output, and leaves all that it has read for the reader. It returns
 // an early error if the provider has failed by then.
-func (s *governedStream) withhold(resp *http.Response) error {
+func (s *governedStream) withhold(ctx context.Context, resp *http.Response) error {
 	var events []byte
 	var timeout <-chan time.Time
 	buffer := make([]byte, withheldReadSize)
@@ -70,7 +69,7 @@ func (s *governedStream) withhold(resp *http.Response) error {
 			s.pending = nil
 			s.fill(r.bytes, r.err)
 			if events = append(events, s.ready...); timeout == nil && len(events) > 0 {
-				timeout = time.After(withholdFor)
+				timeout = time.After(max(failover.Usually, failover.Withheld(ctx)))
 			}
 			s.withholding = s.err == nil && len(events) < maxWithheld && s.stream.Made() == 0 && !s.stream.Thinking && !s.stream.Failed
 		case <-timeout:

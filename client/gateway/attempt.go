@@ -95,8 +95,10 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 
 // send returns the provider's response once a first piece of it can be passed on.
 func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare bool) (*http.Response, error) {
-	if !spare && c.mayResend(to) {
-		ctx = failover.WithResend(ctx)
+	if to.mayBeIssuer {
+		ctx = failover.Withhold(ctx, failover.InSearch)
+	} else if !spare && c.mayResend(to) {
+		ctx = failover.Withhold(ctx, failover.Usually)
 	}
 	h := hop{to.incoming(c.r), to, c.request}
 	out, err := h.outgoing(ctx)

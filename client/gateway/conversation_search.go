@@ -124,6 +124,7 @@ func (g *Gateway) routesAfter(c *call, routes []route, s *issuerSearch) []route 
 		if !ok {
 			return nil
 		}
+		to.mayBeIssuer = !withoutReasoning
 		if withoutReasoning {
 			if to, ok = c.withoutReasoning(to); !ok {
 				continue

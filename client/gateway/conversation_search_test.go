@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/routing"
@@ -21,6 +22,10 @@ func TestTheRequestDecidesWhatFollowsARefusal(t *testing.T) {
 	refuses, down := failsWith(400, "FIRST"), failsWith(503, "Down.")
 	late := streams(`{"type":"error","error":{"type":"invalid_request_error","message":"FIRST"}}`)
 	later := failsWith(422, "Later.")
+	endsLate := func(w http.ResponseWriter, q *http.Request, _ string) {
+		send(w, `{"type":"ping"}`)
+		lasts(q, 10*time.Second)
+	}
 	withTurn := func(turn string) string { return strings.Replace(withThinking, claudeTurn, turn, 1) }
 	toolCall := `{"role":"assistant","content":[{"type":"tool_use","input":{"signature":"SEAL"}}]}`
 	for name, c := range map[string]struct {
@@ -37,6 +42,8 @@ func TestTheRequestDecidesWhatFollowsARefusal(t *testing.T) {
 		"the others are down":  {withThinking, refuses, down, "m", false, "ABa", 400},
 		"a spare's 408":        {withThinking, refuses, failsWith(408, "Slow."), "m", false, "ABa", 400},
 		"a spare's 504":        {withThinking, refuses, failsWith(504, "Slow."), "m", false, "ABa", 400},
+		"a spare's 404":        {withThinking, refuses, failsWith(404, "No deployment."), "m", false, "ABa", 400},
+		"a spare ends empty":   {withThinking, refuses, endsLate, "m", false, "ABa", 400},
 		"another model":        {withThinking, refuses, later, "n us.m-20260101-v1:0", false, "ACa", 400},
 		"many providers":       {withThinking, refuses, later, "m m m m m m m m m", false, "ABCDEFGHa", 400},
 		"Claude Code":          {withThinking, refuses, down, "m", true, "AB", 400},

@@ -191,6 +191,7 @@ type route struct {
 	path        string        // of endpoint
 	translation *translate.Call
 
+	mayBeIssuer    bool // it is asked because another provider has refused the encrypted content
 	lacksReasoning bool // request is the second that the provider gets
 }
 

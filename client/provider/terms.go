@@ -21,6 +21,9 @@ var tiers = map[string]string{
 
 	// Google
 	"unspecified": "", "TRAFFIC_TYPE_UNSPECIFIED": "", "ON_DEMAND": "", "ON_DEMAND_PRIORITY": "priority", "ON_DEMAND_FLEX": "flex",
+	// ServiceTier in the discovery document of Vertex's v1beta1
+	"SERVICE_TIER_UNSPECIFIED": "", "SERVICE_TIER_STANDARD": "", "SERVICE_TIER_FLEX": "flex", "SERVICE_TIER_PRIORITY": "priority",
+
 	"PROVISIONED_THROUGHPUT": "", // prepaid, too
 	tierOffPeak:              "flex",
 }

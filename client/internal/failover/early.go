@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/vendorerror"
 )
@@ -12,12 +13,23 @@ type EarlyError struct{ vendorerror.Reading }
 
 func (*EarlyError) Error() string { return "the provider's response is an error" }
 
-type resendKey struct{}
+// The start of a stream is withheld until its first output, but only so long after its first event, since a model may
+// reason for minutes.
+const (
+	Usually = 2 * time.Second
+	// InSearch is for a provider that is only asked whether it can read a conversation. Another one is known to be up.
+	InSearch = 20 * time.Second
+)
 
-// WithResend marks a request whose sender wants an EarlyError although it has no spare provider.
-func WithResend(ctx context.Context) context.Context {
-	return context.WithValue(ctx, resendKey{}, true)
+type withholdKey struct{}
+
+// Withhold marks a request whose sender wants an EarlyError for so long, whether or not it has a spare provider.
+func Withhold(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, withholdKey{}, d)
 }
 
-// MayResend reports whether a context is from WithResend.
-func MayResend(ctx context.Context) bool { return ctx.Value(resendKey{}) != nil }
+// Withheld returns the time of Withhold, or 0.
+func Withheld(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(withholdKey{}).(time.Duration)
+	return d
+}
