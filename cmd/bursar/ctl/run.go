@@ -75,6 +75,10 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := checkMCPServers(c.MCP, c.Command[0]); err != nil {
 		return UsageError{err}
 	}
+	command, settings, err := cutClaudeSettings(c.Command)
+	if err != nil {
+		return UsageError{err}
+	}
 	want, err := c.child()
 	if err != nil {
 		return err
@@ -94,11 +98,11 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return c.explain(err)
 	}
-	to := runTarget{gateway: c.gateway(), key: key.Secret, servers: c.MCP}
+	to := runTarget{gateway: c.gateway(), key: key.Secret, servers: c.MCP, settings: settings}
 	if programName(c.Command[0]) == "opencode" {
 		to.models = opencodeModels(ctx, to, k.Stderr)
 	}
-	args, env := pointAt(to, c.Command, withoutSecrets(os.Environ(), parent))
+	args, env := pointAt(to, command, withoutSecrets(append(os.Environ(), variablesOf(settings)...), parent))
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, os.Stdin, k.Stdout, k.Stderr
 

@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"unicode"
@@ -45,6 +44,7 @@ type runTarget struct {
 	gateway, key string
 	servers      []string            // ids of MCP servers
 	models       map[string][]string // that the key may use, by opencode's provider; nil: not known
+	settings     map[string]any      // what the command's own --settings gave Claude Code
 }
 
 // pointAt returns the arguments and the environment with which a command calls a gateway, and some of its MCP servers,
@@ -63,14 +63,7 @@ func pointAt(to runTarget, command []string, env map[string]string) (args, envir
 	case "claude": // its settings files win over the environment, and may have the parent key
 		delete(env, "ANTHROPIC_API_KEY")
 		delete(env, "ANTHROPIC_AUTH_TOKEN")
-		settings := map[string]any{"apiKeyHelper": keyHelper(runtime.GOOS, ownProgram()), "env": map[string]string{
-			"ANTHROPIC_BASE_URL": gateway, "ANTHROPIC_API_KEY": "", "ANTHROPIC_AUTH_TOKEN": "",
-			"CLAUDE_CODE_USE_BEDROCK": "", "CLAUDE_CODE_USE_VERTEX": "", "CLAUDE_CODE_USE_FOUNDRY": "",
-		}}
-		if line := claudeStatusLine(env); line != nil {
-			settings["statusLine"] = line
-		}
-		options = []string{"--settings", compact(settings)}
+		options = []string{claudeSettingsFlag, compact(claudeSettings(to, env))}
 		if len(servers) > 0 { // the option takes all arguments up to the next one
 			options = append([]string{"--mcp-config", compact(map[string]any{"mcpServers": mcpEntries(gateway, servers, "http", "${"+envKey+"}")})}, options...)
 		}
