@@ -260,21 +260,10 @@ func (t *txn) checkTakesCredits(r *record) *Error {
 		return conflict("budget %q belongs to policy %q, and its credits would be lost with a change of plans; give %q a budget of its own, or one from a default", a.ID, a.Policy, a.Entity)
 	case tn.isChildKey(r.of):
 		return conflict("budget %q is that of a child key, which is deleted when it expires; grant the credits to its parent's budget", a.ID)
-	case a.Mode == Allocated || a.Guarantee || t.isPool(tn, a):
+	case a.Mode == Allocated || a.Guarantee || t.s.isDivided(a):
 		return conflict("budget %q is a pool or an allocation, which cannot hold credits; use budgets of mode cap", a.ID)
 	}
 	return nil
-}
-
-// isPool reports whether anything is allocated from an assignment.
-func (t *txn) isPool(tn *tenant, a *Assignment) bool {
-	p := prospect{s: t.s, tn: tn}
-	for _, child := range tn.carved[a.meter()] {
-		if from := p.carvedFrom(child); from != nil && from.Num == a.Num {
-			return true
-		}
-	}
-	return false
 }
 
 // notDivisible refuses to make a pool or an allocation of a budget with credits.

@@ -101,7 +101,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             </SimpleGrid>
           )}
           {!was && !place.root && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
-          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{place.root && !was && " It counts usage from now on."}{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
+          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
           {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
             call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}
