@@ -241,6 +241,11 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/rejected", "", 403, 200, 200, 200, 403, 403, 403, 403},
 	{"POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"adjust","usage":{"usd":1},"dry_run":true}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/adjustments/reprice", `{"model":"gpt"}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"POST", "/v1/accounts/acme/bill-imports", `{"vendor":"claude"}`, 403, 403, 400, 400, 403, 403, 400, 404},
+	{"GET", "/v1/accounts/acme/bills", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"POST", "/v1/accounts/acme/manual-entries", `{"id":"e"}`, 403, 403, 400, 400, 403, 403, 400, 404},
+	{"GET", "/v1/accounts/acme/manual-entries", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"POST", "/v1/accounts/acme/manual-entries/{id}/reverse", "", 403, 403, 404, 404, 403, 403, 404, 404},
 	{"POST", "/v1/accounts/acme/refunds", `{"event_id":"evt-1"}`, 403, 403, 409, 409, 403, 403, 409, 404},
 
 	{"GET", "/v1/accounts/acme/invoice", "", 403, 200, 200, 200, 403, 200, 200, 404},

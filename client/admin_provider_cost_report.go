@@ -103,6 +103,8 @@ type Bill struct {
 	File          string   `json:"file,omitempty" doc:"in place of csv: the file as it was saved, in base64; CSV in any usual encoding, gzipped or not, or .xlsx"`
 	Decimal       string   `json:"decimal,omitempty" enum:"point,comma" doc:"the decimal separator; default: what the numbers show"`
 	ExchangeRates []string `json:"exchange_rates,omitempty" maxItems:"20" doc:"what one unit of the bill's currency is worth in USD, such as EUR=1.08"`
+
+	Providers []string `json:"providers,omitempty" maxItems:"100" doc:"ids of the providers whose calls it bills; default: all calls"`
 }
 
 // Reconciliation says where a bill and the ledger differ.

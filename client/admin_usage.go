@@ -158,6 +158,9 @@ type ListUsageSum struct {
 	Remainder []UsageSum `json:"remainder,omitempty" doc:"what is in no group, such as calls without a member, in each bucket that begins on this page. Over all pages, items and remainder add up to the total"`
 
 	Period *UsagePeriod `json:"period,omitempty" doc:"with period: the time that the sums cover"`
+
+	From *time.Time `json:"from,omitempty" doc:"where the sums begin: without exact, at the first bucket that begins at or after from. Absent: no bound"`
+	To   *time.Time `json:"to,omitempty" doc:"where they end: without exact, with the last bucket that begins before to. Absent: no bound"`
 }
 
 // UsagePeriod is the billing period that a report covers.

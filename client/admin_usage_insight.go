@@ -71,12 +71,12 @@ type UsageChange struct {
 	BaseTo   time.Time     `json:"base_to"`
 	BaseUSD  int64         `json:"base_usd"`
 	USD      int64         `json:"usd"`
-	Drivers  []SpendDriver `json:"drivers" nullable:"false" doc:"all seven; they add up to usd - base_usd"`
+	Drivers  []SpendDriver `json:"drivers" nullable:"false" doc:"the first seven, and booked if either time has any; they add up to usd - base_usd"`
 }
 
 // SpendDriver is one reason for a change in spend.
 type SpendDriver struct {
-	ID  string `json:"id" doc:"calls, models, context, output, cache, prices or other"`
+	ID  string `json:"id" doc:"calls, models, context, output, cache, prices, other, or booked: vendors' bills and manual entries"`
 	USD int64  `json:"usd"`
 }
 
@@ -87,6 +87,7 @@ var driverWords = map[string]struct{ rise, fall string }{
 	"output":  {"longer responses", "shorter responses"},
 	"cache":   {"worse caching", "better caching"},
 	"prices":  {"higher prices", "lower prices"},
+	"booked":  {"more in vendors' bills and manual entries", "less in vendors' bills and manual entries"},
 }
 
 // Reason returns the driver in words, such as "longer prompts".

@@ -87,6 +87,7 @@ type WeeklySummary struct {
 	Other   int64         `json:"other"`             // what those leave of Spent
 	Changes []SpendChange `json:"changes,omitempty"` // the five members and shared keys whose spend has changed most
 	Drivers []SpendDriver `json:"drivers,omitempty"` // they add up to Spent - Before
+	Bills   []BookedBill  `json:"bills,omitempty"`   // the sums have each up to its last known day
 }
 
 // SpendChange is what a team, a member or a key has spent in a week, and in the one before.

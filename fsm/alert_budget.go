@@ -94,6 +94,9 @@ func (t *txn) budgetAlert(r *record, b *cachedBudget, event string, more func(*B
 	if tn := t.s.accounts[r.account()]; tn.entities[r.of.ID] != nil && tn.isChildKey(tn.entities[r.of.ID]) {
 		return
 	}
+	if t.books && b.end <= t.s.now {
+		return
+	}
 	a := t.alertOfBudget(r, b, event)
 	if more != nil {
 		more(a.Budget)

@@ -14,7 +14,7 @@ import (
 
 // Module is a part of the replicated state with its own commands and its own table, in a package of
 // its own. It sees accounts, entities and assignments, and changes them only through a Plan. It
-// cannot reach a budget, a lease or a ledger line. Snapshots, backups, checksums and the audit
+// cannot read a budget, a lease or a ledger line. Snapshots, backups, checksums and the audit
 // trail cover it.
 //
 // A command has two steps, so that a rejected one leaves nothing changed. Plan looks at the state
@@ -69,6 +69,8 @@ type Plan struct {
 	Raise       *RaiseLimit     // a raise to make, of an assignment that exists; nil: none
 	Move        *MemberMove     // from Version7 on; a plan with it has nothing else but Do
 	MoveKey     *MoveEntity     // likewise, from Version8 on
+	Bookings    []Booking       // likewise, from Version9 on; it needs Account
+
 	// Do makes the module's own changes, in memory and through t. Nil: there are none.
 	Do func(t *Txn)
 }
@@ -135,6 +137,11 @@ func (t *txn) applyModule(c ModuleCommand) *Error {
 	}
 	if p.MoveKey != nil {
 		if err := t.moveKey(p.MoveKey); err != nil {
+			return err
+		}
+	}
+	if len(p.Bookings) > 0 {
+		if err := t.book(p.Account, p.Bookings); err != nil {
 			return err
 		}
 	}

@@ -82,5 +82,8 @@ func builtinsAt(v Version) []Capability {
 			all = append(all, Capability{ID: u.String(), Unit: u.Unit(), Decimals: u.Decimals(), Builtin: true})
 		}
 	}
+	if v >= Version9 {
+		all = append(all, Capability{ID: CapBookedUSD, Unit: "USD", Decimals: 9, Builtin: true})
+	}
 	return all
 }

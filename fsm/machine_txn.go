@@ -28,6 +28,7 @@ type txn struct {
 	clockBefore int64 // the log's clock before this entry
 	legacy      bool  // the first release wrote the entry; see store_legacy.go
 	unaudited   bool  // the audit trail takes no entry for now; see applyErase
+	books       bool  // the entry has bookings, which raise no alert about a period that has ended
 }
 
 // put writes a value.

@@ -22,7 +22,7 @@ func (h *historyCheck) line(seq uint64, l *Line) error {
 	switch {
 	case l.Kind == KindUsage:
 		return h.rows.event(seq, &l.Event)
-	case h.rows.naming:
+	case h.rows.naming, l.IsBooking():
 		return nil
 	}
 	return h.correction(seq, l)

@@ -116,3 +116,15 @@ func (a *Amount) Text(decimals int) string {
 	}
 	return text
 }
+
+var nano = new(big.Int).Exp(big.NewInt(10), big.NewInt(scale-CostDecimals), nil)
+
+// NanoUSD returns the sum of a row's costs, rounded to the ledger's unit. fits is false if that is beyond most, either way.
+func (x *Row) NanoUSD(most int64) (_ int64, fits bool) {
+	sum := new(big.Int).Rsh(nano, 1)
+	for i := range x.Amounts {
+		sum.Add(sum, &x.Amounts[i].n)
+	}
+	sum.Div(sum, nano)
+	return sum.Int64(), sum.CmpAbs(big.NewInt(most)) <= 0
+}

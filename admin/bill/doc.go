@@ -3,7 +3,7 @@
 //
 // It reads a provider's export, CSV or .xlsx (Read), row by row, maps its columns to days,
 // models and amounts (Mapping), and sums both sides in a Sheet, whose lines are
-// the comparison. It knows no network and no ledger: the caller adds our side.
+// the comparison. It knows no network: the caller brings a Ledger.
 //
 // Sums are exact. An amount is a whole number of 10^-30 units (Amount), so that
 // no bill is rounded; nothing passes through a float. Days are the provider's:
@@ -18,6 +18,9 @@
 //	display.go   display names and meters of a model, as the ledger's name
 //	mapping.go   which column is what
 //	formats.go   the exports that are known by their columns
+//	vendors.go   bills by person, which are booked
+//	settings.go  options as a person types them
+//	ledger.go    our side: which calls a bill covers
 //	read.go      the reader, with errors that name line and column
 //	table.go     the same reader, for a spreadsheet that is no bill
 //	workbook.go  a sheet of an .xlsx file, as CSV

@@ -38,7 +38,7 @@ func newAllowance(file io.Reader, o *Options) (*allowance, io.Reader) {
 }
 
 // remedy says what to do with a file that is too large for MaxBytes.
-func (o *Options) remedy() string { return cmp.Or(o.ifTooLarge, "use bursar reconcile") }
+func (o *Options) remedy() string { return cmp.Or(o.IfTooLarge, "use bursar reconcile") }
 
 // spend counts bytes. Errors: *FormatError.
 func (a *allowance) spend(bytes int) error {

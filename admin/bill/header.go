@@ -122,8 +122,12 @@ func (o *Options) mappingOf(h *header) (*Mapping, error) {
 	if o.Map == nil {
 		return detect(h)
 	}
-	if name := o.Map.missing(h); name != "" {
+	m := o.Map
+	if m.Member != "" {
+		m = m.in(h)
+	}
+	if name := m.missing(h); name != "" {
 		return nil, fmt.Errorf("there is no column %q, only %s", name, listed(h.names))
 	}
-	return o.Map, nil
+	return m, nil
 }

@@ -11,6 +11,9 @@ import (
 // Cost is the capability that a bill's cost is compared with.
 const Cost = "usd"
 
+// CostDecimals are those of Cost in the ledger.
+const CostDecimals = 9
+
 // Mapping says what each column of a CSV file is, by the names in its header.
 type Mapping struct {
 	Format   string // name of the mapping
@@ -18,6 +21,7 @@ type Mapping struct {
 	End      string // optional: end of the row's time, which must be in the same day
 	Model    string // optional: without it, the model of every row is ""
 	Currency string // optional: of the cost
+	Member   string // of a bill by person, whose Date is optional
 	// FirstOfModel: the model column also has, after a comma, what was used ("gpt-4o-2024-08-06,
 	// cached input").
 	FirstOfModel bool
@@ -29,6 +33,9 @@ type Mapping struct {
 	charge     string   // column that says whether a row is usage, a tax or a fee
 	monthFirst bool     // 11/03/2026 is in November
 	zone       string   // in which the provider's days begin, if not UTC
+
+	kind             string         // column that says whether a row of a bill by person is billed
+	billed, unbilled *regexp.Regexp // its values
 }
 
 // Column is a column of amounts, with the capability that it is compared with.
@@ -110,7 +117,7 @@ func (m *Mapping) amounts(h *header) (all []Column) {
 
 // missing returns a column that the mapping needs and the header does not have, or "".
 func (m *Mapping) missing(h *header) string {
-	need := []string{m.Date, m.End, m.Model, m.Currency}
+	need := []string{m.Date, m.End, m.Model, m.Currency, m.Member, m.kind}
 	for _, a := range m.amounts(h) {
 		if !a.Optional {
 			need = append(need, a.Name)
@@ -127,6 +134,7 @@ func (m *Mapping) missing(h *header) string {
 // place has the index of each part of a row in a record; -1: the file does not have it.
 type place struct {
 	date, end, model, currency, charge int
+	member, kind                       int
 	anyCurrency                        int // a column for currencies that the mapping does not name
 	subcategory                        int // Azure's, of a meter
 	services                           []int
@@ -151,6 +159,7 @@ func (m *Mapping) bind(h *header) (p place, err error) {
 		return i
 	}
 	p.date, p.end, p.model, p.currency, p.charge = find(m.Date), find(m.End), find(m.Model), find(m.Currency), find(m.charge)
+	p.member, p.kind = find(m.Member), find(m.kind)
 	p.anyCurrency, p.subcategory = -1, max(h.index("MeterSubCategory"), h.index("x_SkuMeterSubcategory"))
 	if i := slices.IndexFunc(currencyColumns, func(name string) bool { return h.index(name) >= 0 }); i >= 0 {
 		p.anyCurrency = h.index(currencyColumns[i])

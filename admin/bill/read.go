@@ -40,7 +40,7 @@ type Options struct {
 	// before the first row.
 	Units func(capability string) (decimals int, err error)
 
-	ifTooLarge string // the remedy for a file beyond MaxBytes that is no bill
+	IfTooLarge string // the remedy for a file beyond MaxBytes that is not compared
 }
 
 // Options.Shift and Options.Comma, by the names that the command line and the API have for them.
@@ -66,6 +66,7 @@ type Row struct {
 	Line    int   // number in the file, from 1
 	Day     int64 // its start, Unix milliseconds
 	Model   string
+	Member  string   // of a bill by person
 	Series  string   // the word that Model leaves out, as gpt for Azure's meter "5.4 inp Gl 1M Tokens"
 	Amounts []Amount // in the order of the columns
 	Empty   bool     // it has no amounts, and only says that the day exists
@@ -357,7 +358,11 @@ func (r *reader) takeRecord(table digest, row func(*Row, []Column) error) error 
 			return nil
 		}
 	}
-	x, err := r.row()
+	read := r.row
+	if r.at.member >= 0 {
+		read = r.personRow
+	}
+	x, err := read()
 	if x == nil || err != nil {
 		return err
 	}

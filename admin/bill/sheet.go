@@ -12,16 +12,18 @@ const maxCells = 250_000
 
 // Sheet sums two sides by day, model and capability. It is for one goroutine.
 type Sheet struct {
-	Days  Calendar
-	Names Names
+	Days     Calendar
+	Names    Names
+	Coverage Coverage
 	// From and To, unless zero, bound the days to compare: those that begin in [From, To), Unix
 	// milliseconds. Otherwise a capability is compared from the first to the last day of the bills
 	// that have it.
 	From, To int64
 
-	order []string // capabilities, in the order in which bills named them
-	spans map[string]span
-	cells map[cellKey]*cell
+	providers []string // some that the ledger has calls of
+	order     []string // capabilities, in the order in which bills named them
+	spans     map[string]span
+	cells     map[cellKey]*cell
 	// ours has the names that a model has in the ledger on a day.
 	ours map[dayModel]map[string]bool
 	left Left

@@ -12,14 +12,15 @@ const maxSkipsListed = 10
 
 // Why rows are skipped.
 const (
-	skipTitle   = "title rows"
-	skipEmpty   = "empty rows"
-	skipTotal   = "totals"
-	skipNote    = "notes"
-	skipHeader  = "repeated headers"
-	skipService = "services other than AI"
-	skipMissing = "missing amounts"
-	skipCharge  = "taxes and fees for more than a day"
+	skipTitle    = "title rows"
+	skipEmpty    = "empty rows"
+	skipTotal    = "totals"
+	skipNote     = "notes"
+	skipHeader   = "repeated headers"
+	skipService  = "services other than AI"
+	skipUnbilled = "rows that are not billed for AI"
+	skipMissing  = "missing amounts"
+	skipCharge   = "taxes and fees for more than a day"
 )
 
 // skipped is the rows of a file that are not read for one reason.
@@ -69,6 +70,9 @@ var (
 // notData says why the record is no row of the table, or returns "". A row with amounts is skipped
 // only if it says that it is a sum, or is one.
 func (r *reader) notData() string {
+	if r.at.date < 0 {
+		return r.notUndatedData()
+	}
 	date, model := r.field(r.at.date), r.field(r.at.model)
 	if _, err := r.when(date); err == nil {
 		if slices.ContainsFunc(totalModels, func(label string) bool { return strings.EqualFold(model, label) }) {

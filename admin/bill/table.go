@@ -65,7 +65,7 @@ func LacksValue(cell string) bool { return cell == uncalculated || formulaError.
 // ReadTable reads a file in any form that Read takes. It skips titles, empty rows and repeated headers. Errors:
 // *FormatError, and those of in.
 func ReadTable(in io.Reader, o TableOptions) (*Table, error) {
-	r, notes, err := openFile(in, &Options{MaxBytes: o.MaxBytes, ifTooLarge: "split it"}, func(r *reader, text io.Reader) error {
+	r, notes, err := openFile(in, &Options{MaxBytes: o.MaxBytes, IfTooLarge: "split it"}, func(r *reader, text io.Reader) error {
 		_, err := r.openText(text, o.hasKey)
 		return err
 	})

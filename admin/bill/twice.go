@@ -18,6 +18,7 @@ func (d digest) add(x *Row, columns []Column) {
 		if a := &x.Amounts[i]; a.Sign() != 0 {
 			var room [128]byte
 			key := append(append(append(room[:0], x.Model...), byte(a.Sign()+1)), columns[i].Capability...)
+			key = append(key, x.Member...)
 			for _, word := range a.n.Bits() {
 				key = binary.LittleEndian.AppendUint64(key, uint64(word))
 			}

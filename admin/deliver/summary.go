@@ -60,6 +60,13 @@ func paragraphs(a *client.Alert) (all []string) {
 		}
 		all = append(all, strings.Join(lines, "\n"))
 	}
+	if len(x.Bills) > 0 {
+		lines := []string{"Vendors' bills in these sums"}
+		for _, b := range x.Bills {
+			lines = append(lines, "- "+b.ID+": known through "+cmp.Or(shortDay(b.KnownThrough), "no day yet"))
+		}
+		all = append(all, strings.Join(lines, "\n"))
+	}
 	return all
 }
 

@@ -35,7 +35,8 @@ func keyOf(e *fsm.Event) string {
 }
 
 // usage is what one call or many have used. The three kinds of cached tokens are parts of input.
-type usage struct{ input, cached, write5m, write1h, output, usd int64 }
+// usd is without what was booked.
+type usage struct{ input, cached, write5m, write1h, output, usd, booked int64 }
 
 func usageOf(amounts []fsm.Quantity) (u usage) {
 	for _, q := range amounts {
@@ -52,6 +53,9 @@ func usageOf(amounts []fsm.Quantity) (u usage) {
 			u.output += q.Amount
 		case fsm.CapUSD:
 			u.usd += q.Amount
+		case fsm.CapBookedUSD:
+			u.usd -= q.Amount
+			u.booked += q.Amount
 		}
 	}
 	u.write5m = max(0, u.write5m-u.write1h)

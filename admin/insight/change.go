@@ -26,7 +26,10 @@ const (
 
 var driverIDs = [factorCount]string{"calls", "models", "context", "output", "cache", "prices"}
 
-const driverOther = "other"
+const (
+	driverOther  = "other"
+	driverBooked = "booked"
+)
 
 type factors [factorCount]float64
 
@@ -44,6 +47,13 @@ type Period struct {
 func (p Period) usd() (sum int64) {
 	for _, row := range p.Models {
 		sum = saturate.Add(sum, usageOf(row.Usage).usd)
+	}
+	return sum / max(p.MeanOf, 1)
+}
+
+func (p Period) booked() (sum int64) {
+	for _, row := range p.Models {
+		sum = saturate.Add(sum, usageOf(row.Usage).booked)
 	}
 	return sum / max(p.MeanOf, 1)
 }
@@ -99,6 +109,10 @@ func explain(base, now Period, reference map[string]rates) client.UsageChange {
 		left -= usd
 	}
 	out.Drivers = append(out.Drivers, client.SpendDriver{ID: driverOther, USD: left})
+	if was, is := base.booked(), now.booked(); was != 0 || is != 0 {
+		out.BaseUSD, out.USD = saturate.Add(out.BaseUSD, was), saturate.Add(out.USD, is)
+		out.Drivers = append(out.Drivers, client.SpendDriver{ID: driverBooked, USD: saturate.Sub(is, was)})
+	}
 	return out
 }
 
@@ -124,9 +138,10 @@ func Notable(drivers []client.SpendDriver) []client.SpendDriver {
 	return shown
 }
 
-// LargestRise returns the id of the driver that has added most, or "" if that is none of the named ones.
+// LargestRise returns the id of the driver that has added most to the cost of calls, or "" if that is none of the named ones.
 func LargestRise(drivers []client.SpendDriver) string {
-	largest := slices.MaxFunc(drivers, func(a, b client.SpendDriver) int { return cmp.Compare(a.USD, b.USD) })
+	ofCalls := slices.DeleteFunc(slices.Clone(drivers), func(d client.SpendDriver) bool { return d.ID == driverBooked })
+	largest := slices.MaxFunc(ofCalls, func(a, b client.SpendDriver) int { return cmp.Compare(a.USD, b.USD) })
 	if largest.USD <= 0 || largest.ID == driverOther {
 		return ""
 	}

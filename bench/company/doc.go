@@ -20,6 +20,7 @@
 //	workday.go   a whole day of such sessions, for `bursar bench gateway`
 //	service.go   a program's calls
 //	history.go   everybody's calls as events, and sending them
+//	bill.go      what a vendor bills for some of the people
 //	create.go    the teams, members and keys in an account
 //
 // It also generates a vendor of credits, with a long tail of small customers and a few enterprises:

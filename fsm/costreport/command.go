@@ -18,6 +18,9 @@ type Command struct {
 	Delete  *Name     `msgpack:"d,omitempty"`
 	Request *Name     `msgpack:"q,omitempty"` // asks for a run
 	Record  *Result   `msgpack:"r,omitempty"`
+
+	Import *ImportStep `msgpack:"i,omitempty"`
+	Entry  *Entry      `msgpack:"e,omitempty"`
 }
 
 // Result is a run that was made from one revision of a report. The module sets its number.
@@ -28,7 +31,12 @@ type Result struct {
 }
 
 // Needs implements fsm.Versioned.
-func (Command) Needs() fsm.Version { return fsm.Version3 }
+func (c Command) Needs() fsm.Version {
+	if c.Import != nil || c.Entry != nil {
+		return fsm.Version9
+	}
+	return fsm.Version3
+}
 
 // Body returns the command as the log has it.
 func (c Command) Body() fsm.Body { return fsm.EncodeModule(ID, c) }
@@ -44,6 +52,10 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	}
 	name := cmp.Or(c.Delete, c.Request)
 	switch {
+	case c.Import != nil:
+		return s.importStep(v, c.Import)
+	case c.Entry != nil:
+		return c.Entry.plan(v), nil
 	case c.Put != nil:
 		return s.put(v, *c.Put)
 	case c.Record != nil:
@@ -83,6 +95,9 @@ func (s *State) put(v fsm.ModuleView, x Settings) (fsm.Plan, *fsm.Error) {
 	}
 	var f fsm.Faults
 	f.ID("id", x.ID)
+	if s.bills[Name{x.Account, x.ID}] != nil {
+		f.Add("id", "is that of a report whose files are booked; choose another")
+	}
 	for _, id := range x.Providers {
 		f.ID("providers", id)
 	}

@@ -12,4 +12,6 @@
 //	state.go    reports, runs and the schedule
 //	purge.go    how an account leaves them
 //	command.go  changes, results and alerts
+//	bill.go     reports that are booked instead: vendors' bills by person
+//	entry.go    manual entries
 package costreport

@@ -2,6 +2,7 @@ package costreport
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -126,21 +127,31 @@ type Name struct {
 // Name returns the report's name.
 func (r *Report) Name() Name { return Name{r.Settings.Account, r.Settings.ID} }
 
-// The module's rows. Runs are in the store only.
+// The module's rows. Runs and entries are in the store only.
 const (
 	rowReport = "c" // account NUL id: Report
 	rowRun    = "r" // account NUL id NUL number: Run
+	rowBill   = "b" // account NUL id: Bill
+	rowLogin  = "l" // account NUL login: login
+	rowEntry  = "e" // account NUL number: the id of an Entry
 )
 
-func (n Name) row() string              { return rowReport + n.Account + "\x00" + n.ID }
-func (n Name) runs() string             { return rowRun + n.Account + "\x00" + n.ID + "\x00" }
+func (n Name) key(row string) string    { return row + n.Account + "\x00" + n.ID }
+func (n Name) row() string              { return n.key(rowReport) }
+func (n Name) runs() string             { return n.key(rowRun) + "\x00" }
 func (n Name) run(number uint64) string { return fmt.Sprintf("%s%020d", n.runs(), number) }
 
 // State is the module's state.
-type State struct{ reports map[Name]*Report }
+type State struct {
+	reports map[Name]*Report
+	bills   map[Name]*Bill
+	logins  map[string]map[string]string // members' ids by account and login
+}
 
 // New returns the module before its first command.
-func New() *State { return &State{reports: map[Name]*Report{}} }
+func New() *State {
+	return &State{reports: map[Name]*Report{}, bills: map[Name]*Bill{}, logins: map[string]map[string]string{}}
+}
 
 // Of returns the module as of a view.
 func Of(v fsm.ModuleView) *State {
@@ -153,7 +164,11 @@ func Of(v fsm.ModuleView) *State {
 // Load implements fsm.Module.
 func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 	s := New()
-	return s, fsm.EachRow(r, rowReport, func(_ string, x *Report) { s.reports[x.Name()] = x })
+	return s, errors.Join(
+		fsm.EachRow(r, rowReport, func(_ string, x *Report) { s.reports[x.Name()] = x }),
+		fsm.EachRow(r, rowBill, func(_ string, x *Bill) { s.bills[x.Name] = x }),
+		fsm.EachRow(r, rowLogin, func(_ string, x *login) { s.addLogin(x) }),
+	)
 }
 
 // Report returns a report, or nil.

@@ -226,11 +226,16 @@ func (s *StatementSum) keyOf(l *fsm.Line, e *fsm.Event) rowKey {
 	if !s.head.Layout.MergeModels {
 		k.model = e.Model
 	}
-	if l.Kind == fsm.KindUsage && e.At >= s.head.From {
+	isSpend := l.Kind == fsm.KindUsage || l.Kind == fsm.KindBill
+	switch {
+	case isSpend && e.At >= s.head.From:
 		return k
-	}
-	if k.kind = l.Kind; k.kind == fsm.KindUsage {
+	case isSpend:
 		k.kind = fsm.AdjustmentLate
+	case l.Kind == fsm.KindManual:
+		k.kind = fsm.KindAdjust
+	default:
+		k.kind = l.Kind
 	}
 	if e.At < s.period.start || e.At >= s.period.end {
 		_, s.period.start, s.period.end = fsm.MonthAt(s.head.Zone(), e.At)

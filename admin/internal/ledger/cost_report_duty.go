@@ -12,7 +12,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/period"
-	"github.com/bursar-dev/bursar/internal/modelname"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
@@ -69,7 +68,8 @@ func (c CostReports) compare(ctx context.Context, s *costreport.Settings, now ti
 	sheet := &bill.Sheet{
 		Days: bill.Calendar{Zone: time.UTC, Day: period.Zone{}.Day},
 		From: today.AddDate(0, 0, -costreport.Days).UnixMilli(), To: today.UnixMilli(),
-		Names: bill.Names{Undated: true},
+		Names:    bill.Names{Undated: true},
+		Coverage: bill.Coverage{Providers: s.Providers, Scoped: true, OfAccount: s.Account != "", Models: s.Models},
 	}
 	sheet.CompareCost()
 	if err := c.addReport(ctx, s, sheet); err != nil {
@@ -123,12 +123,12 @@ func compareDay(start time.Time, lines []bill.Line, tolerance *bill.Amount, sett
 // addLedgers adds our side: the report's account, or every account for a report of the cluster.
 func (c CostReports) addLedgers(ctx context.Context, s *costreport.Settings, sheet *bill.Sheet) error {
 	if s.Account != "" {
-		return c.addLedger(ctx, s.Account, s, sheet)
+		return c.addLedger(ctx, s.Account, sheet)
 	}
 	for after := ""; ; {
 		accounts, next, err := c.Machine.ListAccounts(after, fsm.MaxPage)
 		for i := 0; i < len(accounts) && err == nil; i++ {
-			err = c.addLedger(ctx, accounts[i].ID, s, sheet)
+			err = c.addLedger(ctx, accounts[i].ID, sheet)
 		}
 		if after = next; err != nil || next == "" {
 			return err
@@ -136,34 +136,6 @@ func (c CostReports) addLedgers(ctx context.Context, s *costreport.Settings, she
 	}
 }
 
-// addLedger reads lines, because usage sums do not say which provider served a request. A correction has the
-// time and metadata of its event, so it counts where the event does.
-func (c CostReports) addLedger(ctx context.Context, account string, s *costreport.Settings, sheet *bill.Sheet) error {
-	const usdDecimals = 9
-	filter := fsm.LedgerFilter{From: sheet.From, To: sheet.To, OldestFirst: true}
-	for after := uint64(0); ctx.Err() == nil; {
-		lines, next, err := c.Machine.ListLedger(ctx, account, filter, after, fsm.MaxPage)
-		for i := range lines {
-			e := &lines[i].Event
-			e.CostByModel(func(model string, cost int64) {
-				if err == nil && bills(s, e, model) {
-					err = sheet.Ours(e.At, model, bill.Cost, cost, usdDecimals)
-				}
-			})
-		}
-		if after = next; err != nil || next == 0 {
-			return err
-		}
-	}
-	return ctx.Err()
-}
-
-// bills reports whether a model's share of an event belongs on a report. An account's provider may have the
-// id of one of the cluster's, so the scope must agree, too.
-func bills(s *costreport.Settings, e *fsm.Event, model string) bool {
-	scope := e.Metadata["provider_scope"]
-	if scope == "" { // no gateway has recorded it
-		return slices.ContainsFunc(s.Models, func(pattern string) bool { return modelname.Match(pattern, model) })
-	}
-	return (scope == "account") == (s.Account != "") && slices.Contains(s.Providers, e.Metadata["provider"])
+func (c CostReports) addLedger(ctx context.Context, account string, sheet *bill.Sheet) error {
+	return sheet.AddLedger(ctx, newStoredLedger(c.Machine, nil, account), period.Zone{}) // a scope needs no sums
 }

@@ -13,6 +13,7 @@
 //	usage*.go          sums, rankings and their export; cache misses, and why spend has changed
 //	statement*.go      statements and invoices
 //	revenue*.go        credits in money, and their margin; package revenue groups them
-//	reconcile.go       a provider's bill, compared with the ledger
+//	reconcile*.go      a provider's bill, compared with the ledger
 //	cost_report*.go    the same for providers' cost reports, daily, as a duty of the leader
+//	booking*.go        vendors' bills by person, and manual entries
 package ledger

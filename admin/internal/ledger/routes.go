@@ -54,4 +54,5 @@ func (h *Handlers) Register() {
 	h.revenueRoutes()
 	h.reconciliationRoutes()
 	h.costReportRoutes()
+	h.bookingRoutes()
 }

@@ -98,7 +98,17 @@ func (h *Handlers) sumUsage(ctx context.Context, in *sumUsageInput) (*api.Respon
 	}
 	remainder, err := h.reports.Remainder(ctx, in.Account, q, next)
 	out.Body = usagePage(ctx, rows, remainder, next, q.GroupBy)
+	out.Body.From, out.Body.To = nextEdge(q.Bucket, zone, from), nextEdge(q.Bucket, zone, to)
 	return out, err
+}
+
+// nextEdge returns the first start of a bucket at or after a bound of a query, or nil for no bound.
+func nextEdge(bucket fsm.Bucket, zone period.Zone, at int64) *time.Time {
+	if at <= 0 || at == math.MaxInt64 {
+		return nil
+	}
+	_, end := bucket.Period(zone, at-1)
+	return new(api.Moment(end))
 }
 
 // exactUsage returns a page whose first and last bucket are cut at the request's time.
@@ -111,6 +121,12 @@ func (h *Handlers) exactUsage(ctx context.Context, in *sumUsageInput, zone perio
 	rows, remainder, next, err := h.reports.ExactPage(ctx, in.Account, zone, q)
 	page := usagePage(ctx, rows, remainder, next, q.GroupBy)
 	page.Period = billing
+	if billing != nil || !in.From.IsZero() {
+		page.From = new(api.Moment(q.From))
+	}
+	if billing != nil || !in.To.IsZero() {
+		page.To = new(api.Moment(q.To))
+	}
 	return page, err
 }
 

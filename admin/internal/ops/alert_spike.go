@@ -74,14 +74,12 @@ type spendDays struct {
 	account        *fsm.Account
 }
 
-// dollarsBy returns the dollars of some days, by what key makes of each row.
+// dollarsBy returns what calls have cost on some days, by what key makes of each row.
 func dollarsBy[K comparable](ctx context.Context, source ledger.UsageSource, spans []ledger.UsageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
 	all := map[K]int64{}
-	q.Capability, q.Limit = fsm.CapUSD, fsm.MaxPage
+	q.Limit = fsm.MaxPage
 	return all, source.Each(ctx, spans, q, func(row *fsm.UsageRow) error {
-		for _, u := range row.Usage {
-			all[key(row)] += u.Amount
-		}
+		all[key(row)] += fsm.CostOfCalls(row.Usage)
 		return nil
 	})
 }

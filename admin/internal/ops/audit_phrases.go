@@ -140,6 +140,9 @@ var auditPhrases = map[string]string{
 	"sink.put":                  "put {the log export}",
 
 	"buyer.put":             "change the invoice address of {the entity}",
+	"bill.import":           "book {the bill}",
+	"manual_entry.create":   "book {the manual entry}",
+	"manual_entry.reverse":  "reverse {the manual entry}",
 	"cost_report.delete":    "delete {the cost report}",
 	"cost_report.put":       "put {the cost report}",
 	"cost_report.run":       "fetch {the cost report}",

@@ -183,7 +183,8 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 			see := api.Sees(ctx, v, account, "ledger:read")
 			for i := range lines {
 				e := &lines[i].Event
-				if lines[i].Corrects != 0 || !own && see != nil && !slices.ContainsFunc(e.Chain, see) {
+				isCall := lines[i].Kind == fsm.KindUsage
+				if !isCall || !own && see != nil && !slices.ContainsFunc(e.Chain, see) {
 					continue
 				}
 				x := client.RecentCall{EventID: e.ID, At: api.Moment(e.At), Model: e.Model, Usage: api.AmountsOf(e.Usage)}

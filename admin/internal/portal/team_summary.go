@@ -154,6 +154,7 @@ func (w *week) read(ctx context.Context, now int64) (out client.WeeklySummary, e
 			Month:       t.Spend.Month, Forecast: t.Spend.Forecast, Budget: t.Budget,
 		})
 	}
+	w.m.View(func(v *fsm.View) { out.Bills = ledger.BookedBills(v, account) })
 	out.Changes = largestChanges(this.spenders, before.spenders)
 	change, err := sums.Explain(ctx, w.m, ledger.Comparison{
 		Account: account, Zone: w.zone, Query: fsm.UsageQuery{Entity: place}, From: w.from, To: w.to, BaseFrom: w.before, BaseTo: w.from,

@@ -252,6 +252,7 @@ export type Bill = {
   "file"?: string;
   "map"?: Array<string> | null;
   "only"?: Array<string> | null;
+  "providers"?: Array<string> | null;
   "timezone"?: string;
   "tolerance"?: string;
 };
@@ -273,11 +274,49 @@ export type BillDifference = {
   "to": string;
 };
 
+export type BillImport = {
+  "clear"?: boolean;
+  "cost_unit"?: "usd" | "cent" | "micro" | "nano";
+  "date_format"?: string;
+  "decimal"?: "point" | "comma";
+  "dry_run"?: boolean;
+  "exchange_rates"?: Array<string> | null;
+  "file"?: string;
+  "from": string;
+  "logins"?: Record<string, string>;
+  "map"?: Array<string> | null;
+  "report"?: string;
+  "to": string;
+  "vendor": string;
+  "where"?: Array<string> | null;
+};
+
+export type BillRow = {
+  "day"?: string;
+  "member": string;
+  "model"?: string;
+  "usd": Integer;
+};
+
+export type BillRows = {
+  "count": Integer;
+  "items": Array<BillRow>;
+  "usd": Integer;
+};
+
 export type Bindings = {
   "entities"?: Array<string>;
   "keys"?: Array<string>;
   "locked"?: Array<string> | null;
   "warnings"?: Array<string> | null;
+};
+
+export type BookedBill = {
+  "id": string;
+  "imported_at": string;
+  "known_through"?: string;
+  "unfinished"?: string;
+  "vendor": string;
 };
 
 export type Budget = {
@@ -966,6 +1005,23 @@ export type IgnoredPrice = {
   "models": Integer;
 };
 
+export type ImportedBill = {
+  "added": Integer;
+  "before": Integer;
+  "changed": Integer;
+  "first_day": string;
+  "last_day": string;
+  "notes"?: Array<string> | null;
+  "report": string;
+  "stopped": Integer;
+  "stops": Array<StoppedBudget>;
+  "total": Integer;
+  "unchanged": Integer;
+  "unknown": BillRows;
+  "vanished": BillRows;
+  "warnings"?: Array<string> | null;
+};
+
 export type ImportedMember = {
   "action": "invited" | "moved" | "changed" | "unchanged" | "missing" | "removed" | "failed";
   "email": string;
@@ -1290,6 +1346,11 @@ export type ListBalance = {
   "next": string | null;
 };
 
+export type ListBookedBill = {
+  "items": Array<BookedBill>;
+  "next": string | null;
+};
+
 export type ListCapability = {
   "items": Array<Capability>;
   "next": string | null;
@@ -1402,6 +1463,11 @@ export type ListLogin = {
 
 export type ListMCPServer = {
   "items": Array<MCPServer>;
+  "next": string | null;
+};
+
+export type ListManualEntry = {
+  "items": Array<ManualEntry>;
   "next": string | null;
 };
 
@@ -1537,10 +1603,12 @@ export type ListTrust = {
 };
 
 export type ListUsageSum = {
+  "from"?: string;
   "items": Array<UsageSum>;
   "next": string | null;
   "period"?: UsagePeriod;
   "remainder"?: Array<UsageSum> | null;
+  "to"?: string;
 };
 
 export type ListWriteOff = {
@@ -1614,6 +1682,22 @@ export type MCPTool = {
   "description"?: string;
   "name": string;
   "usd"?: Integer;
+};
+
+export type ManualEntry = {
+  "date"?: string;
+  "dry_run"?: boolean;
+  "entity"?: string;
+  "from_entity"?: string;
+  "from_member"?: string;
+  "id": string;
+  "member"?: string;
+  "provider": string;
+  "reason": string;
+  "reversed"?: boolean;
+  "stops"?: Array<StoppedBudget> | null;
+  "usd": Integer;
+  "warnings"?: Array<string> | null;
 };
 
 export type Markup = {
@@ -2613,6 +2697,14 @@ export type StatementUsage = {
   "model": string | null;
   "name": string;
   "usage": Record<string, Integer>;
+};
+
+export type StoppedBudget = {
+  "entity": string;
+  "limit": Integer;
+  "member"?: string;
+  "period": string;
+  "used": Integer;
 };
 
 export type StoppedSpender = {

@@ -65,6 +65,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/keys", ids: { "account": account }, body, once: true });
   }
 
+  /** Book a fee or a refund, or move spend between teams or people. */
+  createManualEntry(account: string, body: c.ManualEntry): Promise<c.ManualEntry> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/manual-entries", ids: { "account": account }, body, once: true });
+  }
+
   /** Create a personal token; its secret is returned only once. */
   createMyToken(body: c.PersonalToken): Promise<c.PersonalToken & Required<Pick<c.PersonalToken, "id" | "token">>> {
     return this._json({ method: "POST", path: "/v1/me/tokens", body, once: true });
@@ -645,6 +650,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/keys/{id}/hand-over", ids: { "account": account, "id": id }, once: true });
   }
 
+  /** Book a vendor's bill by person and team, or preview that; if a row is wrong, nothing is written. */
+  importBill(account: string, body: c.BillImport): Promise<c.ImportedBill> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/bill-imports", ids: { "account": account }, body, once: true });
+  }
+
   /** Create an API key from the SHA-256 of a secret that another gateway issued. */
   importKey(body: c.KeyImport): Promise<c.Key> {
     return this._json({ method: "POST", path: "/v1/keys/import", body, once: true });
@@ -728,6 +738,11 @@ export class Operations extends ControlPlane {
   /** Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old. */
   iterBalances(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Balance, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/balances", ids: { "account": account }, query });
+  }
+
+  /** Iterates over the items of all pages. List the vendors whose bills are booked, and the day up to which each is known. */
+  iterBills(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.BookedBill, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/bills", ids: { "account": account }, query });
   }
 
   /** Iterates over the items of all pages. List capabilities, built-in ones included. */
@@ -838,6 +853,11 @@ export class Operations extends ControlPlane {
   /** Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first. */
   iterLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.LedgerSegment, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
+  }
+
+  /** Iterates over the items of all pages. List manual entries, newest first. */
+  iterManualEntries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.ManualEntry, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/manual-entries", ids: { "account": account }, query });
   }
 
   /** Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory. */
@@ -1060,6 +1080,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/balances", ids: { "account": account }, query });
   }
 
+  /** List the vendors whose bills are booked, and the day up to which each is known. */
+  listBills(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListBookedBill> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/bills", ids: { "account": account }, query });
+  }
+
   /** List capabilities, built-in ones included. */
   listCapabilities(query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListCapability> {
     return this._json({ method: "GET", path: "/v1/capabilities", query });
@@ -1163,6 +1188,11 @@ export class Operations extends ControlPlane {
   /** The files that hold the account's sealed ledger lines, oldest first. */
   listLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListLedgerSegment> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
+  }
+
+  /** List manual entries, newest first. */
+  listManualEntries(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListManualEntry> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/manual-entries", ids: { "account": account }, query });
   }
 
   /** Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory. */
@@ -1598,6 +1628,11 @@ export class Operations extends ControlPlane {
   /** Reinstate a suspended member and their own API keys; they must sign in again. */
   resumeMember(account: string, id: string): Promise<c.Member> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/resume", ids: { "account": account, "id": id }, once: true });
+  }
+
+  /** Take a manual entry back; the same request again changes nothing. */
+  reverseManualEntry(account: string, id: string): Promise<c.ManualEntry> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/manual-entries/{id}/reverse", ids: { "account": account, "id": id }, once: true });
   }
 
   /** Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays. */

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 type ledgerCmd struct {
@@ -22,6 +23,9 @@ type ledgerCmd struct {
 	Void         ledgerVoidCmd         `cmd:"" help:"Void an event with a correcting ledger line."`
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
+	Book         ledgerBookCmd         `cmd:"" help:"Make a manual entry: a fee, a refund, or a move of spend between teams or people."`
+	Entries      ledgerEntriesCmd      `cmd:"" help:"List manual entries, newest first."`
+	Reverse      ledgerReverseCmd      `cmd:"" help:"Take a manual entry back."`
 	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the files that hold an account's sealed lines."`
 	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Accept that a segment is permanently lost."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print views of the ledger's archive for ClickHouse and DuckDB."`
@@ -88,7 +92,7 @@ func models(l client.LedgerLine) []string {
 
 func marks(l client.LedgerLine) string {
 	var m []string
-	if l.Corrects != nil {
+	if l.Kind != fsm.KindUsage {
 		m = append(m, l.Kind)
 	}
 	if l.Overage {

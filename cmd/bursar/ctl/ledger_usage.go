@@ -28,7 +28,7 @@ type usageCmd struct {
 	From       moment      `help:"Only at or after this time. A date is read in the account's time zone." placeholder:"TIME"`
 	To         moment      `help:"Only before this time." placeholder:"TIME"`
 	Period     string      `help:"current or previous: exactly that billing period of --entity." enum:"current,previous," default:"" env:"-" placeholder:"PERIOD"`
-	Exact      bool        `help:"Cut the first and the last sum at --from and --to." env:"-"`
+	Exact      bool        `help:"Cut the first and the last sum at --from and --to, as the table always does." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
 
@@ -93,8 +93,9 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 		if c.Output == outputCSV {
 			return s.ExportUsage(ctx, c.Account, f, s.Out)
 		}
-		if !c.Exact && c.Period == "" {
-			c.warnOfPartialSums(ctx, s)
+		hasRange := !f.From.IsZero() || !f.To.IsZero()
+		if c.Output != OutputJSON && hasRange && c.Every != "minute" {
+			f.Exact = true
 		}
 		return c.print(ctx, s, f)
 	})
@@ -112,7 +113,7 @@ func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (er
 				yield(client.UsageSum{}, err)
 				return
 			}
-			out.Period = page.Period
+			out.Period, out.From, out.To = page.Period, page.From, page.To
 			out.Remainder = append(out.Remainder, page.Remainder...)
 			for _, sum := range page.Items {
 				if !yield(sum, nil) {
@@ -126,6 +127,9 @@ func (c *usageCmd) print(ctx context.Context, s *Conn, f client.UsageFilter) (er
 	}
 	if out.Truncated {
 		out.Remainder = nil // it would look like all that is not shown
+	}
+	if !f.Exact {
+		c.warnOfWholeSums(s, &out.ListUsageSum)
 	}
 	if s.Format == OutputJSON {
 		out.Items = append([]client.UsageSum{}, out.Items...)
@@ -147,20 +151,16 @@ func usagePeriodText(p *client.UsagePeriod) string {
 	return p.Start.Format(time.RFC3339) + " to " + p.End.Format(time.RFC3339)
 }
 
-// warnOfPartialSums warns of a range that begins or ends within a day or a month. A sum is shown whole or not at all.
-func (c *usageCmd) warnOfPartialSums(ctx context.Context, s *Conn) {
-	if c.Every != "day" && c.Every != "month" || c.From.IsZero() && c.To.IsZero() {
-		return
+// warnOfWholeSums warns if the sums cover another range than was asked for.
+func (c *usageCmd) warnOfWholeSums(s *Conn, page *client.ListUsageSum) {
+	warn := func(flag string, asked moment, covered *time.Time) {
+		if covered != nil && !asked.IsZero() && !covered.Equal(asked.Time) && asked.Before(time.Now()) {
+			const moved = "warning: the sums are of whole %ss, so %s counts as %s; --exact cuts them\n"
+			fmt.Fprintf(s.warnings, moved, c.Every, flag, covered.Format(time.RFC3339))
+		}
 	}
-	zone, err := s.zoneOf(ctx, c.Account)
-	isWithin := func(m moment) bool {
-		local := m.In(zone.Location())
-		return err == nil && !m.IsZero() && (local.Add(-time.Millisecond).Day() == local.Day() || c.Every == "month" && local.Day() != 1)
-	}
-	if isWithin(c.From) {
-		fmt.Fprintf(s.warnings, "warning: --from is not the start of a %s in %s, so that %[1]s is left out; use a shorter --every\n", c.Every, zone.Name)
-	}
-	if isWithin(c.To) && c.To.Before(time.Now()) {
-		fmt.Fprintf(s.warnings, "warning: --to is not the start of a %s in %s, so all of that %[1]s is counted; use a shorter --every\n", c.Every, zone.Name)
+	if c.Every != "minute" {
+		warn("--from", c.From, page.From)
+		warn("--to", c.To, page.To)
 	}
 }

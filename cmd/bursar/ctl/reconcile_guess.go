@@ -22,7 +22,7 @@ type guessedDoc struct {
 
 // guesses reads the lines whose amounts nobody has told. There are few: the ledger's index finds them.
 func (rc *comparison) guesses(ctx context.Context) error {
-	from, to, _ := rc.sheet.Span()
+	from, to, _ := rc.Sheet.Span()
 	for _, basis := range []string{client.BasisCounted, client.BasisHeld} {
 		rc.progress.Step("Reading what was %s", basis)
 		f := client.LedgerFilter{Entity: rc.cmd.Entity, From: time.UnixMilli(from), To: time.UnixMilli(to), Basis: basis}
@@ -30,7 +30,7 @@ func (rc *comparison) guesses(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if l.Basis != basis {
+			if l.Basis != basis || !rc.compares(&l) {
 				continue
 			}
 			if err := rc.guess(ctx, &l); err != nil {
@@ -45,7 +45,7 @@ func (rc *comparison) guesses(ctx context.Context) error {
 func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
 	shares := l.UsageByModel()
 	for capability := range l.Usage {
-		if !rc.sheet.Compares(capability) {
+		if !rc.Sheet.Compares(capability) {
 			continue
 		}
 		known, err := rc.capability(ctx, capability)
@@ -55,7 +55,7 @@ func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
 		compared := false
 		for model, usage := range shares {
 			if n, used := usage[capability]; used {
-				in, err := rc.sheet.Guessed(l.At.UnixMilli(), model, capability, n, known.Decimals)
+				in, err := rc.Sheet.Guessed(l.At.UnixMilli(), model, capability, n, known.Decimals)
 				if err != nil {
 					return err
 				}

@@ -65,8 +65,8 @@ var comparedColumns = []column[comparedLine]{
 
 // print writes the comparison. It returns errDiffers if a row is beyond the tolerance.
 func (rc *comparison) print(ctx context.Context) error {
-	lines, totals := rc.sheet.Lines(&rc.allowed)
-	left := rc.sheet.LeftOut()
+	lines, totals := rc.Sheet.Lines(&rc.Allowed)
+	left := rc.Sheet.LeftOut()
 	doc := ComparedDoc{
 		Account: rc.cmd.Account, Entity: nonEmpty(rc.cmd.Entity), Timezone: rc.cmd.Timezone, Bills: rc.bills,
 		LeftOut: leftOut{left.Rows, left.Cost.Text(amount.MoneyDecimals)}, Items: []comparedLine{}, Totals: []comparedLine{}, Guessed: []guessedDoc{},
@@ -157,7 +157,7 @@ func (rc *comparison) writeBehind(ctx context.Context, items []comparedLine) err
 // line states a comparison.
 func (rc *comparison) line(ctx context.Context, l *bill.Line) comparedLine {
 	from, to := time.UnixMilli(l.Day).UTC(), time.UnixMilli(l.End).UTC()
-	out := comparedLine{Day: rc.sheet.Days.Label(l.Day), From: &from, To: &to, Model: nonEmpty(l.Model), Capability: l.Capability}
+	out := comparedLine{Day: rc.Sheet.Days.Label(l.Day), From: &from, To: &to, Model: nonEmpty(l.Model), Capability: l.Capability}
 	rc.amounts(ctx, &out, &l.Ours, &l.Theirs, &l.Difference)
 	if l.Guessed.Sign() != 0 {
 		out.Guessed = l.Guessed.Text(decimalsOf(l.Capability))
@@ -257,7 +257,7 @@ func (rc *comparison) behind(ctx context.Context, l *bill.Line) (lines []client.
 			if len(lines) == rc.cmd.Lines {
 				return lines, nil
 			}
-			if text(line.Model) == name {
+			if text(line.Model) == name && rc.compares(&line) {
 				lines = append(lines, line)
 			}
 		}

@@ -28,7 +28,7 @@
 //
 // Three further tests run one node (install_test.go). A feature that depends on time joins years_test.go, which lets ten
 // years pass. A route joins extremes_test.go by itself, which sends it boundary values, and customers_test.go,
-// which counts the rows that it reads for one customer among many.
+// which counts the rows that it reads for one customer among many. bookings_test.go takes vendors' bills through a year.
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure
 // may need a few runs to show again.

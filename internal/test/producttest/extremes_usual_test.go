@@ -39,6 +39,8 @@ var usualFields = map[string]string{
 	"POST /v1/preview":                 `{"path":"/v1/accounts/$account","body":{"name":"x"}}`,
 	"POST /v1/session":                 `{"email":"owner@example.test"}`,
 	"POST ~/adjustments":               `{"event_id":"first","kind":"adjust","id":"$new","reason":"x","usage":{"usd":1}}`,
+	"POST ~/bill-imports":              `{"vendor":"claude","from":"2027-01-01","to":"2027-02-01","file":"ZW1haWwsdG90YWxfbmV0X3NwZW5kX3VzZAphQHgsMQo="}`,
+	"POST ~/manual-entries":            `{"id":"$new","entity":"team","provider":"x","usd":5,"reason":"x"}`,
 	"POST ~/refunds":                   `{"event_id":"prepaid"}`,
 	"POST ~/default-simulations":       `{"subject":"end_user"}`,
 	"PUT ~/defaults/{id}":              `{"subject":"end_user"}`,

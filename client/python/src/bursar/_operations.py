@@ -61,6 +61,10 @@ class Operations(ControlPlane):
         """Create an API key, with budgets of its own in the same write; its secret is returned only once."""
         return self._json(Operation("POST", "/v1/accounts/{account}/keys", ids={"account": account}, body=body, repeatable=False))
 
+    def create_manual_entry(self, account: str, body: c.ManualEntry) -> c.ManualEntry:
+        """Book a fee or a refund, or move spend between teams or people."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/manual-entries", ids={"account": account}, body=body, repeatable=False))
+
     def create_my_token(self, body: c.PersonalToken) -> c.PersonalToken:
         """Create a personal token; its secret is returned only once."""
         return self._json(Operation("POST", "/v1/me/tokens", body=body, repeatable=False))
@@ -525,6 +529,10 @@ class Operations(ControlPlane):
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""
         return self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/hand-over", ids={"account": account, "id": id}, repeatable=False))
 
+    def import_bill(self, account: str, body: c.BillImport) -> c.ImportedBill:
+        """Book a vendor's bill by person and team, or preview that; if a row is wrong, nothing is written."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/bill-imports", ids={"account": account}, body=body, repeatable=False))
+
     def import_key(self, body: c.KeyImport) -> c.Key:
         """Create an API key from the SHA-256 of a secret that another gateway issued."""
         return self._json(Operation("POST", "/v1/keys/import", body=body, repeatable=False))
@@ -592,6 +600,10 @@ class Operations(ControlPlane):
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Balance]:
         """Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/balances", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
+
+    def iter_bills(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.BookedBill]:
+        """Iterates over the items of all pages. List the vendors whose bills are booked, and the day up to which each is known."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/bills", ids={"account": account}, query={"consistency": consistency}))
 
     def iter_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Capability]:
         """Iterates over the items of all pages. List capabilities, built-in ones included."""
@@ -680,6 +692,10 @@ class Operations(ControlPlane):
     def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def iter_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.ManualEntry]:
+        """Iterates over the items of all pages. List manual entries, newest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def iter_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
@@ -857,6 +873,10 @@ class Operations(ControlPlane):
         """List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
         return self._json(Operation("GET", "/v1/accounts/{account}/balances", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
+    def list_bills(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListBookedBill:
+        """List the vendors whose bills are booked, and the day up to which each is known."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/bills", ids={"account": account}, query={"consistency": consistency}))
+
     def list_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListCapability:
         """List capabilities, built-in ones included."""
         return self._json(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
@@ -940,6 +960,10 @@ class Operations(ControlPlane):
     def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
         """The files that hold the account's sealed ledger lines, oldest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def list_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListManualEntry:
+        """List manual entries, newest first."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def list_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
         """Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
@@ -1289,6 +1313,10 @@ class Operations(ControlPlane):
         """Reinstate a suspended member and their own API keys; they must sign in again."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/resume", ids={"account": account, "id": id}, repeatable=False))
 
+    def reverse_manual_entry(self, account: str, id: str) -> c.ManualEntry:
+        """Take a manual entry back; the same request again changes nothing."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/manual-entries/{id}/reverse", ids={"account": account, "id": id}, repeatable=False))
+
     def revoke_key(self, account: str, id: str) -> None:
         """Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}))
@@ -1494,6 +1522,10 @@ class AsyncOperations(AsyncControlPlane):
     async def create_key(self, account: str, body: c.Key) -> c.Key:
         """Create an API key, with budgets of its own in the same write; its secret is returned only once."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/keys", ids={"account": account}, body=body, repeatable=False))
+
+    async def create_manual_entry(self, account: str, body: c.ManualEntry) -> c.ManualEntry:
+        """Book a fee or a refund, or move spend between teams or people."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/manual-entries", ids={"account": account}, body=body, repeatable=False))
 
     async def create_my_token(self, body: c.PersonalToken) -> c.PersonalToken:
         """Create a personal token; its secret is returned only once."""
@@ -1959,6 +1991,10 @@ class AsyncOperations(AsyncControlPlane):
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/hand-over", ids={"account": account, "id": id}, repeatable=False))
 
+    async def import_bill(self, account: str, body: c.BillImport) -> c.ImportedBill:
+        """Book a vendor's bill by person and team, or preview that; if a row is wrong, nothing is written."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/bill-imports", ids={"account": account}, body=body, repeatable=False))
+
     async def import_key(self, body: c.KeyImport) -> c.Key:
         """Create an API key from the SHA-256 of a secret that another gateway issued."""
         return await self._json(Operation("POST", "/v1/keys/import", body=body, repeatable=False))
@@ -2026,6 +2062,10 @@ class AsyncOperations(AsyncControlPlane):
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Balance]:
         """Iterates over the items of all pages. List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/balances", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
+
+    def iter_bills(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.BookedBill]:
+        """Iterates over the items of all pages. List the vendors whose bills are booked, and the day up to which each is known."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/bills", ids={"account": account}, query={"consistency": consistency}))
 
     def iter_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Capability]:
         """Iterates over the items of all pages. List capabilities, built-in ones included."""
@@ -2114,6 +2154,10 @@ class AsyncOperations(AsyncControlPlane):
     def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def iter_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.ManualEntry]:
+        """Iterates over the items of all pages. List manual entries, newest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def iter_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ServiceHealth]:
         """Iterates over the items of all pages. Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
@@ -2291,6 +2335,10 @@ class AsyncOperations(AsyncControlPlane):
         """List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/balances", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
+    async def list_bills(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListBookedBill:
+        """List the vendors whose bills are booked, and the day up to which each is known."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/bills", ids={"account": account}, query={"consistency": consistency}))
+
     async def list_capabilities(self, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListCapability:
         """List capabilities, built-in ones included."""
         return await self._json(Operation("GET", "/v1/capabilities", query={"consistency": consistency, "limit": limit, "after": after}))
@@ -2374,6 +2422,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
         """The files that hold the account's sealed ledger lines, oldest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    async def list_manual_entries(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListManualEntry:
+        """List manual entries, newest first."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/manual-entries", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     async def list_mcp_server_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListServiceHealth:
         """Errors and latency of the cluster's MCP servers in the last hour, over all accounts; nodes keep them in memory."""
@@ -2722,6 +2774,10 @@ class AsyncOperations(AsyncControlPlane):
     async def resume_member(self, account: str, id: str) -> c.Member:
         """Reinstate a suspended member and their own API keys; they must sign in again."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/resume", ids={"account": account, "id": id}, repeatable=False))
+
+    async def reverse_manual_entry(self, account: str, id: str) -> c.ManualEntry:
+        """Take a manual entry back; the same request again changes nothing."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/manual-entries/{id}/reverse", ids={"account": account, "id": id}, repeatable=False))
 
     async def revoke_key(self, account: str, id: str) -> None:
         """Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays."""

@@ -509,6 +509,7 @@ Bill = TypedDict("Bill", {
     "file": NotRequired[str],
     "map": NotRequired[list[str] | None],
     "only": NotRequired[list[str] | None],
+    "providers": NotRequired[list[str] | None],
     "timezone": NotRequired[str],
     "tolerance": NotRequired[str],
 })
@@ -530,11 +531,49 @@ BillDifference = TypedDict("BillDifference", {
     "to": str,
 })
 
+BillImport = TypedDict("BillImport", {
+    "clear": NotRequired[bool],
+    "cost_unit": NotRequired[Literal["usd", "cent", "micro", "nano"]],
+    "date_format": NotRequired[str],
+    "decimal": NotRequired[Literal["point", "comma"]],
+    "dry_run": NotRequired[bool],
+    "exchange_rates": NotRequired[list[str] | None],
+    "file": NotRequired[str],
+    "from": str,
+    "logins": NotRequired[dict[str, str]],
+    "map": NotRequired[list[str] | None],
+    "report": NotRequired[str],
+    "to": str,
+    "vendor": str,
+    "where": NotRequired[list[str] | None],
+})
+
+BillRow = TypedDict("BillRow", {
+    "day": NotRequired[str],
+    "member": str,
+    "model": NotRequired[str],
+    "usd": int,
+})
+
+BillRows = TypedDict("BillRows", {
+    "count": int,
+    "items": list[BillRow],
+    "usd": int,
+})
+
 Bindings = TypedDict("Bindings", {
     "entities": NotRequired[list[str]],
     "keys": NotRequired[list[str]],
     "locked": NotRequired[list[str] | None],
     "warnings": NotRequired[list[str] | None],
+})
+
+BookedBill = TypedDict("BookedBill", {
+    "id": str,
+    "imported_at": str,
+    "known_through": NotRequired[str],
+    "unfinished": NotRequired[str],
+    "vendor": str,
 })
 
 CacheGroup = TypedDict("CacheGroup", {
@@ -1278,6 +1317,31 @@ IgnoredPrice = TypedDict("IgnoredPrice", {
     "models": int,
 })
 
+StoppedBudget = TypedDict("StoppedBudget", {
+    "entity": str,
+    "limit": int,
+    "member": NotRequired[str],
+    "period": str,
+    "used": int,
+})
+
+ImportedBill = TypedDict("ImportedBill", {
+    "added": int,
+    "before": int,
+    "changed": int,
+    "first_day": str,
+    "last_day": str,
+    "notes": NotRequired[list[str] | None],
+    "report": str,
+    "stopped": int,
+    "stops": list[StoppedBudget],
+    "total": int,
+    "unchanged": int,
+    "unknown": BillRows,
+    "vanished": BillRows,
+    "warnings": NotRequired[list[str] | None],
+})
+
 Invitation = TypedDict("Invitation", {
     "expires_at": str,
     "link": NotRequired[str],
@@ -1623,6 +1687,11 @@ ListBalance = TypedDict("ListBalance", {
     "next": str | None,
 })
 
+ListBookedBill = TypedDict("ListBookedBill", {
+    "items": list[BookedBill],
+    "next": str | None,
+})
+
 ListCapability = TypedDict("ListCapability", {
     "items": list[Capability],
     "next": str | None,
@@ -1764,6 +1833,27 @@ MCPServer = TypedDict("MCPServer", {
 
 ListMCPServer = TypedDict("ListMCPServer", {
     "items": list[MCPServer],
+    "next": str | None,
+})
+
+ManualEntry = TypedDict("ManualEntry", {
+    "date": NotRequired[str],
+    "dry_run": NotRequired[bool],
+    "entity": NotRequired[str],
+    "from_entity": NotRequired[str],
+    "from_member": NotRequired[str],
+    "id": str,
+    "member": NotRequired[str],
+    "provider": str,
+    "reason": str,
+    "reversed": NotRequired[bool],
+    "stops": NotRequired[list[StoppedBudget] | None],
+    "usd": int,
+    "warnings": NotRequired[list[str] | None],
+})
+
+ListManualEntry = TypedDict("ListManualEntry", {
+    "items": list[ManualEntry],
     "next": str | None,
 })
 
@@ -2319,10 +2409,12 @@ UsageSum = TypedDict("UsageSum", {
 })
 
 ListUsageSum = TypedDict("ListUsageSum", {
+    "from": NotRequired[str],
     "items": list[UsageSum],
     "next": str | None,
     "period": NotRequired[UsagePeriod],
     "remainder": NotRequired[list[UsageSum] | None],
+    "to": NotRequired[str],
 })
 
 ListWriteOff = TypedDict("ListWriteOff", {

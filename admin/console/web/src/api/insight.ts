@@ -52,6 +52,7 @@ const reasons: Record<string, [rise: string, fall: string]> = {
   output: ["Longer responses", "Shorter responses"],
   cache: ["Worse caching", "Better caching"],
   prices: ["Higher prices", "Lower prices"],
+  booked: ["Bills and entries", "Bills and entries"],
 };
 
 export const reasonOf = (driver: string, falls = false) => reasons[driver]?.[falls ? 1 : 0] ?? "Other";

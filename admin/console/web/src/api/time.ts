@@ -6,7 +6,7 @@ export const ranges = {
 } as const;
 export type RangeName = keyof typeof ranges;
 export type Bucket = "minute" | "hour" | "day" | "month";
-export type Span = { name: string; from: Date; to?: Date; label: string; bucket: Bucket };
+export type Span = { name: string; from: Date; to?: Date; label: string; bucket: Bucket; cutsHours?: boolean };
 
 const minute = 60_000, hour = 3_600_000;
 
@@ -51,7 +51,7 @@ export function span(name: string, zone: string, now = new Date()): Span {
 function spanOf(name: string, zone: string, now: Date): Omit<Span, "name"> {
   const { year: y, month: m, day: d } = partsOf(now, zone);
   const day = (n: number) => midnight(y, m, d + n, zone);
-  const wholeHour = Math.floor(now.getTime() / hour) * hour;
+  const wholeHour = now.getTime() - ((now.getTime() - day(0).getTime()) % hour); // of the zone, as the sums are
   const label = ranges[name as RangeName];
   switch (name) {
     case "hour": return { from: new Date((Math.floor(now.getTime() / minute) - 59) * minute), label, bucket: "minute" };
@@ -67,7 +67,7 @@ function spanOf(name: string, zone: string, now: Date): Omit<Span, "name"> {
   if (begin) {
     const hours = ((end ?? now).getTime() - begin.getTime()) / hour;
     const at = (t: Date) => `${shortDate(t, zone)}, ${hourMinute(t, zone)}`;
-    return { from: begin, to: end, label: end ? `${at(begin)} – ${hours <= 1 ? hourMinute(end, zone) : at(end)}` : `Since ${at(begin)}`, bucket: hours <= 1 ? "minute" : hours <= 48 ? "hour" : hours <= 2400 ? "day" : "month" };
+    return { from: begin, to: end, cutsHours: true, label: end ? `${at(begin)} – ${hours <= 1 ? hourMinute(end, zone) : at(end)}` : `Since ${at(begin)}`, bucket: hours <= 1 ? "minute" : hours <= 48 ? "hour" : hours <= 2400 ? "day" : "month" };
   }
   const custom = /^(\d{4})-(\d\d)-(\d\d)\.\.(\d{4})-(\d\d)-(\d\d)$/.exec(name)?.slice(1).map(Number) as [number, number, number, number, number, number] | undefined;
   if (!custom) return { from: midnight(y, m, 1, zone), label: ranges.month, bucket: "day" };

@@ -11,6 +11,9 @@ export type TopItem = Schemas["TopItem"];
 type By = "entity" | "entity_type" | "key" | "member" | "spender" | "provider" | "model" | "tool" | `subject:${string}`;
 export type TopQuery = { by: By; type?: string; capability?: string; limit?: number; entity?: string; model?: string; member?: string; subject?: string; series?: boolean; bucket?: Bucket; charted?: number; before?: Span };
 
+/** Whether a sum has neither calls nor booked spend. */
+export const isEmpty = (sum: Pick<TopItem, "events" | "usage">) => !Number(sum.events) && !Number(sum.usage.booked_usd ?? 0);
+
 /** The most groups that a ranking has. A table sums any others in a row of their own. */
 export const allGroups = 5_000;
 
@@ -18,6 +21,7 @@ export const allGroups = 5_000;
 export const topQuery = (span: Span, q: TopQuery) => ({
   group_by: q.by, entity_type: q.type, capability: q.capability ?? "usd", limit: q.limit ?? 8, entity: q.entity, model: q.model, member: q.member, subject: q.subject,
   bucket: span.bucket === "minute" ? span.bucket : q.series ? (q.bucket ?? span.bucket) : ("none" as const), from: span.from.toISOString(), to: span.to?.toISOString(),
+  exact: span.bucket === "minute" ? undefined : span.cutsHours,
   charted: q.charted, before_from: q.before?.from.toISOString(), before_to: q.before?.to?.toISOString(),
 });
 
@@ -34,7 +38,7 @@ export function remaindersOf(t: Top, none = "None"): TopItem[] {
   const rows: TopItem[] = [];
   if (t.remainder) rows.push({ ...t.remainder, name: Number(t.remainder.events) < 0 ? "Counted in two groups" : none });
   if (t.groups > t.items.length) rows.unshift({ ...less(totalOf(t), [...t.items, ...rows]), name: count(t.groups - t.items.length, "other") });
-  else if (!t.groups && !rows.length && Number(totalOf(t).events)) rows.push({ ...totalOf(t), name: none });
+  else if (!t.groups && !rows.length && !isEmpty(totalOf(t))) rows.push({ ...totalOf(t), name: none });
   return rows;
 }
 

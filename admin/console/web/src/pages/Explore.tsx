@@ -22,6 +22,7 @@ import { Drivers } from "./explore/Drivers";
 import { grouping, ofSubject, useGroups } from "./explore/groups";
 import { GroupTable, labelOf } from "./explore/GroupTable";
 import { Usage } from "./customer/Usage";
+import { KnownBills } from "../parts/KnownBills";
 
 const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" };
 
@@ -126,6 +127,7 @@ function Spend() {
         />
         <RangePicker standard="30d" />
       </Head>
+      <KnownBills />
       {query.model && (
         <div className="chips">
           <Button size="compact-xs" variant="light" onClick={() => set({ model: undefined })}>
@@ -192,7 +194,7 @@ function Spend() {
               cli={`usage ${quote(account)}${flags({ by: by === "tool" ? "model" : call.group_by, "entity-type": call.entity_type, ...filter, every: bucket, from: call.from, to: call.to })}`}
               call={{
                 method: "GET",
-                path: `/v1/accounts/${account}/usage/top?${new URLSearchParams(tidy({ ...call, limit: String(charted), charted: undefined }))}`,
+                path: `/v1/accounts/${account}/usage/top?${new URLSearchParams(tidy({ ...call, limit: String(charted), charted: undefined, exact: call.exact?.toString() }))}`,
               }}
             />
           </section>

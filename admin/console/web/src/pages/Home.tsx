@@ -21,6 +21,7 @@ import { Allowances, Remaining, RequestMore } from "./home/Allowances";
 import { OwnKeys } from "./home/OwnKeys";
 import { NewKey } from "./keys/NewKey";
 import { approversOf, State, useRequests } from "./Requests";
+import { KnownBills } from "../parts/KnownBills";
 
 export function Home() {
   const { query, set } = useAddress();
@@ -33,6 +34,7 @@ export function Home() {
   return (
     <div className="page home">
       <Head title="Home" note={data && (data.member.name || data.member.email)}>{add}</Head>
+      <KnownBills />
       <Help />
       <Failure error={error} />
       {!data && !error && <section className="card"><Waiting /></section>}

@@ -15,7 +15,7 @@ import { useAccount, useAsk } from "../api/queries";
 import { between, isoDay, periodParts, periodOf, type Span } from "../api/time";
 import { namedIn, reason, useRefusals, whoWas } from "../api/refusals";
 import { useGuardrailHealth, useMCPHealth } from "../api/services";
-import { byModel, toChart, top, totalOf } from "../api/top";
+import { isEmpty, byModel, toChart, top, totalOf } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
 import { budgetName } from "../api/words";
 import { Chart } from "../charts";
@@ -38,6 +38,7 @@ import { Tasks } from "../tasks";
 import { grouping, only } from "./explore/groups";
 import { useUndecided } from "./Requests";
 import { Checklist } from "./setup/Checklist";
+import { KnownBills } from "../parts/KnownBills";
 
 /** Up to this day of a month, the page opens on the last 30 days, because the month has little to show. */
 const earlyDays = 14;
@@ -55,8 +56,9 @@ export function Overview() {
 
   if (!me.can("ledger:read")) return <Page><Boundary name="Runs out first" box="card wide"><RunsOut /></Boundary></Page>;
   const total = models.data?.total;
-  const perCall = !!total?.events && `${show("usd", BigInt(total.usage.usd ?? 0) / BigInt(total.events))} each on average`;
-  if (total && Number(total.events) === 0 && !query.range) return <Page range={standard}><Checklist /></Page>;
+  const ofCalls = BigInt(total?.usage.usd ?? 0) - BigInt(total?.usage.booked_usd ?? 0);
+  const perCall = !!total?.events && `${show("usd", ofCalls / BigInt(total.events))} each on average`;
+  if (total && isEmpty(total) && !query.range) return <Page range={standard}><Checklist /></Page>;
   return (
     <Page range={standard}>
       <Failure error={models.error} />
@@ -99,6 +101,7 @@ const Page = ({ children, range }: { children: ReactNode; range?: string }) => (
       <PlacePicker permission="ledger:read" />
       {range && <RangePicker standard={range} />}
     </Head>
+    <KnownBills />
     <Tasks />
     {children}
   </div>

@@ -22,7 +22,9 @@ import { usePaged } from "../parts/usePaged";
 import { useTypes } from "../parts/useTypes";
 import { WrittenOff } from "../parts/WrittenOff";
 import { Invoice } from "./settings/Invoice";
+import { Booked } from "./statements/Booked";
 import { BuyerForm } from "./statements/BuyerForm";
+import { KnownBills } from "../parts/KnownBills";
 
 type Statement = Schemas["Statement"];
 
@@ -77,10 +79,12 @@ export function Statements() {
         <Button variant="default" onClick={() => save("focus", "text/csv")}>FOCUS</Button>
         {me.holds("statement:finalize") && !entity && !final && month < now && <Button leftSection={<IconLock size={15} />} disabled={!data || isPlaceholderData} onClick={() => setClosing(true)}>Finalize</Button>}
       </Head>
+      <KnownBills />
       <Failure error={error ?? finals.error ?? problem} />
       {!final && <InvoiceWarnings of={settings.data} />}
       {!entity && <CreditStatements month={month} />}
       {me.holds("ledger:read") && !entity && <Bill />}
+      {me.holds("ledger:read") && !entity && <Booked month={month} />}
       {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
       {data && <Sheet of={data} month={month} />}
       {editing && entity && <BuyerForm entity={entity} close={() => setEditing(false)} />}
@@ -129,7 +133,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
           </tbody>
           {s.adjustments.length > 0 && (
             <tbody>
-              <tr><th scope="rowgroup" colSpan={5} className="group">Adjustments of earlier months</th></tr>
+              <tr><th scope="rowgroup" colSpan={5} className="group">Adjustments</th></tr>
               {adjustments.rows.map((a, i) => (
                 <tr key={i}><th scope="row">{within(a)}{a.name || a.entity || "–"}</th><td className="text">{a.kind}{a.reason ? `: ${a.reason}` : ""}{rate(a)}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
               ))}

@@ -10,6 +10,7 @@ import { Name } from "../parts/Name";
 import { Table, type Filter, type TableColumn } from "../parts/Table";
 import { Tasks } from "../tasks";
 import { Team } from "./teams/Team";
+import { KnownBills } from "../parts/KnownBills";
 
 /** The remainder has no id. */
 type Row = Partial<Schemas["TeamSpend"]> & { name: string };
@@ -35,6 +36,7 @@ function List() {
       <Head title="Teams">
         <Tasks only="team" />
       </Head>
+      <KnownBills />
       <div className="split">
         <Table<Row>
           label="Teams"

@@ -8,7 +8,7 @@ import { useNames } from "../api/names";
 import { useAccount } from "../api/queries";
 import { codes, group, namedIn, reason } from "../api/refusals";
 import { fromNow, span } from "../api/time";
-import { byModel, nameOfItem, toChart } from "../api/top";
+import { isEmpty, byModel, nameOfItem, toChart } from "../api/top";
 import { count } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "./Amount";
@@ -23,7 +23,7 @@ export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
   const chart = useMemo(() => toChart(top, span("30d", zone), zone, "usd", byModel), [top, zone]);
   return (
     <Card title="Spend by model" note="last 30 days">
-      {Number(top.total.events) === 0 ? <Text size="sm" c="dimmed">No calls in this time.</Text> : (
+      {isEmpty(top.total) ? <Text size="sm" c="dimmed">No calls in this time.</Text> : (
         <>
           <Chart label="Spend by model, last 30 days" height={180} times={chart.times} series={chart.series} format={dollars} />
           <ul className="legend">{top.items.map((item, i) => <li key={item.id ?? ""}><i style={{ background: chart.series[i]!.colour }} />{nameOfItem(item, "No model")}&nbsp;<Amount capability="usd" value={item.usage.usd ?? 0} /></li>)}</ul>

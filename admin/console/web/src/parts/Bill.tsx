@@ -5,9 +5,10 @@ import { IconFileUpload } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../address";
 import { api, take, type Schemas } from "../api/client";
-import { base64 } from "../api/csv";
+import { base64, dateFormats } from "../api/csv";
 import { exactPlacesFor } from "../api/decimal";
 import { useAccount, useAsk } from "../api/queries";
+import { useSpentProviders } from "../api/spentProviders";
 import { between } from "../api/time";
 import { noun } from "../api/words";
 import { Card } from "./Card";
@@ -64,10 +65,12 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const [dates, setDates] = useState<string | null>(null);
   const [timezone, setTimezone] = useState("UTC");
   const [aliases, setAliases] = useState<string[]>([]);
+  const [providers, setProviders] = useState<string[]>([]);
+  const spentAt = useSpentProviders();
   const [only, setOnly] = useState<string[]>([]);
   const [typed, setTyped] = useState("0.01");
   const [tolerance] = useDebouncedValue(typed, 400);
-  const how = { map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])), delimiter, date_format: dates ?? undefined, decimal: mark ?? undefined, exchange_rates: rates, timezone, aliases, only, tolerance };
+  const how = { map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])), delimiter, date_format: dates ?? undefined, decimal: mark ?? undefined, exchange_rates: rates, timezone, aliases, only, tolerance, providers };
   const ready = known || !!(map.date && map.cost);
   const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
@@ -77,8 +80,9 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   return (
     <>
       <div className="fields">
+        <TagsInput size="xs" label="Provider" placeholder={providers.length ? "" : "All"} data={spentAt} value={providers} onChange={setProviders} />
         {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
-        <Select size="xs" label="Date format" placeholder="Detect from the file" data={["DD.MM.YYYY", "DD/MM/YYYY", "MM/DD/YYYY", "DD.MM.YY", "DD/MM/YY", "MM/DD/YY"]} value={dates} onChange={setDates} />
+        <Select size="xs" label="Date format" placeholder="Detect from the file" data={dateFormats} value={dates} onChange={setDates} />
         <Select size="xs" label="Decimal separator" placeholder="Detect from the file" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
         <TagsInput size="xs" label="Exchange rate" placeholder="EUR=1.08" value={rates} onChange={setRates} />
         <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
@@ -90,7 +94,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
       {!ready && <Text size="sm" role="status">Choose the columns that hold the date and the cost.</Text>}
       {ready && !data && !error && <Waiting rows={4} />}
       {data && <Differences of={data} />}
-      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, map: how.map.join(), delimiter: delimiter !== "comma" && delimiter, "date-format": dates, decimal: mark, "exchange-rate": rates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
+      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, provider: providers, map: how.map.join(), delimiter: delimiter !== "comma" && delimiter, "date-format": dates, decimal: mark, "exchange-rate": rates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
         call={{ method: "POST", path: `/v1/accounts/${account}/reconciliations`, body: { file: "…", ...how } }} />
     </>
   );

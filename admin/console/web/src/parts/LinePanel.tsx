@@ -63,7 +63,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         <dl className="parts">
           <Fact name="Event">{line.event_id}</Fact>
           <Fact name="Line">{String(line.seq)}, at log index {String(line.index)}</Fact>
-          <Fact name="Received by">{line.node}, {moment(line.received_at, zone)}</Fact>
+          {line.node && <Fact name="Received by">{line.node}, {moment(line.received_at, zone)}</Fact>}
           <Fact name="In the ledger">{moment(line.settled_at, zone)}</Fact>
         </dl>
         <Text size="xs" c="dimmed" mt={6}>Hash, which covers the line and the one before it:</Text>

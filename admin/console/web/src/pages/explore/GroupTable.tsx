@@ -86,7 +86,8 @@ export function GroupTable({ of, by, then, span, bucket, capability, filter, col
   }
   function save() {
     const group_by = [by.value, ...(then ? [then] : [])].map(exportedAs).join();
-    const time = { from: span.from.toISOString(), to: span.to?.toISOString() };
+    const exact = span.cutsHours && span.bucket !== "minute" ? "true" : undefined;
+    const time = { from: span.from.toISOString(), to: span.to?.toISOString(), exact };
     const query = new URLSearchParams(tidy({ group_by, capability, bucket, ...filter, ...time }));
     const name = `${account}-${capability}-by-${by.value}.csv`;
     return download(`/v1/accounts/${account}/usage/export?${query}`, "text/csv", name);

@@ -16,6 +16,7 @@ import { OwnKeys } from "../home/OwnKeys";
 import { Access, EndAccess } from "./Access";
 import { GiveMoreButton } from "./GiveMore";
 import { MoveButton } from "./Move";
+import { KnownBills } from "../../parts/KnownBills";
 
 export function Person({ id }: { id: string }) {
   const me = useMe();
@@ -31,6 +32,7 @@ export function Person({ id }: { id: string }) {
         {member && <MoveButton member={member} />}
         {member && <EndAccess of={member} />}
       </Head>
+      <KnownBills />
       <Failure error={unknown ?? (error?.status === 404 ? null : error)} />
       {!member && !unknown && <section className="card"><Waiting /></section>}
       {member && !data && <div className="columns"><Access of={member} /></div>}

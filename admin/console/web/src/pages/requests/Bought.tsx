@@ -6,6 +6,7 @@ import { useAsk } from "../../api/queries";
 import { count } from "../../api/words";
 import { Amount, Precision } from "../../parts/Amount";
 import { Failure, Waiting } from "../../parts/Say";
+import { isEmpty } from "../../api/top";
 
 export function Bought({ request: r }: { request: Schemas["Request"] }) {
   const capability = r.capability ?? "usd";
@@ -15,7 +16,7 @@ export function Bought({ request: r }: { request: Schemas["Request"] }) {
   if (!data) return error ? <Failure error={error} /> : <Waiting rows={2} />;
   const today = Number(data.today.total.events) > 0, top = today ? data.today : data.month;
   const title = today ? "Spent today" : "Spent this month";
-  if (Number(top.total.events) === 0) return <Text size="sm" c="dimmed">No calls this month.</Text>;
+  if (isEmpty(top.total)) return <Text size="sm" c="dimmed">No calls this month.</Text>;
   return (
     <section aria-label={title}>
       <div className="section"><h3>{title}</h3><b><Amount capability={capability} value={top.total.usage[capability] ?? 0} /></b></div>

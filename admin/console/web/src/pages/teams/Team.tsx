@@ -28,6 +28,7 @@ import { State, useRequests } from "../Requests";
 import { MemberLimit } from "./MemberLimit";
 import { Models } from "./Models";
 import { Outside } from "./Outside";
+import { KnownBills } from "../../parts/KnownBills";
 
 export function Team({ id }: { id: string }) {
   const me = useMe();
@@ -47,6 +48,7 @@ export function Team({ id }: { id: string }) {
         {team && mayAdd && <Button onClick={() => setAdding(true)}>Add members</Button>}
         {team && mayChange && <EntityMenu of={team} />}
       </Head>
+      <KnownBills />
       <Failure error={chain.error ?? members.error} />
       {!team && !chain.error && <section className="card"><Waiting /></section>}
       {team && chain.data && (

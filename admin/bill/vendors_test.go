@@ -1,0 +1,67 @@
+package bill
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func readByPerson(vendor, text string) (rows string, err error) {
+	o, _ := new(Settings).Options()
+	o.Map, _ = VendorMapping(vendor, nil)
+	o.MaxBytes, o.Units = 1<<20, func(string) (int, error) { return CostDecimals, nil }
+	_, err = Read(strings.NewReader(text), &o, func(r *Row, _ []Column) error {
+		usd, _ := r.NanoUSD(1e18)
+		rows += fmt.Sprintf("%s=%d ", r.Member, usd)
+		return nil
+	})
+	return strings.TrimSpace(rows), err
+}
+
+var personHeaders = map[string]string{
+	"claude":  "user_email,model,total_net_spend_usd\n",
+	"cursor":  "Date,User,Kind,Model,Cost\n",
+	"copilot": "date,username,product,sku,gross_amount,net_amount\n",
+}
+
+var personBills = []struct{ vendor, rows, want string }{
+	{"claude", "a@x,m,1.5\n(org service usage),m,2\n\nTotal,,3.5\nExported by b@x\n", "a@x=1500000000 (org service usage)=2000000000"},
+	{"claude", "a@x,m,1\na@x Total,,1\ntotal@x,m,2\n,,3\n", "a@x=1000000000 total@x=2000000000"},
+	{"claude", "a@x,m,0.30000000000000004\nb@x,m,-0.29999999999999993\n", "a@x=300000000 b@x=-300000000"},
+	{"claude", "a@x,m,1\nb@x,m,\n", "line 3"},
+	{"claude", "a@x,m,1\nb@x\n", "line 3"},
+	{"claude", "(org service usage),m,n/a\n", "line 2"},
+	{"claude", "#N/A,m,1\n", "line 2"},
+	{"claude", "a@x,m,€1\n", "line 2"},
+	{"claude", "a@x,m,1\n" + personHeaders["claude"] + "a@x,m,1\n", "line 4"},
+	{"cursor", "2026-01-01,a@x,Included,m,Included\n2026-01-01,a@x,User API Key,m,9\n2026-01-01,b@x,On-Demand,m,$1\n", "b@x=1000000000"},
+	{"cursor", "2026-01-01,a@x,\"Errored, No Charge\",m,3\n2026-01-01,a@x,New,m,0\n", ""},
+	{"cursor", "2026-01-01,a@x,New,m,3\n", "line 2"},
+	{"cursor", "2026-02-30,a@x,On-Demand,m,3\n", "line 2"},
+	{"copilot", "2026-01-01,kim,actions,linux,5,5\n2026-01-01,kim,copilot,copilot_ai_credit,3,1\n", "kim=1000000000"},
+}
+
+func TestABillByPersonHasOnlyWhatIsBilled(t *testing.T) {
+	for _, c := range personBills {
+		got, err := readByPerson(c.vendor, personHeaders[c.vendor]+c.rows)
+		if err != nil {
+			got = err.Error()[:len("line 1")]
+		}
+		if got != c.want {
+			t.Errorf("%q: %q, want %q (%v)", c.rows, got, c.want, err)
+		}
+	}
+}
+
+func FuzzBillByPerson(f *testing.F) {
+	for _, c := range personBills {
+		f.Add(c.rows)
+	}
+	f.Fuzz(func(t *testing.T, rows string) {
+		for vendor, header := range personHeaders {
+			if got, _ := readByPerson(vendor, header+rows); strings.ContainsAny(got, "\x00\n") {
+				t.Errorf("%s has the names %q", vendor, got)
+			}
+		}
+	})
+}

@@ -1,0 +1,254 @@
+// A vendor's bill by person: what it would book, and then the booking.
+import {
+  Alert,
+  Autocomplete,
+  Button,
+  Checkbox,
+  FileButton,
+  Group,
+  Modal,
+  Select,
+  SimpleGrid,
+  Stack,
+  TagsInput,
+  Text,
+  TextInput,
+} from "@mantine/core";
+import { IconFileUpload } from "@tabler/icons-react";
+import { useState } from "react";
+import { show } from "../../api/amount";
+import { api, take, type Schemas } from "../../api/client";
+import { base64, dateFormats } from "../../api/csv";
+import { useAccount, useChange } from "../../api/queries";
+import { useBills } from "../../parts/KnownBills";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure, Waiting, Warnings } from "../../parts/Say";
+import { addDays, lastDayOf, stopText, useDryRun } from "./booking";
+
+type Reading = Pick<Schemas["BillImport"], "map" | "where" | "date_format" | "decimal" | "exchange_rates">;
+
+/** Without content, the file is too large. */
+type Chosen = { name: string; at: number; content?: string };
+
+const maxFileMiB = 20;
+const vendors = ["claude", "cursor", "copilot"];
+
+export function BillImport({ month, close }: { month: string; close: () => void }) {
+  const { id: account } = useAccount();
+  const bills = useBills();
+  const [vendor, setVendor] = useState("");
+  const [report, setReport] = useState("");
+  const [from, setFrom] = useState(`${month}-01`);
+  const [last, setLast] = useState(lastDayOf(month));
+  const [file, setFile] = useState<Chosen>();
+  const [clear, setClear] = useState(false);
+  const [login, setLogin] = useState<string[]>([]);
+  const [reading, setReading] = useState<Reading>({});
+  const logins = Object.fromEntries(login.map((pair) => pair.split("=") as [string, string]));
+  const to = addDays(last, 1);
+  const fields = { vendor, report, from, to, clear, logins, ...reading };
+  const content = clear ? undefined : file?.content;
+  const send = (dry_run: boolean) =>
+    take(
+      api.POST("/v1/accounts/{account}/bill-imports", {
+        params: { path: { account } },
+        body: { ...fields, file: content, dry_run },
+      }),
+    );
+  const save = useChange<void, unknown>(() => send(false), close);
+  const isFilled = [vendor, from, to, clear || content !== undefined].every(Boolean);
+  const preview = useDryRun([fields, file?.at], isFilled && !save.isPending, () => send(true));
+  async function choose(f: File | null) {
+    if (!f) return;
+    const read = f.size > maxFileMiB << 20 ? undefined : base64(new Uint8Array(await f.arrayBuffer()));
+    setFile({ name: f.name, at: (file?.at ?? 0) + 1, content: read });
+  }
+  const { map, where, decimal } = reading;
+  const how = flags({
+    login,
+    map: map ?? [],
+    where: where ?? [],
+    decimal,
+    "date-format": reading.date_format,
+    "exchange-rate": reading.exchange_rates ?? [],
+  });
+  const name = quote(vendor || "VENDOR");
+  const command = clear ? `clear ${name}` : `import ${name} ${quote(file?.name ?? "FILE")}${how}`;
+  return (
+    <Modal
+      opened
+      onClose={close}
+      title="Book a vendor’s bill"
+      size="xl"
+      closeOnClickOutside={false}
+      closeButtonProps={{ "aria-label": "Close" }}
+    >
+      <Stack gap="sm">
+        <Text size="sm" c="dimmed">
+          The file replaces what its report has booked for these days. It counts for each person, their team and their
+          budgets.
+        </Text>
+        <SimpleGrid cols={{ base: 2, sm: 4 }}>
+          <Autocomplete
+            label="Vendor"
+            data={[...new Set([...vendors, ...bills.map((b) => b.vendor)])]}
+            value={vendor}
+            onChange={setVendor}
+          />
+          <Autocomplete
+            label="Report"
+            placeholder="One per workspace"
+            data={bills.filter((b) => b.vendor === vendor).map((b) => b.id)}
+            value={report}
+            onChange={setReport}
+          />
+          <TextInput label="First day" type="date" value={from} onChange={(e) => setFrom(e.currentTarget.value)} />
+          <TextInput label="Last day" type="date" value={last} onChange={(e) => setLast(e.currentTarget.value)} />
+        </SimpleGrid>
+        <Group gap="sm">
+          <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void choose(f)}>
+            {(props) => (
+              <Button {...props} disabled={clear} variant="default" leftSection={<IconFileUpload size={15} />}>
+                Choose a file
+              </Button>
+            )}
+          </FileButton>
+          <Text size="sm">{file?.name}</Text>
+          {bills.length > 0 && (
+            <Checkbox
+              ml="auto"
+              label="Take these days back instead"
+              checked={clear}
+              onChange={(e) => setClear(e.currentTarget.checked)}
+            />
+          )}
+        </Group>
+        {file && file.content === undefined && (
+          <Text size="sm" role="alert">
+            This file has more than {maxFileMiB} MiB. Export fewer days, or use the command below.
+          </Text>
+        )}
+        <TagsInput
+          label="Logins"
+          description="Whose a login or another address is. The account remembers them."
+          placeholder="octocat=kim@example.com"
+          value={login}
+          onChange={setLogin}
+        />
+        <ReadingFields of={reading} change={(more) => setReading({ ...reading, ...more })} />
+        {preview.isLoading && <Waiting rows={3} />}
+        <Failure error={preview.error ?? save.error} />
+        {preview.data && <Preview of={preview.data} />}
+        <Group justify="end" gap="xs" className="form-buttons">
+          <Button variant="default" onClick={close}>
+            Cancel
+          </Button>
+          <Button disabled={!preview.data} loading={save.isPending} onClick={() => save.mutate()}>
+            Book
+          </Button>
+        </Group>
+        <Same
+          cli={`cost-report ${command}${flags({ account, from, to, report })}`}
+          call={{
+            method: "POST",
+            path: `/v1/accounts/${account}/bill-imports`,
+            body: { ...fields, file: content && "…" },
+          }}
+        />
+      </Stack>
+    </Modal>
+  );
+}
+
+function ReadingFields({ of, change }: { of: Reading; change: (more: Reading) => void }) {
+  return (
+    <details>
+      <Text component="summary" size="sm">
+        Other columns and formats
+      </Text>
+      <TagsInput
+        mt="xs"
+        label="Columns (map)"
+        placeholder="member=Email, cost=Amount, date=Day"
+        value={of.map ?? []}
+        onChange={(map) => change({ map })}
+      />
+      <SimpleGrid cols={{ base: 2, sm: 4 }} mt="xs">
+        <TagsInput
+          label="Only rows where"
+          placeholder="Type=Overage"
+          value={of.where ?? []}
+          onChange={(where) => change({ where })}
+        />
+        <Select
+          label="Date format"
+          placeholder="Detect"
+          data={dateFormats}
+          value={of.date_format}
+          onChange={(v) => change({ date_format: v ?? undefined })}
+        />
+        <Select
+          label="Decimal separator"
+          placeholder="Detect"
+          data={["point", "comma"] as const}
+          value={of.decimal}
+          onChange={(v) => change({ decimal: v ?? undefined })}
+        />
+        <TagsInput
+          label="Exchange rate"
+          placeholder="EUR=1.08"
+          value={of.exchange_rates ?? []}
+          onChange={(exchange_rates) => change({ exchange_rates })}
+        />
+      </SimpleGrid>
+    </details>
+  );
+}
+
+const rowText = (r: Schemas["BillRow"]) =>
+  `${[r.member || "No member", r.day, r.model].filter(Boolean).join(", ")}: ${show("usd", r.usd)}`;
+
+function Preview({ of: x }: { of: Schemas["ImportedBill"] }) {
+  return (
+    <>
+      <Alert role="status" variant="light" p="sm">
+        This books <b>{show("usd", x.total)}</b> for {x.report}, in place of {show("usd", x.before)}. Rows: {x.added}{" "}
+        new, {x.changed} changed, {x.unchanged} unchanged.
+      </Alert>
+      <Warnings of={x.warnings} />
+      <Listed title="It stops the calls of" count={x.stopped} items={x.stops.map(stopText)} />
+      <Listed
+        title={`Unknown people, whose ${show("usd", x.unknown.usd)} go to the account`}
+        count={x.unknown.count}
+        items={x.unknown.items.map(rowText)}
+      />
+      <Listed
+        title={`Rows that vanish, with ${show("usd", x.vanished.usd)}`}
+        count={x.vanished.count}
+        items={x.vanished.items.map(rowText)}
+      />
+      {x.notes?.map((note) => (
+        <Text key={note} size="xs" c="dimmed">
+          {note}
+        </Text>
+      ))}
+    </>
+  );
+}
+
+function Listed({ title, count, items }: { title: string; count: number; items: string[] }) {
+  if (!count) return null;
+  return (
+    <section aria-label={title}>
+      <Text size="sm" fw={600}>
+        {title}
+      </Text>
+      <Text component="ul" size="sm" pl="lg" mah={110} tabIndex={0} style={{ overflowY: "auto" }}>
+        {items.map((text, i) => (
+          <li key={i}>{text}</li>
+        ))}
+        {count > items.length && <li>and {(count - items.length).toLocaleString("en")} more</li>}
+      </Text>
+    </section>
+  );
+}

@@ -1,0 +1,128 @@
+// A fee, a refund, or a move of spend.
+import { Autocomplete, Button, Group, Modal, SegmentedControl, Stack, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { parseAmount, typed } from "../../api/amount";
+import { api, take } from "../../api/client";
+import { useAccount, useChange } from "../../api/queries";
+import { isoDay } from "../../api/time";
+import { useSpentProviders } from "../../api/spentProviders";
+import { EntityField } from "../../parts/EntityField";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure, Warnings } from "../../parts/Say";
+import { lastDayOf, stopText, useDryRun } from "./booking";
+
+type Side = { entity?: string; member?: string };
+
+const isNamed = (side: Side) => !!(side.entity ?? side.member);
+
+export function EntryForm({ month, close }: { month: string; close: () => void }) {
+  const { id: account, zone } = useAccount();
+  const today = isoDay(new Date(), zone);
+  const providers = useSpentProviders();
+  const [id] = useState(() => `ent_${crypto.getRandomValues(new BigUint64Array(1))[0]!.toString(36)}`);
+  const [kind, setKind] = useState("Refund");
+  const [to, setTo] = useState<Side>({});
+  const [from, setFrom] = useState<Side>({});
+  const [provider, setProvider] = useState("");
+  const [date, setDate] = useState(today.startsWith(month) ? today : lastDayOf(month));
+  const [text, setText] = useState("");
+  const [reason, setReason] = useState("");
+  const moves = kind === "Move";
+  const amount = parseAmount("usd", text) ?? 0n;
+  const usd = kind === "Refund" ? -amount : amount;
+  const source = moves ? from : {};
+  const body = {
+    id,
+    ...to,
+    from_entity: source.entity,
+    from_member: source.member,
+    provider,
+    date,
+    usd: usd as unknown as number,
+    reason,
+  };
+  const send = (dry_run: boolean) =>
+    take(
+      api.POST("/v1/accounts/{account}/manual-entries", { params: { path: { account } }, body: { ...body, dry_run } }),
+    );
+  const save = useChange<void, unknown>(() => send(false), close);
+  const isFilled = [amount, provider, date, reason, isNamed(to), !moves || isNamed(from)].every(Boolean);
+  const preview = useDryRun(body, isFilled && !save.isPending, () => send(true));
+  const stops = preview.data?.stops?.map((b) => `This stops the calls of ${stopText(b)}.`) ?? [];
+  const options = flags({
+    amount: typed("usd", usd).replace("−", "-"),
+    ...to,
+    "from-entity": source.entity,
+    "from-member": source.member,
+    provider,
+    date,
+    reason,
+  });
+  return (
+    <Modal opened onClose={close} title="New manual entry" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <Stack gap="sm">
+        <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={["Refund", "Fee", "Move"]} />
+        {moves && <SideFields title="From" side={from} change={setFrom} />}
+        <SideFields title={moves ? "To" : "For"} side={to} change={setTo} />
+        <Group grow align="start">
+          <TextInput
+            label="Amount"
+            leftSection="$"
+            inputMode="decimal"
+            value={text}
+            onChange={(e) => setText(e.currentTarget.value)}
+            error={text && !amount && "Enter an amount above 0"}
+          />
+          <Autocomplete label="Provider" data={providers} value={provider} onChange={setProvider} />
+          <TextInput
+            label="Date"
+            type="date"
+            max={today}
+            value={date}
+            onChange={(e) => setDate(e.currentTarget.value)}
+          />
+        </Group>
+        <TextInput
+          label="Reason"
+          placeholder="Credit note 1042"
+          maxLength={200}
+          value={reason}
+          onChange={(e) => setReason(e.currentTarget.value)}
+        />
+        <Warnings of={[...stops, ...(preview.data?.warnings ?? [])]} />
+        <Failure error={preview.error ?? save.error} />
+        <Group justify="end" gap="xs">
+          <Button variant="default" onClick={close}>
+            Cancel
+          </Button>
+          <Button disabled={!preview.data} loading={save.isPending} onClick={() => save.mutate()}>
+            Book
+          </Button>
+        </Group>
+        <Same
+          cli={`ledger book ${quote(account)}${options}`}
+          call={{ method: "POST", path: `/v1/accounts/${account}/manual-entries`, body }}
+        />
+      </Stack>
+    </Modal>
+  );
+}
+
+function SideFields({ title, side, change }: { title: string; side: Side; change: (to: Side) => void }) {
+  return (
+    <Group grow align="start">
+      <EntityField
+        label={`${title} team`}
+        placeholder={side.member ? "The person’s own" : "Or any other entity"}
+        value={side.entity ?? ""}
+        onChange={(id) => change({ ...side, entity: id || undefined })}
+      />
+      <TextInput
+        label={`${title} person`}
+        placeholder="An email, or nobody"
+        value={side.member ?? ""}
+        onChange={(e) => change({ ...side, member: e.currentTarget.value.trim() || undefined })}
+      />
+    </Group>
+  );
+}

@@ -1,0 +1,156 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/costreport"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// Bounds of one import.
+const (
+	maxImportedBytes = 128 << 20 // that its file unpacks to
+	maxImportedRows  = 250_000
+)
+
+// billRow identifies what a bill has one line for.
+type billRow struct {
+	member, model string // no member: the account
+	days          fsm.Days
+}
+
+// person is whom a name stands for. The zero value is nobody.
+type person struct{ email, team string }
+
+// personOf finds a member by their address, or by a login.
+func (x *billImport) personOf(name string) person {
+	name = strings.ToLower(name)
+	p, known := x.persons[name]
+	if known {
+		return p
+	}
+	x.Machine().View(func(v *fsm.View) {
+		members := people.Of(v)
+		id, isGiven := x.logins[name]
+		if !isGiven {
+			id = cmp.Or(costreport.Of(v).MemberOfLogin(x.account, name), members.MemberNamed(x.account, name))
+		}
+		if m := cmp.Or(members.MemberByEmail(x.account, name), members.Member(x.account, id)); m != nil {
+			p = person{strings.ToLower(members.Email(x.account, m.ID)), m.Place()}
+		}
+	})
+	x.persons[strings.Clone(name)] = p
+	return p
+}
+
+// billSums adds up the rows of a file.
+type billSums struct {
+	*billImport
+	isDated bool
+	billed  map[billRow]int64
+	unknown map[string]int64
+	size    int64 // of all amounts without their signs, which bounds every sum
+
+	outside                  int64 // the dollars of other days
+	outsideRows, outsideLine int
+}
+
+// readFile returns the nano-dollars that the file bills for the import's days.
+func (x *billImport) readFile(ctx context.Context) (map[billRow]int64, error) {
+	x.out.Unknown = largestRows(nil)
+	if x.in.Clear {
+		return nil, nil
+	}
+	options, err := x.readOptions()
+	if err != nil {
+		return nil, err
+	}
+	s := billSums{billImport: x, isDated: options.Map.Date != "", billed: map[billRow]int64{}, unknown: map[string]int64{}}
+	const month = len("2026-01")
+	if !s.isDated && x.days.First[:month] != x.days.Last[:month] {
+		return nil, api.InvalidField("to", "is beyond the month of from, and this file has no dates; export one calendar month at a time")
+	}
+	file := base64.NewDecoder(base64.StdEncoding, strings.NewReader(x.in.File))
+	read, err := bill.Read(file, &options, func(row *bill.Row, _ []bill.Column) error { return cmp.Or(ctx.Err(), s.add(row)) })
+	if err != nil {
+		return nil, cmp.Or[error](ctx.Err(), api.InvalidField("file", "cannot be read: %v", err))
+	}
+	var unknown []client.BillRow
+	for name, usd := range s.unknown {
+		unknown = append(unknown, client.BillRow{Member: name, USD: usd})
+	}
+	x.out.Unknown, x.out.Notes = largestRows(unknown), read.Notes
+	return s.billed, s.reportOutside()
+}
+
+func (x *billImport) readOptions() (_ bill.Options, err error) {
+	in := x.in
+	s := bill.Settings{Where: in.Where, DateFormat: in.DateFormat, Decimal: in.Decimal, CostUnit: in.CostUnit, ExchangeRates: in.ExchangeRates}
+	options, wrong := s.Options()
+	if wrong != nil {
+		return options, invalidSetting(wrong)
+	}
+	if options.Map, err = bill.VendorMapping(x.bill.Vendor, in.Map); err != nil {
+		return options, api.InvalidField("map", "is invalid: %v", err)
+	}
+	options.MaxBytes, options.IfTooLarge = maxImportedBytes, "import fewer days at a time"
+	options.Units = func(string) (int, error) { return bill.CostDecimals, nil }
+	return options, nil
+}
+
+func (s *billSums) add(row *bill.Row) error {
+	usd, fits := row.NanoUSD(fsm.MaxAmount - s.size)
+	if !fits {
+		return &bill.FormatError{Line: row.Line, Why: "the amounts up to here exceed " + dollarText(fsm.MaxAmount) + ": is this the column of costs?"}
+	}
+	if usd == 0 {
+		return nil
+	}
+	s.size += max(usd, -usd)
+	s.digest += xxhash.Sum64String(fmt.Sprint(row.Day, strings.ToLower(row.Member), row.Model, usd))
+	key := billRow{model: strings.Clone(row.Model), days: s.days}
+	if s.isDated { // the vendor's date counts, so that its month is ours in any zone
+		date := time.UnixMilli(row.Day).UTC().Format(time.DateOnly)
+		key.days = fsm.Days{First: date, Last: date}
+	}
+	if !s.days.Holds(key.days) || key.days.First > s.today {
+		s.outside += usd
+		s.outsideRows++
+		s.outsideLine = cmp.Or(s.outsideLine, row.Line)
+		return nil
+	}
+	if key.member = s.personOf(row.Member).email; key.member == "" {
+		s.unknown[strings.Clone(strings.ToLower(row.Member))] += usd
+	}
+	s.billed[key] += usd
+	s.out.Total += usd
+	if max(len(s.billed), len(s.persons)) > maxImportedRows {
+		return fmt.Errorf("it has more than %d combinations of day, person and model: import fewer days at a time", maxImportedRows)
+	}
+	return nil
+}
+
+// reportOutside tells of rows of other days. A file that has no others is the wrong one, and would empty the range.
+func (s *billSums) reportOutside() error {
+	days := s.days.First + " to " + min(s.days.Last, s.today)
+	switch {
+	case s.outsideRows == 0:
+	case len(s.billed) == 0:
+		return api.InvalidField("file", "bills only other days than %s, as on line %d; correct from and to", days, s.outsideLine)
+	default:
+		const outside = "%s is not booked, because it is dated outside %s. Rows: %d, the first on line %d."
+		s.out.Warnings = append(s.out.Warnings, fmt.Sprintf(outside, dollarText(s.outside), days, s.outsideRows, s.outsideLine))
+	}
+	return nil
+}

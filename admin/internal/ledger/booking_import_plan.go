@@ -1,0 +1,161 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// bookedRow is a row as the ledger has it: a line with its corrections, whose sum is not zero.
+type bookedRow struct {
+	lines []*fsm.Line
+	usd   int64
+}
+
+// readLedger returns what the report has booked for the import's days. A row has several entries if two names have
+// turned out to be one person's.
+func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, error) {
+	first, last := x.days.Noons(x.zone)
+	month, _ := fsm.BucketMonth.Period(x.zone, first) // a lump has the time of its first day
+	const margin = 2 * api.DayMS                      // the account's zone may have changed
+	filter := fsm.LedgerFilter{Capability: fsm.CapBookedUSD, From: month - margin, To: last + margin}
+	open := map[uint64]*bookedRow{}
+	err := eachLine(ctx, x.Machine(), x.account, filter, func(l *fsm.Line) error {
+		b := l.Booking()
+		if b.Kind != fsm.KindBill || b.Provider != x.bill.Name.ID || !b.Days.Overlaps(x.days) {
+			return nil
+		}
+		row := cmp.Or(open[b.Corrects], &bookedRow{})
+		row.lines, row.usd = append(row.lines, l), row.usd+b.USD
+		if open[b.Corrects] = row; row.usd == 0 {
+			delete(open, b.Corrects)
+		}
+		if len(open) > 2*maxImportedRows {
+			return api.InvalidField("to", "makes a range in which over %d rows are booked; import fewer days at a time", 2*maxImportedRows)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	names, booked := x.Machine().Names(x.account), map[billRow][]*bookedRow{}
+	for _, seq := range slices.Sorted(maps.Keys(open)) {
+		b := open[seq].lines[0].Booking()
+		if !x.days.Holds(b.Days) {
+			const split = "report %s has booked %s to %s from a file without dates, which cannot be split; give a range with all of those days"
+			return nil, api.Conflict(split, b.Provider, b.Days.First, b.Days.Last)
+		}
+		name := names.Name(fsm.SubjectMember, b.Member)
+		key := billRow{cmp.Or(x.personOf(name).email, name), b.Model, b.Days}
+		booked[key] = append(booked[key], open[seq])
+		x.out.Before += open[seq].usd
+	}
+	return booked, names.Err()
+}
+
+// differences returns the lines after which the ledger has what is billed. A row stays in the team that it was first
+// booked to, so a person's move changes nothing.
+func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) (lines []fsm.Booking) {
+	rows := slices.AppendSeq(slices.Collect(maps.Keys(billed)), maps.Keys(booked))
+	slices.SortFunc(rows, compareBillRows)
+	rows = slices.Compact(rows)
+	teams := map[string]string{}
+	for _, p := range x.persons {
+		teams[p.email] = p.team
+	}
+	effects := budgetEffects{}
+	for some := range slices.Chunk(rows, fsm.MaxBookings) { // a view holds up the log
+		x.Machine().View(func(v *fsm.View) {
+			for _, row := range some {
+				for _, b := range x.linesFor(v, row, teams[row.member], billed[row], booked[row]) {
+					effects.add(v, x.account, &b, row.member)
+					lines = append(lines, b)
+				}
+			}
+		})
+	}
+	stops := effects.stops()
+	x.out.Stopped, x.out.Stops = len(stops), api.OrNone(stops[:min(len(stops), maxListedRows)])
+	x.count(rows, billed, booked)
+	return lines
+}
+
+// compareBillRows puts single days first and in order, as calls come. A lump is just before the longer one that replaces it.
+func compareBillRows(a, b billRow) int {
+	dayOf := func(row billRow) string {
+		if row.days.First != row.days.Last {
+			return "lump"
+		}
+		return row.days.First
+	}
+	return cmp.Or(strings.Compare(dayOf(a), dayOf(b)), strings.Compare(a.member, b.member), strings.Compare(a.model, b.model),
+		strings.Compare(a.days.Last, b.days.Last), strings.Compare(b.days.First, a.days.First))
+}
+
+// linesFor returns the lines that bring one row to an amount.
+func (x *billImport) linesFor(v *fsm.View, row billRow, team string, usd int64, booked []*bookedRow) (lines []fsm.Booking) {
+	if usd == sumOfRows(booked) && usd != 0 {
+		return nil
+	}
+	for _, b := range booked {
+		if usd != b.usd {
+			lines = append(lines, v.Rebook(b.lines, usd-b.usd))
+		}
+		usd = 0
+	}
+	if usd == 0 {
+		return lines
+	}
+	return []fsm.Booking{{
+		Kind: fsm.KindBill, Provider: x.bill.Name.ID, Chain: chainOf(v, x.account, team),
+		Member: row.member, Model: row.model, Days: row.days, USD: usd,
+	}}
+}
+
+func sumOfRows(rows []*bookedRow) (usd int64) {
+	for _, row := range rows {
+		usd += row.usd
+	}
+	return usd
+}
+
+// count says what becomes of the rows. A lump that a longer one replaces has changed, not vanished.
+func (x *billImport) count(rows []billRow, billed map[billRow]int64, booked map[billRow][]*bookedRow) {
+	var vanished []client.BillRow
+	replacing := map[billRow]bool{}
+	for _, row := range rows {
+		was, is := sumOfRows(booked[row]), billed[row]
+		lump := billRow{row.member, row.model, x.days}
+		switch {
+		case was == 0 && is == 0:
+		case was == is:
+			x.out.Unchanged++
+		case is == 0 && billed[lump] != 0:
+			replacing[lump] = true
+		case is == 0:
+			vanished = append(vanished, client.BillRow{Member: row.member, Day: row.days.First, Model: row.model, USD: was})
+		case was == 0 && !replacing[row]:
+			x.out.Added++
+		default:
+			x.out.Changed++
+		}
+	}
+	x.out.Vanished = largestRows(vanished)
+}
+
+func largestRows(all []client.BillRow) client.BillRows {
+	slices.SortStableFunc(all, func(a, b client.BillRow) int {
+		return cmp.Or(cmp.Compare(b.USD, a.USD), cmp.Compare(a.Member, b.Member))
+	})
+	rows := client.BillRows{Count: len(all), Items: api.OrNone(all[:min(len(all), maxListedRows)])}
+	for _, row := range all {
+		rows.USD += row.USD
+	}
+	return rows
+}

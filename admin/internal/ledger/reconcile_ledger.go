@@ -1,0 +1,86 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// maxSplitHours bounds the hours of one bill that are summed from ledger lines.
+const maxSplitHours = 40
+
+// storedLedger is a bill.Ledger on a node.
+type storedLedger struct {
+	machine  *fsm.Machine
+	account  string
+	sums     *Sums
+	reads    int // of lines
+	decimals map[string]int
+}
+
+func newStoredLedger(m *fsm.Machine, sums *Sums, account string) *storedLedger {
+	return &storedLedger{machine: m, account: account, sums: sums, decimals: map[string]int{}}
+}
+
+func (l *storedLedger) Hours(ctx context.Context, from, to int64, byProvider bool, visit func(bill.Usage) error) error {
+	q := fsm.UsageQuery{Bucket: fsm.BucketHour, From: from, To: to, GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
+	if byProvider {
+		q.GroupBy = append(q.GroupBy, fsm.ByProvider)
+	}
+	source := UsageSource(l.sums.reports.Source(ctx, l.account, q))
+	return source.Each(ctx, []UsageSpan{{Bucket: q.Bucket, From: from, To: to}}, q, func(r *fsm.UsageRow) error {
+		return visit(bill.Usage{At: r.Bucket, Provider: r.Provider, Model: r.Model, Events: r.Events, Amounts: api.AmountsOf(r.Usage)})
+	})
+}
+
+// Lines has a correction with the time and metadata of its event, so it counts where the event does.
+func (l *storedLedger) Lines(ctx context.Context, from, to int64, visit func(bill.Usage) error) error {
+	if l.reads++; l.reads > maxSplitHours {
+		return api.InvalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
+	}
+	return eachLine(ctx, l.machine, l.account, fsm.LedgerFilter{From: from, To: to}, func(line *fsm.Line) (err error) {
+		line.Event.EachShare(line.Counts(), func(e *fsm.Event, events int64) {
+			u := bill.Usage{At: e.At, Model: e.Model, Events: events, Amounts: api.AmountsOf(e.Usage)}
+			u.Provider, u.Scope = e.Metadata[fsm.MetadataProvider], e.Metadata["provider_scope"]
+			err = cmp.Or(err, visit(u))
+		})
+		return err
+	})
+}
+
+func (l *storedLedger) DroppedUntil(context.Context) (_ int64, err error) {
+	var kept fsm.RetentionState
+	l.machine.View(func(v *fsm.View) { kept, err = v.Retention(l.account) })
+	return kept.DroppedUntil, err
+}
+
+func (l *storedLedger) Decimals(_ context.Context, id string) (int, error) {
+	if _, known := l.decimals[id]; !known {
+		var c *fsm.Capability
+		l.machine.View(func(v *fsm.View) { c = v.Capability(id) })
+		if c == nil {
+			return 0, fmt.Errorf("%q is not a capability", id)
+		}
+		l.decimals[id] = int(c.Decimals)
+	}
+	return l.decimals[id], nil
+}
+
+// eachLine visits the lines that pass a filter, the oldest first. visit may keep them.
+func eachLine(ctx context.Context, m *fsm.Machine, account string, f fsm.LedgerFilter, visit func(*fsm.Line) error) error {
+	f.OldestFirst = true
+	for after := uint64(0); ; {
+		lines, next, err := m.ListLedger(ctx, account, f, after, fsm.MaxPage)
+		for i := 0; i < len(lines) && err == nil; i++ {
+			err = visit(&lines[i])
+		}
+		if err != nil || next == 0 {
+			return err
+		}
+		after = next
+	}
+}

@@ -1,0 +1,219 @@
+package ctl
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/client"
+)
+
+// Bounds of a vendor's file, which must fit into one request.
+const (
+	maxVendorFileBytes = 128 << 20
+	maxUploadBytes     = 20 << 20 // a larger one is compressed
+	maxLoginRows       = 20_000
+)
+
+// billRange is the flags that say what an import replaces.
+type billRange struct {
+	Account string `required:"" help:"ID of the account." placeholder:"ID"`
+	From    moment `required:"" help:"The first day." env:"-" placeholder:"DATE"`
+	To      moment `required:"" help:"The day after the last." env:"-" placeholder:"DATE"`
+	Report  string `help:"Tells two workspaces of one vendor apart. Default: the vendor." env:"-" placeholder:"ID"`
+	DryRun  bool   `help:"Show the total, unknown people, rows that vanish and whom it would stop, and write nothing."`
+	AdminFlags
+}
+
+type billImportCmd struct {
+	Vendor string `arg:"" help:"claude, cursor, copilot, or any other name with --map."`
+	File   string `arg:"" help:"The vendor's export, CSV or .xlsx; - reads standard input."`
+	billRange
+
+	Login        map[string]string `mapsep:"," env:"-" help:"Whose a login or another address is. The account remembers it; an empty EMAIL forgets it." placeholder:"LOGIN=EMAIL"`
+	Logins       string            `env:"-" help:"The same from a sheet with the columns login and email." placeholder:"FILE"`
+	Map          []string          `help:"Which columns hold what: member, cost, and optionally date, model and currency." placeholder:"KEY=COLUMN"`
+	Where        []string          `sep:"none" help:"Book only rows with this value in the column." placeholder:"COLUMN=VALUE"`
+	DateFormat   string            `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
+	Decimal      string            `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
+	ExchangeRate []string          `help:"What one unit of the file's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
+	CostUnit     string            `help:"What a cost of 1 in the file is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
+}
+
+// Help is shown below the flags' summary.
+func (*billImportCmd) Help() string {
+	return "The file replaces what its report has booked for these days. If a row is wrong, nothing is written."
+}
+
+func (c *billImportCmd) Run(ctx context.Context, k *kong.Context) (err error) {
+	x := client.BillImport{
+		Vendor: c.Vendor, Map: c.Map, Where: c.Where,
+		DateFormat: c.DateFormat, Decimal: c.Decimal, ExchangeRates: c.ExchangeRate, CostUnit: c.CostUnit,
+	}
+	if x.File, err = encodeVendorFile(c.File); err != nil {
+		return UsageError{err}
+	}
+	if x.Logins, err = readLogins(c.Logins); err != nil {
+		return UsageError{fmt.Errorf("--logins: %w", err)}
+	}
+	maps.Copy(x.Logins, c.Login)
+	return c.book(ctx, k, x)
+}
+
+func encodeVendorFile(name string) (string, error) {
+	in, err := openBytes(name)
+	if err != nil {
+		return "", err
+	}
+	defer in.Close()
+	file, err := io.ReadAll(io.LimitReader(in, maxVendorFileBytes+1))
+	if err != nil {
+		return "", err
+	}
+	if len(file) > maxUploadBytes && len(file) <= maxVendorFileBytes {
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		_, _ = w.Write(file) // a buffer takes all
+		_ = w.Close()
+		file = packed.Bytes()
+	}
+	switch {
+	case len(file) == 0:
+		return "", fmt.Errorf("%s is empty", name)
+	case len(file) > maxUploadBytes:
+		return "", fmt.Errorf("%s has over %d MiB, or over %d compressed; export fewer days", name, maxVendorFileBytes>>20, maxUploadBytes>>20)
+	}
+	return base64.StdEncoding.EncodeToString(file), nil
+}
+
+func readLogins(name string) (map[string]string, error) {
+	logins := map[string]string{}
+	if name == "" {
+		return logins, nil
+	}
+	in, err := openBytes(name)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	headings := []string{"login", "username"}
+	sheet, err := bill.ReadTable(in, bill.TableOptions{Key: headings, MaxBytes: maxUploadBytes, MaxRows: maxLoginRows})
+	if err != nil {
+		return nil, err
+	}
+	login, errLogin := sheet.Column(headings...)
+	email, errEmail := sheet.Column("email")
+	if email < 0 {
+		return nil, cmp.Or(errEmail, fmt.Errorf("%s has no column email", name))
+	}
+	for _, row := range sheet.Rows {
+		if row.Cell(login) != "" && row.Cell(email) != "" {
+			logins[row.Cell(login)] = row.Cell(email)
+		}
+	}
+	return logins, errLogin
+}
+
+type billClearCmd struct {
+	Vendor string `arg:"" help:"The vendor of the report."`
+	billRange
+}
+
+func (c *billClearCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.book(ctx, k, client.BillImport{Vendor: c.Vendor, Clear: true})
+}
+
+func (c *billRange) book(ctx context.Context, k *kong.Context, x client.BillImport) error {
+	return c.With(k, func(s *Conn) (err error) {
+		x.Report, x.DryRun = c.Report, c.DryRun
+		if x.From, err = s.dateOf(ctx, c.Account, "--from", c.From); err != nil {
+			return err
+		}
+		if x.To, err = s.dateOf(ctx, c.Account, "--to", c.To); err != nil {
+			return err
+		}
+		result, err := s.ImportBill(ctx, c.Account, x)
+		if err != nil {
+			return err
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, result)
+		}
+		return c.print(s, &result)
+	})
+}
+
+// dateOf returns the date at whose start a flag's time is, in an account's zone.
+func (s *Conn) dateOf(ctx context.Context, account, flag string, m moment) (string, error) {
+	zone, err := s.zoneOf(ctx, account)
+	if start, _ := zone.Day(m.UnixMilli()); err == nil && start != m.UnixMilli() {
+		err = UsageError{fmt.Errorf("%s is not the start of a day in the account's time zone; give a date such as 2026-01-01", flag)}
+	}
+	return m.In(zone.Location()).Format(time.DateOnly), err
+}
+
+func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
+	printRows := func(title string, rows client.BillRows) {
+		if rows.Count > 0 {
+			fmt.Fprintf(s.Out, "%s (%d, %s):\n", title, rows.Count, dollars(rows.USD))
+		}
+		for _, r := range rows.Items {
+			what := strings.TrimSpace(cmp.Or(r.Member, "no member") + " " + r.Day + " " + r.Model)
+			fmt.Fprintf(s.Out, "  %s: %s\n", visible(what), dollars(r.USD))
+		}
+	}
+	printRows("Unknown people, booked to the account; name members with --login", x.Unknown)
+	printRows("Rows that vanish", x.Vanished)
+	for _, note := range x.Notes {
+		fmt.Fprintf(s.Out, "Note: %s\n", visible(note))
+	}
+	s.warnOfBooking(x.Stops, x.Warnings)
+	if more := x.Stopped - len(x.Stops); more > 0 {
+		fmt.Fprintf(s.warnings, "warning: It exhausts %d more budgets.\n", more)
+	}
+	summary := fmt.Sprintf("%s for %s from %s to %s, in place of %s. Rows: %d new, %d changed, %d unchanged, %d vanished.",
+		dollars(x.Total), x.Report, x.FirstDay, x.LastDay, dollars(x.Before), x.Added, x.Changed, x.Unchanged, x.Vanished.Count)
+	form := "Booked %s\n"
+	if c.DryRun {
+		form = "Dry run: %s Nothing was written.\n"
+	}
+	_, err := fmt.Fprintf(s.Out, form, summary)
+	return err
+}
+
+func (s *Conn) warnOfBooking(stops []client.StoppedBudget, warnings []string) {
+	for _, b := range stops {
+		who := visible(cmp.Or(b.Member, b.Entity))
+		fmt.Fprintf(s.warnings, "warning: This stops the calls of %s, at %s of %s (%s).\n", who, dollars(b.Used), dollars(b.Limit), b.Period)
+	}
+	for _, text := range warnings {
+		fmt.Fprintf(s.warnings, "warning: %s\n", visible(text))
+	}
+}
+
+type billListCmd struct {
+	Account string `required:"" help:"ID of the account." placeholder:"ID"`
+	AdminFlags
+}
+
+func (c *billListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		return table(s, []column[client.BookedBill]{
+			{title: "REPORT", cell: func(b client.BookedBill) string { return b.ID }},
+			{title: "VENDOR", cell: func(b client.BookedBill) string { return b.Vendor }},
+			{title: "KNOWN THROUGH", cell: func(b client.BookedBill) string { return b.KnownThrough }},
+			{title: "IMPORTED", cell: func(b client.BookedBill) string { return at(&b.ImportedAt) }},
+			{title: "UNFINISHED", cell: func(b client.BookedBill) string { return b.Unfinished }},
+		}).all(s.Bills(ctx, c.Account))
+	})
+}

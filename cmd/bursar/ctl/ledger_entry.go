@@ -1,0 +1,84 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+var entryColumns = []column[client.ManualEntry]{
+	{title: "ENTRY", cell: func(x client.ManualEntry) string { return x.ID }},
+	{title: "DATE", cell: func(x client.ManualEntry) string { return x.Date }},
+	{title: "FOR", cell: func(x client.ManualEntry) string { return cmp.Or(x.Member, x.Entity) }},
+	{title: "MOVED FROM", cell: func(x client.ManualEntry) string { return cmp.Or(x.FromMember, x.FromEntity) }},
+	{title: "PROVIDER", cell: func(x client.ManualEntry) string { return x.Provider }},
+	{title: "AMOUNT", number: true, cell: func(x client.ManualEntry) string { return dollars(x.USD) }},
+	{title: "REVERSED", cell: func(x client.ManualEntry) string { return yes(x.Reversed) }},
+	{title: "REASON", cell: func(x client.ManualEntry) string { return x.Reason }},
+}
+
+// signedDollars is a flag whose value may begin with a minus sign, in nano-dollars.
+type signedDollars int64
+
+// Decode implements kong.MapperValue.
+func (d *signedDollars) Decode(k *kong.DecodeContext) error {
+	text, isNegative := strings.CutPrefix(k.Scan.Pop().String(), "-")
+	amount, err := parseAmount(text, usdDecimals)
+	if *d = signedDollars(amount); isNegative {
+		*d = -*d
+	}
+	return err
+}
+
+type ledgerBookCmd struct {
+	Account    string        `arg:"" help:"ID of the account."`
+	Amount     signedDollars `required:"" env:"-" help:"Dollars; negative for a refund." placeholder:"USD"`
+	Provider   string        `required:"" env:"-" help:"Who has billed or refunded it." placeholder:"ID"`
+	Reason     string        `required:"" env:"-" help:"Reason, recorded on the ledger's lines." placeholder:"TEXT"`
+	Entity     string        `aliases:"team" env:"-" help:"The team or other entity that it is for. Default: the member's team." placeholder:"ID"`
+	Member     string        `env:"-" help:"The person whom it is for." placeholder:"EMAIL"`
+	FromEntity string        `aliases:"from-team" env:"-" help:"Move the amount away from this entity." placeholder:"ID"`
+	FromMember string        `env:"-" help:"Move it away from this person." placeholder:"EMAIL"`
+	Date       string        `env:"-" help:"The day on which it counts. Default: today." placeholder:"DATE"`
+	ID         string        `env:"-" help:"Idempotency key: an entry with the same ID is booked only once." placeholder:"ID"`
+	DryRun     bool          `help:"Show the result without changing anything."`
+	AdminFlags
+}
+
+func (c *ledgerBookCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		x, err := s.CreateManualEntry(ctx, c.Account, client.ManualEntry{
+			ID: c.ID, Entity: c.Entity, Member: c.Member, FromEntity: c.FromEntity, FromMember: c.FromMember,
+			Provider: c.Provider, Date: c.Date, USD: int64(c.Amount), Reason: c.Reason, DryRun: c.DryRun,
+		})
+		s.warnOfBooking(x.Stops, x.Warnings)
+		if x.DryRun {
+			fmt.Fprintln(s.warnings, "Dry run: nothing was written.")
+		}
+		return table(s, entryColumns).one(x, err)
+	})
+}
+
+type ledgerEntriesCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	AdminFlags
+}
+
+func (c *ledgerEntriesCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, entryColumns).all(s.ManualEntries(ctx, c.Account)) })
+}
+
+type ledgerReverseCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	Entry   string `arg:"" help:"ID of the manual entry."`
+	AdminFlags
+}
+
+func (c *ledgerReverseCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, entryColumns).one(s.ReverseManualEntry(ctx, c.Account, c.Entry)) })
+}

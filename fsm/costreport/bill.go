@@ -1,0 +1,172 @@
+package costreport
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The ledger alone says what a vendor's bill has booked. An import reads those lines, and writes what differs, in steps.
+//
+// The hazard: two imports read the same lines, and both write the difference.
+//
+// Invariant: a step applies only if the step before it was the bill's last. An import that is overtaken or interrupted
+// leaves whole rows, so the next one finishes its work.
+
+// Limits of one account.
+const (
+	MaxBills  = 100
+	MaxLogins = 100_000
+)
+
+// Bill is a report whose files are booked. It is never changed in place.
+type Bill struct {
+	Name       Name     `msgpack:"n"` // its id is the provider of its lines
+	Vendor     string   `msgpack:"v"`
+	Known      fsm.Days `msgpack:"k"` // zero: no day
+	Digest     uint64   `msgpack:"h"` // of the last file's rows
+	Step       string   `msgpack:"s"` // unique
+	Unfinished fsm.Days `msgpack:"u"` // of imports that have begun and not ended; zero: none
+	ImportedAt int64    `msgpack:"t"`
+}
+
+// ImportStep books some lines of a bill.
+type ImportStep struct {
+	After  string            `msgpack:"a"` // the bill's Step; empty: there is no such bill
+	Bill   Bill              `msgpack:"b"` // as it is afterwards; with no known or unfinished day, it is deleted
+	Lines  []fsm.Booking     `msgpack:"l,omitempty"`
+	Logins map[string]string `msgpack:"g,omitempty"` // to remember, with their members' ids; an empty id forgets one
+	Audit  *ImportDocument   `msgpack:"d,omitempty"` // in the first step
+}
+
+// ImportDocument is what the audit trail keeps of an import.
+type ImportDocument struct {
+	Vendor string `msgpack:"v" json:"vendor"`
+	First  string `msgpack:"f" json:"first_day"`
+	Last   string `msgpack:"l" json:"last_day"`
+	Total  string `msgpack:"t" json:"total"`
+	Before string `msgpack:"b" json:"booked_before"`
+}
+
+// login says whose a vendor's user name is.
+type login struct {
+	Name   Name   `msgpack:"n"`
+	Member string `msgpack:"m"`
+}
+
+func (s *State) importStep(v fsm.ModuleView, x *ImportStep) (fsm.Plan, *fsm.Error) {
+	next := &x.Bill
+	name := next.Name
+	if err := s.CheckImport(v, next, x.Logins); err != nil {
+		return fsm.Plan{}, err
+	}
+	if s.Bill(name).Step != x.After {
+		return fsm.Plan{}, conflict("another import of %s has run meanwhile; import this file again", name.ID)
+	}
+	return fsm.Plan{Account: name.Account, Bookings: x.Lines, Do: func(t *fsm.Txn) {
+		next.ImportedAt = t.Now()
+		s.storeBill(t, next)
+		for _, id := range slices.Sorted(maps.Keys(x.Logins)) {
+			s.storeLogin(t, &login{Name{name.Account, id}, x.Logins[id]})
+		}
+		if x.Audit != nil {
+			t.Audit("bill.import", name.Account, name.ID, nil, x.Audit)
+		}
+	}}, nil
+}
+
+// CheckImport refuses an import that does not fit the account's reports.
+func (s *State) CheckImport(v fsm.ModuleView, b *Bill, logins map[string]string) *fsm.Error {
+	var f fsm.Faults
+	f.ID("vendor", b.Vendor)
+	f.ID("report", b.Name.ID)
+	account, old := b.Name.Account, s.bills[b.Name]
+	count := len(s.logins[account])
+	for id, member := range logins {
+		if member != "" && s.logins[account][id] == "" {
+			count++
+		}
+	}
+	switch {
+	case v.Account(account) == nil:
+		return &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + account}
+	case s.reports[b.Name] != nil:
+		return conflict("cost report %s is compared with calls that the ledger has, so it would count twice", b.Name.ID)
+	case old != nil && old.Vendor != b.Vendor:
+		return conflict("report %s has the files of %s; choose another report for %s", b.Name.ID, old.Vendor, b.Vendor)
+	case old == nil && len(s.Bills(account)) >= MaxBills:
+		return conflict("the account books %d reports, the most that it can; use one report for all months of a bill", MaxBills)
+	case count > MaxLogins:
+		f.Add("logins", "would be %d, and an account keeps %d; forget some by giving them no email", count, MaxLogins)
+	}
+	return f.Err()
+}
+
+func conflict(format string, args ...any) *fsm.Error {
+	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+}
+
+func (s *State) storeBill(t *fsm.Txn, b *Bill) {
+	if b.Known.First == "" && b.Unfinished.First == "" {
+		delete(s.bills, b.Name)
+		t.Delete(b.Name.key(rowBill))
+		return
+	}
+	s.bills[b.Name] = b
+	t.Put(b.Name.key(rowBill), b)
+}
+
+func (s *State) storeLogin(t *fsm.Txn, l *login) {
+	if l.Member == "" {
+		s.dropLogin(l)
+		t.Delete(l.Name.key(rowLogin))
+		return
+	}
+	s.addLogin(l)
+	t.Put(l.Name.key(rowLogin), l)
+}
+
+func (s *State) addLogin(l *login) {
+	if s.logins[l.Name.Account] == nil {
+		s.logins[l.Name.Account] = map[string]string{}
+	}
+	s.logins[l.Name.Account][l.Name.ID] = l.Member
+}
+
+func (s *State) dropLogin(l *login) {
+	delete(s.logins[l.Name.Account], l.Name.ID)
+	if len(s.logins[l.Name.Account]) == 0 {
+		delete(s.logins, l.Name.Account)
+	}
+}
+
+// Bill returns a bill. One that does not exist has only its name.
+func (s *State) Bill(n Name) Bill { return *cmp.Or(s.bills[n], &Bill{Name: n}) }
+
+// Bills returns an account's bills by id.
+func (s *State) Bills(account string) (all []*Bill) {
+	for n, b := range s.bills {
+		if n.Account == account {
+			all = append(all, b)
+		}
+	}
+	slices.SortFunc(all, func(a, b *Bill) int { return cmp.Compare(a.Name.ID, b.Name.ID) })
+	return all
+}
+
+// MemberOfLogin returns the id of the member who has a login, which is in lower case, or "".
+func (s *State) MemberOfLogin(account, login string) string { return s.logins[account][login] }
+
+// PlanErasure implements fsm.Eraser. Package people has planned before it, and has found the member.
+func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
+	logins := s.logins[x.Account]
+	for _, id := range slices.Sorted(maps.Keys(logins)) {
+		if logins[id] == x.Member || id == x.Value {
+			x.Remove("vendor_logins", func(t *fsm.Txn) { s.storeLogin(t, &login{Name: Name{x.Account, id}}) })
+		}
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+)
+
+// shortestDayMS is the length of a day on which clocks go forward, in the zones where they go furthest.
+const shortestDayMS = 22 * hourMS
+
+// BookedPeriod is a period of a budget in which a booking counts.
+type BookedPeriod struct {
+	*Assignment // without ID and Num if a default has yet to give it
+	Start, End  int64
+}
+
+// spenders returns those whose budgets a booking concerns. member is its member's name.
+func (b *Booking) spenders(member string) (all []Spender) {
+	for _, id := range b.Chain {
+		all = append(all, Spender{Entity: id})
+		if member != "" {
+			all = append(all, Spender{id, NormalSubject(SubjectMember + ":" + member)})
+		}
+	}
+	return all
+}
+
+// BookedPeriods returns the periods of dollar budgets that hold a booking's days whole. So a month's lump counts against
+// no daily budget. member is its member's name.
+func (v *View) BookedPeriods(account string, b *Booking, member string) (all []BookedPeriod) {
+	first, last := b.Days.Noons(v.s.zone(account))
+	for _, sp := range b.spenders(member) {
+		for _, a := range v.BudgetsOf(account, sp) {
+			if !v.s.countsBooking(a, b) {
+				continue
+			}
+			start, end := v.s.period(a.Cadence, first)
+			if last < end && end-shortestDayMS >= start {
+				all = append(all, BookedPeriod{a, start, end})
+			}
+		}
+	}
+	return all
+}
+
+// countsBooking reports whether a budget measures what a booking has. A rest follows its pool, by chargeRests.
+func (s *state) countsBooking(a *Assignment, b *Booking) bool {
+	countsDollars := a.Capability == CapUSD || a.Capability == CapBookedUSD
+	countsModel := len(a.Models) == 0 || a.Models.Has(b.Model)
+	isOutOfScope := slices.ContainsFunc(a.Scope, func(id string) bool { return !slices.Contains(b.Chain, id) })
+	return countsDollars && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
+}
+
+// chargesOf returns what a booking asks of each budget. A person who has made no call gets their budgets now.
+func (t *txn) chargesOf(tn *tenant, b *Booking, member string) (all []Charge) {
+	if b.Undoes {
+		return b.Charges
+	}
+	v := &View{s: t.s}
+	for _, sp := range b.spenders(member) {
+		if v.Behind(tn.ID, sp) {
+			_ = t.applyApplyDefaults(ApplyDefaults{Account: tn.ID, Spenders: []Spender{sp}, Called: true}) // the account exists
+		}
+	}
+	for _, p := range v.BookedPeriods(tn.ID, b, member) {
+		all = append(all, Charge{Budget: BudgetKey{p.Num, p.Start}, Amount: b.USD})
+	}
+	return all
+}
+
+// chargeBooking makes the charges as far as the budgets can take them, and notes that in the line.
+func (t *txn) chargeBooking(tn *tenant, l *Line, charges []Charge) {
+	for _, c := range charges {
+		r := t.s.records.get(c.Budget.Assignment)
+		if r == nil || r.account() != tn.ID || r.credits() != nil {
+			continue
+		}
+		b := t.budget(r, c.Budget)
+		if b == nil {
+			continue
+		}
+		if c.Amount = max(c.Amount, min(0, b.Forfeited-b.Used)); c.Amount == 0 {
+			continue
+		}
+		t.charge(tn, c.Budget, c.Amount)
+		if r.value != nil {
+			t.seen(tn.ID, r.of.ID, r.value)
+		}
+		l.Event.Charges = append(l.Event.Charges, c)
+		l.Overage = l.Overage || b.over()
+		l.Late = l.Late || b.end <= t.s.now
+	}
+	t.chargeRests(tn, l.Event.Charges, true)
+}
+
+// Rebook returns the booking that changes the sum of a booking's lines by an amount. What it takes back, it takes only
+// from the budgets that have counted those lines.
+func (v *View) Rebook(lines []*Line, by int64) Booking {
+	var sum int64
+	for _, l := range lines {
+		sum += amountOf(l.Event.Usage, CapUSD)
+	}
+	b := lines[0].Booking()
+	b.USD = by
+	b.Undoes = by == towards(-sum, by)
+	if !b.Undoes {
+		return b
+	}
+	counted := v.s.countedBy(lines)
+	for _, key := range slices.SortedFunc(maps.Keys(counted), BudgetKey.Compare) {
+		b.Charges = append(b.Charges, Charge{Budget: key, Amount: towards(-counted[key], by)})
+	}
+	return b
+}
+
+// towards returns as much of an amount as lies between zero and a bound.
+func towards(bound, amount int64) int64 { return min(max(amount, min(bound, 0)), max(bound, 0)) }
+
+// countedBy returns what budgets have counted of some lines: by their charges, or by a later backfill.
+func (s *state) countedBy(lines []*Line) map[BudgetKey]int64 {
+	counted := map[BudgetKey]int64{}
+	for _, l := range lines {
+		e := &l.Event
+		for _, c := range e.Charges {
+			counted[c.Budget] += c.Amount
+		}
+		for _, id := range e.Chain {
+			for _, a := range (&View{s: s}).Assignments(e.Account, id) {
+				start, _ := s.period(a.Cadence, e.At)
+				isCharged := slices.ContainsFunc(e.Charges, func(c Charge) bool { return c.Budget.Assignment == a.Num })
+				if !isCharged && a.backfilled(s.zoneRules(), l) {
+					counted[BudgetKey{a.Num, start}] += amountOf(e.Usage, a.Capability)
+				}
+			}
+		}
+	}
+	return counted
+}
