@@ -35,6 +35,9 @@ type TableOptions struct {
 	Key      []string
 	MaxBytes int // that the file expands to; a merged cell counts in each of its rows
 	MaxRows  int
+
+	// IsKey, if set, says which headings that column may have. Key then only names it in errors.
+	IsKey func(heading string) bool
 }
 
 // Column returns the index of the column with the first of some headings that the table has, in any case and
@@ -172,11 +175,50 @@ func (r *reader) shownText(cell string) string {
 
 // hasKey refuses a row that is not the header.
 func (o *TableOptions) hasKey(h *header) error {
-	for i, name := range h.names {
-		hasOtherDelimiter := strings.ContainsAny(name, ",;\t|")
-		if !hasOtherDelimiter && slices.ContainsFunc(o.Key, func(key string) bool { return fold(key) == h.folded[i] }) {
+	isKey := o.IsKey
+	if isKey == nil {
+		isKey = func(name string) bool {
+			return slices.ContainsFunc(o.Key, func(key string) bool { return fold(key) == fold(name) })
+		}
+	}
+	for _, name := range h.names {
+		if hasOtherDelimiter := strings.ContainsAny(name, ",;\t|"); !hasOtherDelimiter && isKey(name) {
 			return nil
 		}
 	}
 	return fmt.Errorf("there is no column %q, only %s", o.Key[0], listed(h.names))
+}
+
+// HeadingAbove returns the heading over the first cell near the top of a file that isValue accepts, or "". The header is
+// the first of the fullest rows above that cell. A single column without a header gives the cell itself.
+func HeadingAbove(in io.Reader, maxBytes int, isValue func(cell string) bool) (heading string) {
+	var above, previous header
+	filled := func(h *header) int {
+		return len(slices.DeleteFunc(slices.Clone(h.names), func(name string) bool { return name == "" }))
+	}
+	hasValue := func(row *header) error {
+		if beginsAnew := row.comma != previous.comma || row.line <= previous.line; beginsAnew {
+			above = header{}
+		}
+		previous = *row
+		switch column := slices.IndexFunc(row.names, isValue); {
+		case column < 0:
+			if filled(row) > filled(&above) {
+				above = *row
+			}
+		case column < len(above.names):
+			heading = above.names[column]
+		case filled(row) == 1:
+			heading = row.names[column]
+		}
+		if heading == "" {
+			return errors.New("has no such cell")
+		}
+		return nil
+	}
+	_, _, _ = openFile(in, &Options{MaxBytes: maxBytes}, func(r *reader, text io.Reader) error { // ReadTable says what is wrong
+		_, err := r.openText(text, hasValue)
+		return err
+	})
+	return heading
 }

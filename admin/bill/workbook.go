@@ -10,9 +10,11 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 )
 
 // Bounds of an .xlsx file (ECMA-376). The file and its strings are in memory; a sheet is streamed.
@@ -38,6 +40,7 @@ const (
 
 type workbook struct {
 	zip     *zip.Reader
+	folder  string // of the main part, from which links lead to the others
 	sheets  []worksheet
 	strings []string
 	left    uint64 // bytes that may still be unpacked
@@ -104,17 +107,13 @@ func openWorkbook(in io.Reader, unpacked uint64) (*workbook, error) {
 			ID    string `xml:"id,attr"`
 		} `xml:"sheets>sheet"`
 	}
-	var links struct {
-		All []struct {
-			ID     string `xml:"Id,attr"`
-			Type   string `xml:"Type,attr"`
-			Target string `xml:"Target,attr"`
-		} `xml:"Relationship"`
-	}
-	if err := w.decode("workbook.xml", &book); err != nil {
+	var links relationships
+	main := w.mainPart()
+	w.folder = path.Dir(main)
+	if err := w.decode(main, &book); err != nil {
 		return nil, err
 	}
-	if err := w.decode("_rels/workbook.xml.rels", &links); err != nil {
+	if err := w.decode("_rels/"+path.Base(main)+".rels", &links); err != nil {
 		return nil, err
 	}
 	parts := map[string]string{}
@@ -145,12 +144,40 @@ func openWorkbook(in io.Reader, unpacked uint64) (*workbook, error) {
 	return w, nil
 }
 
+// relationships are the links of a part to others.
+type relationships struct {
+	All []struct {
+		ID     string `xml:"Id,attr"`
+		Type   string `xml:"Type,attr"`
+		Target string `xml:"Target,attr"`
+	} `xml:"Relationship"`
+}
+
+// mainPart returns the path of the part that lists the sheets.
+func (w *workbook) mainPart() string {
+	var links relationships
+	_ = w.decode("/_rels/.rels", &links) // without them, it is where Excel puts it
+	for _, l := range links.All {
+		if strings.HasSuffix(l.Type, "/officeDocument") {
+			return partPath("/", l.Target)
+		}
+	}
+	return "/xl/workbook.xml"
+}
+
+// partPath returns the absolute path of a part. Some programs on Windows write backslashes.
+func partPath(folder, name string) string {
+	name = strings.ReplaceAll(name, `\`, "/")
+	if path.IsAbs(name) {
+		return name
+	}
+	return path.Join(folder, name)
+}
+
 // open opens a part. Package zip refuses one that has more bytes than it declares.
 func (w *workbook) open(name string, limit uint64) (*elements, error) {
-	if !path.IsAbs(name) {
-		name = path.Join("/xl", name)
-	}
-	i := slices.IndexFunc(w.zip.File, func(f *zip.File) bool { return f.Name == name[1:] })
+	name = partPath(w.folder, name)
+	i := slices.IndexFunc(w.zip.File, func(f *zip.File) bool { return strings.EqualFold(partPath("/", f.Name), name) })
 	switch limit = min(limit, w.left); {
 	case i < 0:
 		return nil, fmt.Errorf("it has no %s", shown(name[1:]))
@@ -179,7 +206,25 @@ type richText struct {
 	Runs []string `xml:"r>t"`
 }
 
-func (t *richText) String() string { return t.Text + strings.Join(t.Runs, "") }
+func (t *richText) String() string { return unescaped(t.Text + strings.Join(t.Runs, "")) }
+
+// escapes matches UTF-16 code units as a workbook writes those that XML cannot carry (ECMA-376, ST_Xstring).
+var escapes = regexp.MustCompile(`(_x[0-9A-Fa-f]{4}_)+`)
+
+// unescaped returns a text as its cell shows it. Control characters become spaces, as line breaks do.
+func unescaped(text string) string {
+	if !strings.Contains(text, "_x") {
+		return text
+	}
+	return escapes.ReplaceAllStringFunc(text, func(run string) string {
+		var units []uint16
+		for escape := range slices.Chunk([]byte(run), len("_x000D_")) {
+			unit, _ := strconv.ParseUint(string(escape[2:6]), 16, 16) // the pattern has matched
+			units = append(units, max(uint16(unit), ' '))
+		}
+		return string(utf16.Decode(units))
+	})
+}
 
 func (w *workbook) readStrings(name string) error {
 	w.strings = []string{} // an empty part, too, is read only once
@@ -212,13 +257,15 @@ func (w *workbook) text(c *sheetCell) (string, error) {
 	switch {
 	case c.Type == "inlineStr":
 		return c.Inline.String(), nil
-	case c.Type == "s":
+	case c.Type == "str":
+		return unescaped(c.Value), nil
+	case c.Type == "s" && c.Value != "":
 		i, err := strconv.Atoi(c.Value)
 		if err != nil || i < 0 || i >= len(w.strings) {
 			return "", fmt.Errorf("the text of cell %s is missing", shown(c.Place))
 		}
 		return w.strings[i], nil
-	case c.Formula != nil && c.Value == "" && c.Type != "str":
+	case c.Formula != nil && c.Value == "":
 		return uncalculated, nil
 	case (c.Type == "" || c.Type == "n") && strings.ContainsAny(c.Value, ".eE"):
 		// The cell holds a double, and Excel writes 0.1 as 0.10000000000000001.
