@@ -56,7 +56,10 @@ func (r *run) mail(l *letter) (outcomes []notice.Outcome, ok bool) {
 		return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.Alert.Seq, b.Alert.Seq), a.ID.Compare(b.ID))
 	})
 	began := time.Now()
-	err := r.Mail.Send(r.ctx, r.compose(l))
+	// What is not sent soon goes back to the schedule, which outlives this node and shows each failure.
+	message := r.compose(l)
+	message.Patience, message.HandBackUntil = r.Schedule[min(1, len(r.Schedule)-1)]+time.Millisecond, began.Add(maxWait)
+	err := r.Mail.Send(r.ctx, message)
 	if err != nil && r.ctx.Err() != nil {
 		return nil, false
 	}

@@ -7,6 +7,7 @@
 // caller needs no case of its own for a cluster without mail: it asks Delivers, and shows the link itself.
 //
 //	mail.go    sending
+//	retry.go   waiting for a connection, and trying again
 //	server.go  the mail server
 //	words.go   times and links, as every mail writes them
 package mail

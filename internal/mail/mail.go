@@ -29,12 +29,17 @@ type Message struct {
 	To      string // an address, without a name
 	Subject string
 	Text    string
+
+	Patience time.Duration // how long it is retried; 0: half an hour
+	// Until HandBackUntil, a server that cannot be reached is not waited for, because the caller has another way.
+	HandBackUntil time.Time
 }
 
 // Sender sends mails. It is safe for concurrent use. A nil Sender sends none.
 type Sender struct {
 	server server
 	from   string
+	outbox outbox
 
 	withheld func() error // see Unless; nil: never
 
@@ -61,7 +66,7 @@ func New(smtpURL, from string) (*Sender, error) {
 	if err := mail.NewMsg().From(from); err != nil {
 		return nil, fmt.Errorf("--mail-from %q is not an email address: give it as bursar@example.com, or as Bursar <bursar@example.com>", from)
 	}
-	return &Sender{server: s, from: from}, nil
+	return &Sender{server: s, from: from, outbox: newOutbox()}, nil
 }
 
 // Printer returns a sender that prints mails for the person at the terminal.
@@ -72,7 +77,7 @@ func (s *Sender) Unless(withheld func() error) *Sender {
 	if s == nil || s.print != nil {
 		return s
 	}
-	return &Sender{server: s.server, from: s.from, withheld: withheld}
+	return &Sender{server: s.server, from: s.from, outbox: s.outbox, withheld: withheld}
 }
 
 func (s *Sender) whyWithheld() error {
@@ -85,7 +90,8 @@ func (s *Sender) whyWithheld() error {
 // Delivers reports whether a mail reaches its address. If not, the caller has to hand over what it says.
 func (s *Sender) Delivers() bool { return s != nil && s.print == nil && s.whyWithheld() == nil }
 
-// Send returns once the mail server has taken the mail, or refused it. Errors: ErrNoServer.
+// Send returns once the mail server has taken the mail, or refused it for good. It retries while the server is busy or
+// away. Errors: ErrNoServer.
 func (s *Sender) Send(ctx context.Context, m Message) error {
 	if s == nil {
 		return ErrNoServer
@@ -107,13 +113,17 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 	if err != nil {
 		return err
 	}
+	return s.outbox.send(ctx, m, func() error { return s.attempt(ctx, msg) })
+}
+
+func (s *Sender) attempt(ctx context.Context, msg *mail.Msg) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	c, err := s.server.client()
 	if err != nil {
 		return err
 	}
-	if err := c.DialAndSendWithContext(ctx, msg); err != nil {
+	if err := c.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // a failed goodbye does not count
 		return fmt.Errorf("the mail server %s rejected the message: %w", s.server.host, err)
 	}
 	return nil
