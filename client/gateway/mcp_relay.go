@@ -320,6 +320,7 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 	h.Set("X-Accel-Buffering", "no") // nginx would hold events back
 	if y.tool != nil {
 		h.Set(client.HeaderEvent, y.tool.Event().ID)
+		h.Set(client.HeaderRequestID, y.tool.Event().ID)
 	}
 	y.noteGuardrails()
 	y.w.WriteHeader(status)

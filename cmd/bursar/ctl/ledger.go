@@ -41,7 +41,7 @@ type ledgerListCmd struct {
 	Member       string  `help:"Only for this member."`
 	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string  `help:"Only lines that used this capability."`
-	EventID      string  `help:"Only this event." placeholder:"ID"`
+	EventID      string  `aliases:"request-id" help:"Only this event. The Bursar-Request-Id of a served call is its event's ID." placeholder:"ID"`
 	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
 	Uncertain    bool    `help:"Only events whose cost may be wrong."`

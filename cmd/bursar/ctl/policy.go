@@ -380,6 +380,7 @@ func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 			found, err := s.Refusals(ctx, c.Account, client.RefusalFilter{Entity: c.Entity, Key: keyID(c.Key), Code: c.Code, RequestID: c.RequestID, Limit: limit})
 			if err == nil && len(found) == 0 && c.RequestID != "" {
 				fmt.Fprintln(s.warnings, "warning: no node remembers a refusal with this id; the call was served, or is too old")
+				fmt.Fprintf(s.warnings, "To find a served call: bursar ledger list %s --event-id %s\n", c.Account, visible(c.RequestID))
 			}
 			return found, err
 		}))
