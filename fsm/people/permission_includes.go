@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// placedResources belong to entities, so nobody can find or name one without seeing the tree.
-var placedResources = []string{"entity", "assignment", "credit", "key", "policy", "member", "ledger", "usage", "statement", "alert", "request"}
+// placedResources belong to entities, so nobody can find or name one without seeing the tree. Usage is not among them:
+// its sums bring their names, and the tree has people and keys.
+var placedResources = []string{"entity", "assignment", "credit", "key", "policy", "member", "ledger", "statement", "alert", "request"}
 
 // Includes reports whether a role with p may also do q, because p is of no use without it: you see what you may act on.
 // So request:approve includes request:read, and entity:read for the entities that requests are about. Members are
