@@ -119,7 +119,8 @@ type accountPlans struct {
 	pools         *lookup[pool]  // by entity and subject
 	unprovisioned *lookup[level] // names that calls have used although no such entity exists
 
-	stopped map[string]bool // see people.State.StoppedNames; never changed
+	stopped   map[string]bool     // see people.State.StoppedNames; never changed
+	addresses map[string][]string // see people.State.ChangedAddresses; never changed
 }
 
 // maxUnprovisioned bounds the names that are kept although no such entity exists. Beyond it, a new
@@ -175,6 +176,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 		}
 		p = &accountPlans{id: a.ID, frozen: a.Frozen, pseudonyms: a.Pseudonyms != nil, levels: newLookup[level](), unprovisioned: newLookup[level](), pools: newLookup[pool]()}
 		p.stopped = people.Of(v).StoppedNames(a.ID)
+		p.addresses = people.Of(v).ChangedAddresses(a.ID)
 		// Stored under the view, so the forget that follows a later change cannot come first.
 		if ref == nil {
 			ref = c.accounts.put(a.ID, nil)

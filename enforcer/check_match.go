@@ -29,6 +29,8 @@ type target struct {
 
 // scratch is the working memory of one decision, pooled.
 type scratch struct {
+	addresses []string // of the call's member; see accountPlans.knownAs
+
 	usage   []unitAmount
 	path    []*compiled // the chains of all entities that the call names, one after the other
 	named   []int       // where each of these chains begins in path
@@ -99,6 +101,7 @@ func putScratch(sc *scratch) {
 	sc.unknown = sc.unknown[:0]
 	sc.claims, sc.ties, sc.watched, sc.watchedBy = sc.claims[:0], sc.ties[:0], sc.watched[:0], sc.watchedBy[:0]
 	sc.guarded, sc.bound, sc.claimed, sc.facts = false, sc.bound[:0], sc.claimed[:0], policy.Facts{}
+	sc.addresses = nil
 	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
 	sc.call, sc.event, sc.values, sc.ready, sc.behind, sc.full, sc.trial = nil, nil, sc.values[:0], 0, nil, "", false
 	sc.unmet, sc.places, sc.growth, sc.reserved, sc.keyGone = nil, 0, nil, reservedLevels{}, false

@@ -44,6 +44,14 @@ func (sc *scratch) member(named []byte) []byte {
 	return named
 }
 
+// knownAs returns all addresses of a member who has changed theirs, or nil. Calls count for the first.
+func (ap *accountPlans) knownAs(member string) []string {
+	if len(ap.addresses) == 0 {
+		return nil
+	}
+	return ap.addresses[policy.Fold(member)]
+}
+
 // addKey adds a key to the path of an event. In place of a child key that has been removed it
 // takes the nearest key that was above it. Errors: ErrUnavailable.
 func (sc *scratch) addKey(e *Enforcer, cat *catalog, ap *accountPlans, key string) error {

@@ -262,3 +262,41 @@ func TestACallThatNamesASuspendedOrRemovedMemberIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestANewAddressHasTheLimitAndTheBlocksOfTheFirst(t *testing.T) {
+	t.Parallel()
+	n := newEvesNode(t)
+	n.commit(people.Body(people.AcceptInvitation{Invitation: [32]byte{1}, SignIn: people.SignIn{Proof: people.Proof{Person: "per_eve"}}}))
+	limit := lifetimeTokens(10)[0]
+	limit.ID, limit.Entity, limit.Subject = "asg_eve", "team", "member:eve@acme.test"
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: limit}}})
+	named := func(email string) string {
+		return fmt.Sprintf(`"account":"acme","entities":["team"],"member":%q`, email)
+	}
+	callers := []string{named("eve@acme.test"), named("King@acme.test"), fmt.Sprintf(`"key":%q`, secretOf(1))}
+	for i, caller := range callers {
+		n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e%d",%s,"usage":{"tokens":3}}]}`, i, caller))
+		if got := n.line(fmt.Sprint("e", i)).Event.Member; got != "eve@acme.test" {
+			t.Errorf("%s is booked for %s", caller, got)
+		}
+		if i == 0 {
+			n.commit(people.Body(people.ChangeAddress{Person: "per_eve", From: "eve@acme.test", To: "king@acme.test"}))
+		}
+	}
+	wantAllowed := func(tokens int, want bool) {
+		t.Helper()
+		for _, caller := range callers {
+			if a := n.post("/v1/check", fmt.Sprintf(`{%s,"usage":{"tokens":%d}}`, caller, tokens)); a.json["allowed"] != want {
+				t.Errorf("%s asks for %d: %s", caller, tokens, a.text)
+			}
+		}
+	}
+	wantAllowed(2, false)
+	for _, listed := range []string{"eve@acme.test", "king@acme.test"} {
+		for _, members := range []access.Lists{{Allow: []string{listed}}, {Block: []string{listed}}} {
+			n.commit(access.Body(access.PutPolicy{Policy: access.Policy{Account: "acme", ID: "p", Members: members}}))
+			n.commit(access.Body(access.BindPolicy{Account: "acme", ID: "p", Entities: []string{"team"}}))
+			wantAllowed(1, members.Block == nil)
+		}
+	}
+}

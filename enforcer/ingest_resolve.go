@@ -108,6 +108,8 @@ func (sc *scratch) matchEvent(e *Enforcer, cat *catalog, ap *accountPlans, ev *f
 	}
 	if owner := sc.owner(); len(owner) > 0 {
 		ev.Member = view(owner) // which never changes
+	} else if all := ap.knownAs(ev.Member); all != nil {
+		ev.Member = all[0]
 	}
 	if len(sc.named) == 0 {
 		sc.addEntity(e, cat, ap, []byte(ap.id))

@@ -47,6 +47,29 @@ func (s *state) memberDirectory() (MemberDirectory, uint8) {
 	return nil, 0
 }
 
+// addressBook is a MemberDirectory whose members can change their addresses.
+type addressBook interface {
+	// KnownAs returns all addresses of the member who has or had one, or nil. The books use the first.
+	KnownAs(account, email string) []string
+}
+
+// valuesOf returns all values of a subject that name the same as one does. The books use the first.
+func (s *state) valuesOf(account, subject, value string) []string {
+	directory, _ := s.memberDirectory()
+	if book, ok := directory.(addressBook); ok && subject == SubjectMember {
+		if all := book.KnownAs(account, value); all != nil {
+			return all
+		}
+	}
+	return []string{value}
+}
+
+// bookedSubject is NormalSubject with a member's first address.
+func (s *state) bookedSubject(account, subject string) string {
+	name, value, _ := strings.Cut(NormalSubject(subject), ":")
+	return name + ":" + s.valuesOf(account, name, value)[0]
+}
+
 // memberEmail returns the email of a spender that is a member.
 func (sp Spender) memberEmail() (email string, isMember bool) {
 	return strings.CutPrefix(sp.Subject, SubjectMember+":")

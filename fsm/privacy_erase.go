@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -52,6 +53,7 @@ type Erasure struct {
 	Account        string
 	Subject, Value string // a member's Value is in lower case
 
+	values  []string // Value, and a member's other addresses
 	s       *state
 	store   reader
 	module  uint8 // that is planning
@@ -69,12 +71,20 @@ func (x *Erasure) Email() string {
 }
 
 // Is reports whether a whole text, such as an item of a list of addresses, is the name.
-func (x *Erasure) Is(text string) bool { return modelname.Fold(text) == modelname.Fold(x.Value) }
+func (x *Erasure) Is(text string) bool {
+	return slices.ContainsFunc(x.values, func(value string) bool { return modelname.Fold(text) == modelname.Fold(value) })
+}
+
+// isValue reports whether the value of a subject is the name.
+func (x *Erasure) isValue(subject, value string) bool {
+	return subject == x.Subject && slices.Contains(x.values, normalValue(subject, value))
+}
 
 // redactor replaces the name and leaves all others.
 func (x *Erasure) redactor() *rewriter {
 	return &rewriter{subjects: []string{x.Subject}, replace: func(subject, value string) string {
-		if subject == x.Subject && normalValue(subject, value) == x.Value || subject == subjectText && strings.Contains(value, "@") && x.Is(value) {
+		isAddressInText := subject == subjectText && strings.Contains(value, "@") && x.Is(value)
+		if x.isValue(subject, value) || isAddressInText {
 			return ErasedText
 		}
 		return value
@@ -86,7 +96,8 @@ func (x *Erasure) mayHave(stored []byte) bool {
 	if strings.ContainsFunc(x.Value, func(r rune) bool { return r == '"' || r == '\\' || r >= utf8.RuneSelf }) {
 		return true // a document may have it escaped
 	}
-	return bytes.Contains(bytes.ToLower(stored), []byte(strings.ToLower(x.Value)))
+	stored = bytes.ToLower(stored)
+	return slices.ContainsFunc(x.values, func(value string) bool { return bytes.Contains(stored, []byte(strings.ToLower(value))) })
 }
 
 // Redact returns a text without the name, where it is an email address or follows its subject and a colon. A bare
@@ -165,6 +176,8 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 		}
 	}
 	x := &Erasure{Account: tn.ID, Subject: subject, Value: normalValue(subject, value), s: s, store: store, renamed: map[string]bool{}}
+	x.values = s.valuesOf(tn.ID, subject, x.Value)
+	x.Value = x.values[0]
 	x.Removed = map[string]int{}
 	for number := range maxModules {
 		if m, ok := s.modules[number].(Eraser); ok {
@@ -174,22 +187,26 @@ func (s *state) planErasure(store reader, c Erase) (*Erasure, *Error) {
 			}
 		}
 	}
-	if err := x.planBudgets(tn); err != nil {
-		return nil, err
+	for _, value := range x.values {
+		if err := x.planBudgets(tn, value); err != nil {
+			return nil, err
+		}
 	}
 	x.planEntities(tn)
 	x.planRaises(tn)
 	x.planTokens()
 	x.planAlerts()
-	x.planPseudonyms(tn)
+	for _, value := range x.values {
+		x.planPseudonyms(tn, value)
+	}
 	return x, nil
 }
 
 // ErrCallsUnderWay refuses an erasure, because the events of those calls would bring the name back.
 var ErrCallsUnderWay = conflict("the person has open reservations; stop their calls, wait until those are settled or have expired, and erase again")
 
-func (x *Erasure) planBudgets(tn *tenant) *Error {
-	held, pair := x.s.heldAssignments(), x.Subject+":"+x.Value
+func (x *Erasure) planBudgets(tn *tenant, value string) *Error {
+	held, pair := x.s.heldAssignments(), x.Subject+":"+value
 	for _, entity := range slices.Sorted(maps.Keys(tn.poolNames)) {
 		for r := range tn.records(Spender{entity, pair}) {
 			if held[r.num] {
@@ -205,7 +222,7 @@ func (x *Erasure) planBudgets(tn *tenant) *Error {
 	for _, row := range x.s.reservations {
 		// A caller has its subjects in their canonical form, and its member as it was sent.
 		bySubject := strings.Contains(row.Caller, pair+"\n")
-		byEmail := strings.Contains(x.Email(), "@") && strings.Contains(modelname.Fold(row.Caller), x.Value)
+		byEmail := strings.Contains(x.Email(), "@") && strings.Contains(modelname.Fold(row.Caller), value)
 		if row.Account == tn.ID && (bySubject || byEmail) {
 			return ErrCallsUnderWay
 		}
@@ -294,19 +311,19 @@ func (x *Erasure) planAlerts() {
 }
 
 // planPseudonyms deletes the rows of the name under its subject, and as an address in free text.
-func (x *Erasure) planPseudonyms(tn *tenant) {
+func (x *Erasure) planPseudonyms(tn *tenant, value string) {
 	names := &Names{account: tn.ID, setting: tn.Pseudonyms, get: x.store.get}
-	x.Pseudonym = names.Pseudonym(x.Subject, x.Value)
+	x.Pseudonym = cmp.Or(x.Pseudonym, names.Pseudonym(x.Subject, value))
 	for _, subject := range []string{x.Subject, subjectText} {
-		if number := pseudonymNumber(names.Pseudonym(subject, x.Value)); number != 0 {
+		if number := pseudonymNumber(names.Pseudonym(subject, value)); number != 0 {
 			x.Remove("pseudonyms", func(t *Txn) {
-				t.t.del(appendPseudonymKey(nil, tn.ID, subject, x.Value))
+				t.t.del(appendPseudonymKey(nil, tn.ID, subject, value))
 				t.t.del(nameKey(tn.ID, number))
 			})
 		}
 	}
 	for _, other := range tn.Pseudonyms.Covered() {
-		if other != x.Subject && strings.Contains(x.Value, "@") && names.Pseudonym(other, x.Value) != "" {
+		if other != x.Subject && strings.Contains(value, "@") && names.Pseudonym(other, value) != "" {
 			x.Keep("the same address as the subject %s: erase that too", other)
 		}
 	}

@@ -42,7 +42,7 @@ func (m *Machine) PreviewErasure(ctx context.Context, c Erase) (p ErasurePreview
 	}
 	p.ErasureReport = x.ErasureReport
 	err = m.eachMonthlySum(ctx, c.Account, func(subject, value string, events int64) {
-		if subject == x.Subject && normalValue(subject, value) == x.Value && pseudonymNumber(value) == 0 {
+		if x.isValue(subject, value) && pseudonymNumber(value) == 0 {
 			p.ClearLines += events
 		}
 	})
@@ -107,7 +107,7 @@ func (m *Machine) countClearEntries(ctx context.Context, x *Erasure, email strin
 		if _, known := isActor[a.ID]; !known {
 			m.View(func(v *View) {
 				its, _ := v.s.personBehind(a.ID)
-				isActor[a.ID] = its == email
+				isActor[a.ID] = x.Is(its)
 			})
 		}
 		return isActor[a.ID]

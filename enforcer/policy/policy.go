@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/gaissmai/bart"
@@ -55,6 +56,8 @@ type Facts struct {
 	IP     netip.Addr // unmapped; the zero Addr: the call names none
 	Member string     // empty: the call names none
 	Tool   string     // SERVER/TOOL, not folded; with it, the lists of tools count and those of models do not
+
+	Addresses []string // all that Member has had, if they have changed theirs; a list may have any of them
 
 	Provider string // id of the provider that the call is sent to; empty: it names none
 
@@ -195,12 +198,12 @@ func (p *Policy) Judge(f *Facts) Verdict {
 	}
 	if p.Parts&Members != 0 {
 		switch l := &p.members; {
-		case f.Member != "" && l.block.Has(f.Member):
+		case f.Member != "" && l.block.Has(f.Member), slices.ContainsFunc(f.Addresses, l.block.Has):
 			return MemberBlocked
 		case l.allow.Empty():
 		case f.Member == "":
 			return MemberMissing
-		case !l.allow.Has(f.Member):
+		case !l.allow.Has(f.Member) && !slices.ContainsFunc(f.Addresses, l.allow.Has):
 			return MemberNotAllowed
 		}
 	}

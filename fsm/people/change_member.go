@@ -146,6 +146,9 @@ type RemoveMember struct {
 func (RemoveMember) kind() kind { return kindRemoveMember }
 
 func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+	if raised := s.raisedRemoval(v, s.rights(v, c.Account, c.By), s.Member(c.Account, c.Member)); raised != nil {
+		return fsm.Plan{Do: func(t *fsm.Txn) { s.storeMember(t, raised, "member.remove") }}, nil
+	}
 	old, err := s.present(c.Account, c.Member)
 	if err == nil {
 		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)

@@ -73,6 +73,13 @@ const (
 	kindEndMembership
 )
 
+// Addresses, and the mail to them.
+const (
+	kindChangeAddress kind = iota + 176
+	kindRename
+	kindNoteMailed
+)
+
 // commands decodes a command by its kind. Each new command gets a line here.
 var commands = map[kind]func(*msgpack.Decoder) (Command, error){
 	kindPutRole:      decode[PutRole],
@@ -108,6 +115,10 @@ var commands = map[kind]func(*msgpack.Decoder) (Command, error){
 
 	kindSetEndDate:    decode[SetEndDate],
 	kindEndMembership: decode[EndMembership],
+
+	kindChangeAddress: decode[ChangeAddress],
+	kindRename:        decode[Rename],
+	kindNoteMailed:    decode[NoteMailed],
 
 	kindOfferSetup: decode[OfferSetup],
 	kindFirstOwner: decode[FirstOwner],

@@ -33,6 +33,7 @@
 //	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
 //	whom tokens and logins stand for   trusted.go
 //	what a company's directory says    scim.go, scim_command.go
+//	a new address or name              address.go
 //	erasing a removed member           erase.go
 //	the first owner, and operators     setup.go
 package people

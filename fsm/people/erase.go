@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ var (
 // PersonBehind implements fsm.ActorDirectory.
 func (s *State) PersonBehind(id string) (email string, accounts []string) {
 	if m := s.ids[id]; m != nil {
-		id = m.Person
+		id, email = m.Person, m.Address
 	}
 	p := s.persons[id]
 	if p == nil {
@@ -32,7 +33,7 @@ func (s *State) PersonBehind(id string) (email string, accounts []string) {
 	for _, at := range s.memberships[id] {
 		accounts = append(accounts, at.account)
 	}
-	return p.Email, accounts
+	return cmp.Or(email, p.Email), accounts
 }
 
 // PlanErasure implements fsm.Eraser. The member stays, because keys, requests and audit entries have its id. It gets a
@@ -51,7 +52,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 		blank := &Person{ID: "per_erased_" + m.ID, Email: "erased-" + strings.ToLower(m.ID), Name: ErasedName, CreatedAt: v.Now(), UpdatedAt: v.Now()}
 		next := *m
 		next.Person, next.UpdatedAt = blank.ID, max(v.Now(), m.UpdatedAt+1)
-		next.InvitedAs = nil
+		next.InvitedAs, next.Addresses, next.Address = nil, nil, ""
 		s.storePerson(t, blank)
 		s.keepMember(&next)
 		s.memberships[blank.ID] = []place{{m.Account, m.ID}}

@@ -24,7 +24,7 @@ func (s *State) indexOf(a *account) *memberIndex {
 	x := &memberIndex{ids: slices.Sorted(maps.Keys(a.members)), filters: make([]fold.Filter, len(a.members)/membersPerFilter+1)}
 	for i, id := range x.ids {
 		if p := s.persons[a.members[id].Person]; p != nil {
-			x.filters[i/membersPerFilter].Add(p.Email, s.NameOf(a.members[id]))
+			x.filters[i/membersPerFilter].Add(s.Address(a.members[id]), s.NameOf(a.members[id]))
 		}
 	}
 	a.index.Store(x)
@@ -45,7 +45,7 @@ func (s *State) FindMembers(account, text, after string, limit int) (found []Mem
 			continue
 		}
 		m := a.members[x.ids[i]]
-		if p := s.persons[m.Person]; m.Removed || p == nil || fold.RankOf(text, p.Email, s.NameOf(m)) == fold.None {
+		if p := s.persons[m.Person]; m.Removed || p == nil || fold.RankOf(text, s.Address(m), s.NameOf(m)) == fold.None {
 			continue
 		}
 		if len(found) == limit {

@@ -49,7 +49,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if err := f.Err(); err != nil {
 		return p, err
 	}
-	person, fresh := s.persons[s.emails[c.Person.Email]], false
+	person, fresh := s.personIn(c.Account, c.Person.Email), false
 	if person == nil {
 		person, fresh = &c.Person, true
 		person.CreatedAt, person.UpdatedAt = v.Now(), v.Now()
@@ -58,6 +58,12 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	next := Member{ID: c.Member, Account: c.Account, Person: person.ID, Status: Invited, CreatedAt: v.Now()}
 	if old != nil {
 		next = *old
+		if !old.Removed && s.Address(old) != c.Person.Email { // it may have gone to somebody new, who must not be taken for them
+			return p, conflict("the address belongs to member %q, who is known here by another; use that one", old.ID)
+		}
+		if err := s.readdress(&next, c.Person.Email); err != nil {
+			return p, err
+		}
 		if next.Removed {
 			next.Removed, next.Status = false, Invited
 		}
@@ -85,7 +91,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 			next.InvitedAs = new(c.Person.Name)
 		}
 	} else if len(next.Grants) == len(old.Grants) && next.EndsAt == old.EndsAt {
-		return p, conflict("%s is a member already, with these roles: %s", person.Email, old.ID)
+		return p, conflict("%s is a member already, with these roles: %s", c.Person.Email, old.ID)
 	}
 	next.UpdatedAt = v.Now()
 	p.Do = func(t *fsm.Txn) {
@@ -117,7 +123,29 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 	}
 	inv := c.Invitation
 	inv.By = c.By.ID
+	inv.Unmailed = v.Version() >= fsm.Version9 && !inv.Shown
 	return &inv, nil
+}
+
+// NoteMailed records that a mail server has taken an invitation. Successes are recorded and not failures, because a node
+// that stops forgets the mail that was waiting.
+type NoteMailed struct {
+	Digest [32]byte `msgpack:"d"`
+}
+
+func (NoteMailed) kind() kind { return kindNoteMailed }
+
+// Needs implements fsm.Versioned.
+func (NoteMailed) Needs() fsm.Version { return fsm.Version9 }
+
+func (c NoteMailed) plan(s *State, _ fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+	if m := s.Invited(c.Digest); m != nil {
+		next := *m
+		next.Invitation = new(*m.Invitation)
+		next.Invitation.Unmailed = false
+		p.Do = func(t *fsm.Txn) { s.storeQuietly(t, &next) }
+	}
+	return p, nil
 }
 
 // givenBy returns grants with where they come from.

@@ -40,6 +40,10 @@ type Member struct {
 	SuspendedAt string  `msgpack:"t,omitempty"` // the entity from which people have suspended them; see suspension.go
 	InvitedAs   *string `msgpack:"d,omitempty"` // the name that the inviter typed, until they join; see NameOf
 
+	// From cluster version 9 on; see address.go. Both are empty until an address changes.
+	Addresses []string `msgpack:"as,omitempty"` // read them with State.AddressesOf
+	Address   string   `msgpack:"ad,omitempty"` // read it with State.Address
+
 	// From cluster version 8 on; see team.go.
 	TeamID   string `msgpack:"tm,omitempty"` // read it with Team
 	Newcomer bool   `msgpack:"nc,omitempty"` // their roles are still to choose their team
@@ -71,15 +75,17 @@ type Invitation struct {
 	By        string   `msgpack:"b"` // who invited: a member or a token
 	ExpiresAt int64    `msgpack:"x"`
 	Shown     bool     `msgpack:"s,omitempty"` // By gets the link, because the cluster sends no mail
+	Unmailed  bool     `msgpack:"u,omitempty"` // no mail server has taken its mail yet; from cluster version 9 on
 }
 
 // Member returns a member, or nil. One who was removed is returned.
 func (s *State) Member(account, id string) *Member { return s.in(account).members[id] }
 
-// Email returns a member's email, which never changes, or "" if there is no such member.
+// Email returns a member's first address, which is their name in budgets and in the ledger and never changes, or "" if there
+// is no such member. Mail goes to Address.
 func (s *State) Email(account, member string) string {
 	if m := s.Member(account, member); m != nil {
-		return s.Person(m.Person).Email
+		return s.AddressesOf(m)[0]
 	}
 	return ""
 }
@@ -110,9 +116,13 @@ func (s *State) Invited(digest [32]byte) *Member {
 	return s.Member(at.account, at.id)
 }
 
-// MemberByEmail returns the member of an account with an email, or nil.
+// MemberByEmail returns the member of an account with a present or former address, or nil.
 func (s *State) MemberByEmail(account, email string) *Member {
-	return s.memberOf(account, s.emails[strings.ToLower(email)])
+	email = strings.ToLower(email)
+	if m := s.memberOf(account, s.emails[email]); m != nil && len(m.Addresses) == 0 {
+		return m
+	}
+	return s.in(account).addresses[email]
 }
 
 // ListMembers lists an account's members by id.
@@ -292,6 +302,10 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	}
 	if hasNewTeam := old == nil || old.Team() != m.Team(); hasNewTeam {
 		t.MemberTeamChanged(m.Account, m.ID, s.Email(m.Account, m.ID))
+	}
+	if old != nil && !slices.Equal(old.Addresses, m.Addresses) {
+		t.TouchAccount(m.Account) // see ChangedAddresses
+		t.TouchTokens()
 	}
 	if old.isStopped() != m.isStopped() {
 		t.TouchAccount(m.Account) // see StoppedNames

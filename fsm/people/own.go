@@ -16,8 +16,10 @@ func (s *State) MayOwnKeyAt(v fsm.ModuleView, r *Rights, entity string) bool {
 
 // StandsFor reports whether an entity is a member's: its id, or "email" in its metadata, is their email.
 func (s *State) StandsFor(e *fsm.Entity, member string) bool {
-	email := s.Email(e.Account, member)
-	return email != "" && (strings.EqualFold(e.ID, email) || strings.EqualFold(e.Metadata["email"], email))
+	m := s.Member(e.Account, member)
+	return m != nil && slices.ContainsFunc(s.AddressesOf(m), func(email string) bool {
+		return strings.EqualFold(e.ID, email) || strings.EqualFold(e.Metadata["email"], email)
+	})
 }
 
 // OwnToken returns a personal token of an account by its id, with the member whose it is, or nil.

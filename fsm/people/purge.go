@@ -81,6 +81,7 @@ func (s *State) purgeMember(p *fsm.Purge, _ string, m *Member) {
 	if m.Invitation != nil {
 		delete(s.invitations, m.Invitation.Digest)
 	}
+	a.fileAddresses(m, nil)
 	delete(a.members, m.ID)
 	delete(a.leaders, m.ID)
 	delete(s.ids, m.ID)

@@ -17,8 +17,7 @@ import (
 //   - A leaver is suspended and signed out. If the account would have no owner without him, he stays, and the
 //     audit trail says so.
 //
-// A directory only speaks of its own account. It cannot change the email or the name of a person who has
-// other accounts.
+// A directory only speaks of its own account. It changes its member's address, but not what the person signs in with.
 
 // SourceSCIM is the Source of the grants that follow a directory's groups.
 const SourceSCIM = "scim"
@@ -127,7 +126,7 @@ func (s *State) Listed(account, member string) *Listed {
 		return l
 	}
 	p := s.Person(m.Person)
-	return &Listed{Account: account, Member: member, UserName: p.Email, Email: p.Email, Display: p.Name, Active: m.Status != Suspended, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt}
+	return &Listed{Account: account, Member: member, UserName: s.Address(m), Email: s.Address(m), Display: p.Name, Active: m.Status != Suspended, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt}
 }
 
 // MemberNamed returns the id of the member with a user name, or "".

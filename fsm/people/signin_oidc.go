@@ -70,7 +70,7 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
 			return nil, forbidden("identity provider %q does not vouch for an email of its domains; its admin can say which domains it has, and whether emails are verified", provider.ID)
 		}
-		old = s.PersonByEmail(c.Email)
+		old = s.personIn(c.Account, c.Email)
 	}
 	if old == nil {
 		if s.persons[c.Person] != nil {

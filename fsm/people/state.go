@@ -43,6 +43,8 @@ type account struct {
 	roles   map[string]*Role
 	tiers   map[string]int              // number of custom roles by entity type
 	index   atomic.Pointer[memberIndex] // nil: out of date. Readers make it, and they share the lock
+
+	addresses map[string]*Member // by each of Member.Addresses
 }
 
 var emptyAccount = &account{}
@@ -160,6 +162,7 @@ func (s *State) keepMember(m *Member) {
 	if m.owns() {
 		a.owners++
 	}
+	a.fileAddresses(old, m)
 	a.members[m.ID], s.ids[m.ID] = m, m
 	delete(s.temporary, m.ID)
 	if m.EndsAt != 0 {

@@ -82,6 +82,26 @@ func (s *State) removesFrom(v fsm.ModuleView, by *Rights, m *Member) string {
 	return at
 }
 
+// raisedRemoval returns a removed member as if by had removed them, or nil unless by stands higher than whoever did. m may be nil.
+func (s *State) raisedRemoval(v fsm.ModuleView, by *Rights, m *Member) *Member {
+	if v.Version() < fsm.Version9 || m == nil || !m.Removed {
+		return nil
+	}
+	next := *m
+	switch at := s.highestPlace(v, by, pathOrRoot(v, m.Account, m.RemovedFrom)); at {
+	case "":
+	case m.Account:
+		next.RemovedFrom, next.Confirmed = "", true
+	default:
+		next.RemovedFrom = at
+	}
+	if next.RemovedFrom == m.RemovedFrom && next.isStopped() == m.isStopped() {
+		return nil
+	}
+	next.UpdatedAt = v.Now()
+	return &next
+}
+
 // MayEndRemoval refuses the invitation of a removed member by somebody who stands lower than whoever has removed them.
 // A peer stands as high, so one team may take on whom another has let go. m may be nil.
 func (s *State) MayEndRemoval(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
@@ -124,7 +144,9 @@ func (s *State) StoppedNames(account string) map[string]bool {
 	stopped := map[string]bool{}
 	for _, m := range s.in(account).members {
 		if m.isStopped() {
-			stopped[strings.ToLower(s.Person(m.Person).Email)] = true
+			for _, address := range s.AddressesOf(m) {
+				stopped[strings.ToLower(address)] = true
+			}
 			stopped[strings.ToLower(m.ID)] = true
 		}
 	}
