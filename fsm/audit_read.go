@@ -1,6 +1,10 @@
 package fsm
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+)
 
 // AuditFilter narrows the lists of audit entries; zero fields match all. From is inclusive, To exclusive.
 type AuditFilter struct {
@@ -11,6 +15,20 @@ type AuditFilter struct {
 	Outcome     string // OutcomeOK or OutcomeRefused
 	From, To    int64
 	OldestFirst bool
+
+	WithShared bool // beside the entries of Account, the changes of what all accounts share
+}
+
+// sharedActions begin the actions that change the cluster. Its other entries, such as sign-ins, may be about any account's people.
+var sharedActions = []string{
+	"provider.", "price", "mcp_server.", "guardrail.", "sink.", "cost_report.", "capability.", "entity_type.",
+	"node.", "cluster.", "backup.", "token.", "signer.",
+}
+
+// changesShared reports whether an entry is a change of what all accounts share.
+func (e *AuditEntry) changesShared() bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(e.Action, prefix) }
+	return e.Account == "" && e.Reason == "" && slices.ContainsFunc(sharedActions, begins)
 }
 
 func (f *AuditFilter) match(e *AuditEntry) bool {
@@ -23,7 +41,9 @@ func (f *AuditFilter) match(e *AuditEntry) bool {
 	case e.Action != f.Action:
 		return false
 	}
-	return (f.Account == "" || f.Account == e.Account) &&
+	isShared := f.WithShared && e.changesShared()
+	isInScope := f.Account == "" || f.Account == e.Account || isShared
+	return isInScope &&
 		(f.Actor == "" || f.Actor == e.Actor.ID) &&
 		(f.Target == "" || f.Target == e.Target) &&
 		(f.Outcome == "" || f.Outcome == e.Outcome()) &&

@@ -111,6 +111,7 @@ func (d *Deliverer) Run(ctx context.Context, propose func(context.Context, fsm.B
 	for {
 		index, _ := d.Machine.Applied()
 		r.reportDrops()
+		r.addClusterChannel()
 		if r.look(); !r.dueSoon() {
 			duty.AwaitEntry(ctx, d.Machine, index)
 		}
@@ -120,6 +121,17 @@ func (d *Deliverer) Run(ctx context.Context, propose func(context.Context, fsm.B
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// addClusterChannel sees to it that the operators are mailed. It is the leader's job, because only a node knows of a mail server.
+func (r *run) addClusterChannel() {
+	if !r.Mail.Delivers() {
+		return
+	}
+	var put fsm.Body
+	if r.Machine.View(func(v *fsm.View) { put = notice.MissingChannel(v) }); put != nil {
+		_ = r.propose(r.ctx, put) // the next round finds it still missing
 	}
 }
 

@@ -114,5 +114,5 @@ func memberName(v *fsm.View, m *people.Member) string {
 	if m == nil {
 		return ""
 	}
-	return cmp.Or(people.Of(v).NameOf(m), people.Of(v).Email(m.Account, m.ID))
+	return cmp.Or(people.Of(v).NameOf(m), people.Of(v).Address(m))
 }

@@ -239,16 +239,16 @@ func operationsWording(a *client.Alert, n Names) wording {
 	_ = json.Unmarshal(a.Details, &details) // the rest of each text stands without them
 	switch a.Event {
 	case fsm.EventProvider:
-		return say("The provider "+a.Target+" is failing", ". Calls of %s fail unless another provider serves their model.", n.Entity)
+		return say("The provider "+a.Target+" is failing", ". Its calls fail unless another provider serves their model.")
 	case fsm.EventStatement:
 		return say("The statement "+a.Target+" of "+n.Entity+" is final", ". Its amounts no longer change.")
 	case fsm.EventPriceMissing:
 		if details.StandIn != "" {
-			return say("The model "+a.Target+" has no price yet", ", so its calls in %s are charged as %s, and corrected when its price arrives. "+
-				"An operator can get newer prices with `bursar prices refresh --now`.", n.Entity, details.StandIn)
+			return say("The model "+a.Target+" has no price yet", ", so its calls are charged as %s, and corrected when its price arrives. "+
+				"An operator can get newer prices with `bursar prices refresh --now`.", details.StandIn)
 		}
-		return say("Calls of the model "+a.Target+" are refused", " in %s, because it lacks a price and a hard budget applies. "+
-			"An operator can fix that with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.", n.Entity)
+		return say("Calls of the model "+a.Target+" are refused", ", because it lacks a price and a hard budget applies. "+
+			"An operator can fix that with `bursar prices set MODEL --in USD --out USD`, or get newer prices with `bursar prices refresh --now`.")
 	case fsm.EventPriceChanged:
 		return say("The daily refresh of prices needs a look", ": %s. To see a model's prices, run: bursar prices show MODEL", details.Summary)
 	case fsm.EventCertificateExpiring:

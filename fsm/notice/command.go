@@ -117,7 +117,15 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	if v.Account(a.Account) == nil || !fsm.ValidEventPattern(a.Event) || len(a.Details) > 0 && !json.Valid(a.Details) {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the alert has no account or no event"}
 	}
-	if s.WasReported(a, v.Now()) {
+	var news []fsm.Alert
+	for _, account := range accountsTold(v, a) {
+		told := *a
+		told.Account = account
+		if !s.WasReported(&told, v.Now()) {
+			news = append(news, told)
+		}
+	}
+	if len(news) == 0 {
 		return fsm.Plan{}, nil
 	}
 	at := v.Now()
@@ -132,11 +140,13 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 		at = midnight - ReportEvery.Milliseconds()
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
-		remember(t, s.reported, rowReported, map[string]int64{reportedAs(a): at}, v.Now()-ReportEvery.Milliseconds())
-		if len(a.Details) > 0 {
-			t.Alert(*a, json.RawMessage(a.Details))
-		} else {
-			t.Alert(*a, nil)
+		for _, a := range news {
+			remember(t, s.reported, rowReported, map[string]int64{reportedAs(&a): at}, v.Now()-ReportEvery.Milliseconds())
+			if len(a.Details) > 0 {
+				t.Alert(a, json.RawMessage(a.Details))
+			} else {
+				t.Alert(a, nil)
+			}
 		}
 	}}, nil
 }

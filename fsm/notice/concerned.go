@@ -20,7 +20,7 @@ func (c *Channel) recipients(v fsm.ModuleView, a *fsm.Alert) []string {
 		if m == nil || m.Status != people.Active || m.Removed {
 			continue
 		}
-		email := people.Of(v).Email(m.Account, m.ID)
+		email := people.Of(v).Address(m)
 		if !slices.ContainsFunc(to, func(other string) bool { return strings.EqualFold(other, email) }) {
 			to = append(to, email)
 		}
@@ -50,7 +50,7 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	case a.Event == fsm.EventSpike:
 		return []*people.Member{s.Member(a.Account, a.Target)}
 	case a.Event == fsm.EventCertificateExpiring, a.Event == fsm.EventTokenExpiring,
-		a.Event == fsm.EventNodeLost, strings.HasPrefix(a.Event, "capacity."):
+		a.Event == fsm.EventNodeLost, strings.HasPrefix(a.Event, "capacity."), isForOperators(v, a):
 		return allowedAt(v, a.Account, people.Write("token"), a.Account)
 	case r == nil:
 		return nil

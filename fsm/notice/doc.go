@@ -14,7 +14,7 @@
 // Files:
 //
 //	channels                    channel.go, put.go
-//	whom an alert is for        concerned.go
+//	whom an alert is for        concerned.go, operators.go
 //	what expires soon           expiry.go
 //	deliveries                  delivery.go, outcome.go, backlog.go, reset_time.go
 //	erasing a person            erase.go

@@ -17,11 +17,12 @@ import (
 	"github.com/bursar-dev/bursar/admin/ocsf"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func (h *Handlers) auditRoutes() {
 	handleAudit(h, api.Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
-		Summary: "Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: api.OfAny, Needs: "audit:read"}, h.listAudit)
+		Summary: "Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: api.OfAny, Needs: "audit:read"}, h.listAudit)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
 		Summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", Reach: api.OfAll},
 		func(context.Context, *api.Nothing) (*api.Response[client.AuditVerification], error) {
@@ -106,6 +107,8 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 		return nil, err
 	}
 	filter := fsm.AuditFilter{Account: account, Action: in.Action, Actor: in.Actor, Target: in.Target, Outcome: in.Outcome, From: from, To: to, OldestFirst: in.Order == "asc"}
+	who := api.Caller(ctx)
+	h.Machine().View(func(v *fsm.View) { filter.WithShared = account == people.Of(v).Operators() && !who.IsView() })
 	if streamed, profile := auditStream(in.Accept); streamed {
 		return h.streamAudit(ctx, filter, after, profile, read)
 	}

@@ -74,7 +74,7 @@ func mailMembers(account string, version fsm.Version) fsm.Body {
 		events = append(events, fsm.EventCacheFailing)
 	}
 	if version >= fsm.Version9 {
-		events = append(events, fsm.EventCertificateExpiring, fsm.EventTokenExpiring, "capacity.*", fsm.EventNodeLost)
+		events = append(events, notice.ClusterEvents()...)
 	}
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
