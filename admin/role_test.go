@@ -281,6 +281,9 @@ var roleMatrix = []roleCase{
 	// What people sign in with is their own affair: no access token may touch it.
 	{"GET", "/v1/session", "", 403, 404, 404, 404, 403, 404, 404, 404},
 	{"POST", "/v1/persons/reset", `{"email":"nobody@acme.test"}`, 403, 403, 404, 404, 403, 403, 403, 403},
+	{"POST", "/v1/me/email", `{"email":"x"}`, 403, 403, 403, 403, 403, 403, 403, 403},
+	{"POST", "/v1/me/email/confirm", `{"token":"x"}`, 403, 403, 403, 403, 403, 403, 403, 403},
+	{"POST", "/v1/me/name", `{"name":"x"}`, 403, 403, 403, 403, 403, 403, 403, 403},
 	{"PUT", "/v1/me/password", `{"new":"x"}`, 403, 403, 403, 403, 403, 403, 403, 403},
 	{"GET", "/v1/me/sessions", "", 403, 403, 403, 403, 403, 403, 403, 403},
 	{"DELETE", "/v1/me/sessions", "", 403, 403, 403, 403, 403, 403, 403, 403},

@@ -269,6 +269,36 @@ type Reset struct {
 	Email string `json:"email" minLength:"1"`
 }
 
+// NewEmail is the body of POST /v1/me/email.
+type NewEmail struct {
+	Email string `json:"email" minLength:"1" maxLength:"254"`
+}
+
+// ChangeMyEmail mails a link to the caller's new address. It needs a session without SSO that is at most five minutes old.
+func (a *Admin) ChangeMyEmail(ctx context.Context, email string) error {
+	return a.send(ctx, http.MethodPost, "/v1/me/email", once, NewEmail{email}, nil)
+}
+
+// EmailProof is the body of POST /v1/me/email/confirm.
+type EmailProof struct {
+	Token string `json:"token" minLength:"1" maxLength:"2048" doc:"the end of the mailed link, eml_…"`
+}
+
+// ConfirmMyEmail changes the caller's address to the one that the token was mailed to. It needs a session without SSO.
+func (a *Admin) ConfirmMyEmail(ctx context.Context, token string) error {
+	return a.send(ctx, http.MethodPost, "/v1/me/email/confirm", once, EmailProof{token}, nil)
+}
+
+// NewName is the body of POST /v1/me/name.
+type NewName struct {
+	Name string `json:"name" minLength:"1"`
+}
+
+// ChangeMyName changes the caller's name in all their accounts. It needs a session without SSO.
+func (a *Admin) ChangeMyName(ctx context.Context, name string) error {
+	return a.send(ctx, http.MethodPost, "/v1/me/name", once, NewName{name}, nil)
+}
+
 // ForgotPassword is the body of POST /v1/password/forgot.
 type ForgotPassword struct {
 	Email string `json:"email" minLength:"1" maxLength:"254"`

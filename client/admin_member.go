@@ -62,6 +62,8 @@ type Member struct {
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 
+	LedgerEmail string `json:"ledger_email,omitempty" readOnly:"true" doc:"after a change of address: the first one, which the ledger and budgets go on using"`
+
 	Team string `json:"team,omitempty" readOnly:"true" doc:"the team or project whose limits and models the member has, or else the account. Only a move changes it. Absent if the caller may not read its members"`
 
 	ActiveKeys int `json:"active_keys,omitempty" readOnly:"true" doc:"how many of the member's own API keys work, without child keys; they stop when the member is suspended or removed"`
@@ -79,6 +81,7 @@ type MemberRoles struct {
 type Invitation struct {
 	Link      string    `json:"link,omitempty"`
 	ExpiresAt time.Time `json:"expires_at"`
+	NotMailed bool      `json:"not_mailed,omitempty" doc:"its mail is still waiting, or has failed; inviting again sends another"`
 }
 
 // Me says who the caller is and what he may do in each of his accounts.

@@ -28,6 +28,9 @@ type ImportedMembers struct {
 	NewTeams       []string         `json:"new_teams" nullable:"false" doc:"their names"`
 	IgnoredColumns []string         `json:"ignored_columns" nullable:"false"`
 	Notes          []string         `json:"notes" nullable:"false" doc:"such as rows that were skipped, or mail that is still being sent"`
+
+	Columns      []string `json:"columns,omitempty" nullable:"false" doc:"the columns that were read, such as: Login as email"`
+	AccountRoles []string `json:"account_roles,omitempty" nullable:"false" doc:"the roles that are given in the whole account, such as: owner for ada@example.com"`
 }
 
 // ImportedMember is what becomes of one person.

@@ -163,6 +163,8 @@ type Owner struct {
 	ID    string `json:"id" doc:"of the member"`
 	Name  string `json:"name" doc:"may be empty"`
 	Email string `json:"email"`
+
+	LedgerEmail string `json:"ledger_email,omitempty" doc:"after a change of address: the first one, which the ledger and budgets go on using"`
 }
 
 // Spend is usage in the account's time zone, by capability.

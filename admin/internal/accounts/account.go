@@ -85,7 +85,8 @@ func (h *Handlers) putAccount(ctx context.Context, in *putAccountInput) (*api.Re
 		old, err := h.readAccount(in.Account)
 		x := &in.Body
 		hasSettings := x.SignIn != nil || x.EmbedOrigins != nil || hasGatewaySettings(x) || x.Pseudonymize != nil || x.AlignBudgets != nil
-		if err != nil || !hasSettings {
+		isEmpty := !hasSettings && x.Timezone == ""
+		if err != nil || isEmpty {
 			return nil, api.InvalidField("name", "is required: the account's display name")
 		}
 		put.Name = old.Body.Name

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -98,5 +97,5 @@ const MemberPrefix = fsm.SubjectMember + ":"
 
 // MemberAt returns a member as the spender of the budgets that the member has at an entity.
 func MemberAt(entity string, o *client.Owner) fsm.Spender {
-	return fsm.Spender{Entity: entity, Subject: MemberPrefix + strings.ToLower(o.Email)}
+	return fsm.Spender{Entity: entity, Subject: MemberPrefix + BookedAs(o)}
 }

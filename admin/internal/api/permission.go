@@ -98,10 +98,21 @@ func owns(v *fsm.View, rights *people.Rights, rt *Route, id string) bool {
 // asksForOwnCalls reports whether a member reads only their own calls, and may. The query is written anew, as in judgeFilter.
 func (a *API) asksForOwnCalls(who *Identity, rights *people.Rights, rt *Route, r *http.Request) (ok bool) {
 	query := r.URL.Query()
-	if !rt.Mine || who.Person() == nil || modelname.Fold(query.Get("member")) != modelname.Fold(who.Person().Email) {
+	if !rt.Mine || who.Person() == nil {
 		return false
 	}
-	a.machine.View(func(v *fsm.View) { ok = HoldsSomewhere(v, rights, rt.Own) })
+	a.machine.View(func(v *fsm.View) {
+		s, named := people.Of(v), modelname.Fold(query.Get("member"))
+		m := s.MemberOfPerson(rights.Account, who.Person().ID)
+		if m == nil {
+			return
+		}
+		isOnlySignIn := named == who.Person().Email && !s.HasMember(m.Account, named)
+		if isOnlySignIn || slices.Contains(s.AddressesOf(m), named) {
+			query.Set("member", s.Email(m.Account, m.ID))
+			ok = HoldsSomewhere(v, rights, rt.Own)
+		}
+	})
 	r.URL.RawQuery = query.Encode()
 	return ok
 }

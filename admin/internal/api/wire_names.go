@@ -17,8 +17,7 @@ func WireOwner(v *fsm.View, account, member string) *client.Owner {
 	if m == nil {
 		return nil
 	}
-	p := people.Of(v).Person(m.Person)
-	return &client.Owner{ID: m.ID, Name: people.Of(v).NameOf(m), Email: p.Email}
+	return &client.Owner{ID: m.ID, Name: people.Of(v).NameOf(m), Email: people.Of(v).Address(m), LedgerEmail: LedgerEmail(m)}
 }
 
 // ownerName returns a member's name, or else the email.

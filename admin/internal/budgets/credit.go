@@ -240,7 +240,7 @@ func (h *Handlers) putValue(ctx context.Context, in *putValueInput) (*api.Respon
 	if err != nil {
 		return nil, err
 	}
-	sp, err := valueOf(d, in.Value)
+	sp, err := h.valueOf(d, in.Value)
 	if err != nil {
 		return nil, err
 	}

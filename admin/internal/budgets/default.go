@@ -226,9 +226,12 @@ func (h *Handlers) deleteDefault(ctx context.Context, in *defaultInput) (*api.Do
 }
 
 // valueOf returns the spender that a value of a default's subject is.
-func valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
+func (h *Handlers) valueOf(d *fsm.Default, value string) (fsm.Spender, error) {
 	if d.Subject == "" {
 		return fsm.Spender{}, api.InvalidField("id", "is a default for entities of type %q, which has no subject; their budgets are in the tree", d.Type)
+	}
+	if d.Subject == fsm.SubjectMember {
+		value = h.FirstAddress(d.Account, value)
 	}
 	return fsm.Spender{Entity: d.Under, Subject: fsm.NormalSubject(d.Subject + ":" + value)}, nil
 }
@@ -246,7 +249,7 @@ func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	like, err := valueOf(d, in.Prefix)
+	like, err := h.valueOf(d, in.Prefix)
 	if err != nil {
 		return nil, err
 	}
@@ -287,7 +290,7 @@ func (h *Handlers) forgetValue(ctx context.Context, in *forgetValueInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	sp, err := valueOf(d, in.Value)
+	sp, err := h.valueOf(d, in.Value)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@
 //	routes.go           the handlers and their routes
 //	member.go           members and invitations
 //	invitation.go       the mail that invites
+//	mail.go             sending links, and what a response says of them
 //	move.go             moving members, and who is in a team
 //	import*.go          members from a spreadsheet: its rows and teams, the differences, their writes and mail
 //	role.go             roles

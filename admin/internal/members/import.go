@@ -76,6 +76,7 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 		h.mailInvitations(ctx, p)
 	}
 	out := client.ImportedMembers{NewTeams: []string{}, IgnoredColumns: api.OrNone(p.sheet.ignored), Notes: api.OrNone(p.sheet.notes)}
+	out.Columns, out.AccountRoles = p.sheet.chosen, p.accountRoles()
 	for _, c := range p.changes {
 		out.Items = append(out.Items, c.ImportedMember)
 	}
@@ -115,6 +116,7 @@ func (h *Handlers) planImport(ctx context.Context, in *importInput) (p *importPl
 			}
 		}))
 	}
+	p.noteNamesakes()
 	return p, err
 }
 
@@ -303,6 +305,6 @@ func (h *Handlers) writeChange(ctx context.Context, state *fsm.Machine, commit c
 	if err := commit(ctx, people.Body(invite)); err != nil {
 		return err
 	}
-	c.link, c.Invitation = h.InvitationLink(secret), &client.Invitation{ExpiresAt: api.Moment(invite.Invitation.ExpiresAt)}
+	c.secret, c.Invitation = secret, &client.Invitation{ExpiresAt: api.Moment(invite.Invitation.ExpiresAt)}
 	return nil
 }

@@ -7,16 +7,15 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
-	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/mail"
 )
 
 // Bounds of the mail of imports.
 const (
-	mailSenders    = 3                // connections of one import to the mail server
+	mailSenders    = 16               // mails of one import under way, so that a few full mailboxes hold up no others
 	maxQueuedMails = 2 * maxSheetRows // on a node
-	mailWait       = 5 * time.Second  // until the import responds, and sends the rest afterwards
+	importPatience = 30 * time.Minute
+	mailWait       = 5 * time.Second // until the import responds, and sends the rest afterwards
 )
 
 // checkMailQueue refuses an import whose invitations would not fit beside those that earlier ones are still sending.
@@ -30,8 +29,7 @@ func (h *Handlers) checkMailQueue(more int) error {
 // invitationMail is one invitation on its way. Senders do not touch its change, which the response may have by then.
 type invitationMail struct {
 	of     *memberChange
-	to     client.Member
-	link   string
+	secret string
 	isSent bool
 }
 
@@ -40,17 +38,12 @@ func (h *Handlers) mailInvitations(ctx context.Context, p *importPlan) {
 	queue := make(chan invitationMail, len(p.changes))
 	for _, c := range p.changes {
 		switch {
-		case c.link == "":
+		case c.secret == "":
 		case !h.Outside().Mail.Delivers():
-			c.Invitation.Link = c.link
+			h.showOutcome(c.Invitation, mailFailed, c.secret)
 		default:
-			h.Machine().View(func(v *fsm.View) {
-				if m := people.Of(v).MemberByEmail(p.account, c.Email); m != nil && m.Invitation != nil {
-					to, _ := MemberSeen(ctx, v, m)
-					to.Email, to.Invitation = c.Email, new(*c.Invitation)
-					queue <- invitationMail{of: c, to: to, link: c.link}
-				}
-			})
+			h.showOutcome(c.Invitation, mailWaiting, c.secret)
+			queue <- invitationMail{of: c, secret: c.secret}
 		}
 	}
 	close(queue)
@@ -58,23 +51,34 @@ func (h *Handlers) mailInvitations(ctx context.Context, p *importPlan) {
 	done := make(chan invitationMail, waiting)
 	h.queuedMails.Add(int64(waiting))
 	for range min(mailSenders, waiting) {
-		go func() {
-			for m := range queue {
-				m.isSent = h.mailInvitation(ctx, p.account, &m.to, m.link)
-				h.queuedMails.Add(-1)
-				done <- m
-			}
-		}()
+		go h.sendQueued(ctx, queue, done)
 	}
 	for timeout := time.After(mailWait); waiting > 0; waiting-- {
 		select {
 		case m := <-done:
+			h.showOutcome(m.of.Invitation, outcomeOf(m.isSent), m.secret)
 			if !m.isSent {
-				m.of.Invitation.Link, m.of.Note = m.link, "the mail failed"
+				m.of.Note = "the mail failed"
 			}
 		case <-timeout:
-			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("invitations that are still being mailed: %d; if some do not arrive, import again and choose to reinvite", waiting))
+			const note = "invitations that are still being mailed: %d; the list of members shows those that are not mailed yet"
+			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf(note, waiting))
 			return
 		}
+	}
+}
+
+// sendQueued mails invitations until none is left. Its patience runs from its last success, so that a server that is gone
+// for good is not awaited anew for each of them.
+func (h *Handlers) sendQueued(ctx context.Context, queue <-chan invitationMail, done chan<- invitationMail) {
+	terms := mail.Message{HandBackUntil: time.Now().Add(mailWait)}
+	lastSent := time.Now()
+	for m := range queue {
+		terms.Patience = max(importPatience-time.Since(lastSent), mailWait)
+		if m.isSent = h.mailInvitation(ctx, m.secret, terms); m.isSent {
+			lastSent = time.Now()
+		}
+		h.queuedMails.Add(-1)
+		done <- m
 	}
 }

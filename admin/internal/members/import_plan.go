@@ -35,7 +35,7 @@ type memberChange struct {
 	add     []people.Grant
 	drop    []people.Grant
 	invites bool
-	link    string // of the invitation, once that is written
+	secret  string // of the invitation, once that is written
 }
 
 func (c *memberChange) writes() bool { return c.Action != actionUnchanged && c.Action != actionMissing }
@@ -68,6 +68,9 @@ func reasonOf(err error) string {
 // compare notes the change of one row.
 func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) error {
 	m := people.Of(v).MemberByEmail(p.account, row.Email)
+	if m != nil && !m.Removed { // the sheet may still have a former address
+		row.Email = people.Of(v).Address(m)
+	}
 	first, isRepeated := p.listed[row.Email]
 	switch {
 	case row.Email == "":
@@ -194,6 +197,8 @@ func (p *importPlan) update(ctx context.Context, v *fsm.View, c *memberChange, m
 		if c.Action == actionUnchanged {
 			c.Action = actionInvited
 		}
+	case m.Invitation != nil && m.Invitation.Unmailed:
+		c.Note = "their invitation was not mailed"
 	case m.Status == people.Invited && c.move == nil:
 		c.Note = "has not accepted yet"
 	case c.move != nil || role != nil:
@@ -244,7 +249,7 @@ func (c *memberChange) keptRoles(held []client.HeldRole, listed *people.Role) st
 // noteMissing notes a member whom no row has.
 func (p *importPlan) noteMissing(ctx context.Context, v *fsm.View, m *people.Member) {
 	s, who := people.Of(v), api.Caller(ctx)
-	if _, isListed := p.listed[s.Email(p.account, m.ID)]; isListed || m.Removed {
+	if _, isListed := p.listed[s.Address(m)]; isListed || m.Removed {
 		return
 	}
 	seen, isSeen := MemberSeen(ctx, v, m)
@@ -255,8 +260,13 @@ func (p *importPlan) noteMissing(ctx context.Context, v *fsm.View, m *people.Mem
 	if team := v.Entity(p.account, seen.Team); team != nil {
 		c.Team = nameOf(team)
 	}
+	for _, address := range s.AddressesOf(m) {
+		c.Note = cmp.Or(c.Note, p.sheet.gone[address])
+	}
 	switch {
 	case !p.asked.RemoveMissing:
+	case m.Status == people.Suspended && strings.HasSuffix(lettersOf(c.Note), string(people.Suspended)): // as during a leave
+		c.Note = "stays suspended"
 	case slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return g.Role != people.Ordinary }):
 		c.Note = "stays: has another role than member"
 	case m.EndsAt != 0: // contractors are not on HR's list
@@ -269,4 +279,31 @@ func (p *importPlan) noteMissing(ctx context.Context, v *fsm.View, m *people.Mem
 		c.Action = actionRemoved
 	}
 	p.changes = append(p.changes, c)
+}
+
+// accountRoles names each role that an import gives in the whole account, with who gets it.
+func (p *importPlan) accountRoles() (given []string) {
+	for _, c := range p.changes {
+		for _, g := range c.add {
+			if g.Entity == p.account && c.Action != actionFailed {
+				given = append(given, g.Role+" for "+c.Email)
+			}
+		}
+	}
+	return given
+}
+
+// noteNamesakes warns of a new person who has the name of a missing member, and so is probably that member.
+func (p *importPlan) noteNamesakes() {
+	missing := map[string]string{}
+	for _, c := range p.changes {
+		if c.Line == 0 && c.Name != "" {
+			missing[c.Name] = c.Email
+		}
+	}
+	for _, c := range p.changes {
+		if former := missing[c.Name]; former != "" && c.member == "" {
+			c.Note = "has the name of " + former + "; to keep their keys, have them change their address under Profile first"
+		}
+	}
 }

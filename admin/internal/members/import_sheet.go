@@ -2,7 +2,6 @@ package members
 
 import (
 	"cmp"
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,31 +22,13 @@ const (
 	maxCellBytes  = 1 << 10  // of a cell that is used; no address, name, team or role is that long
 )
 
-// The columns of a spreadsheet.
-const (
-	columnEmail = iota
-	columnName
-	columnFirstName
-	columnLastName
-	columnTeam
-	columnRole
-)
-
-// headings has the usual headings of each column. If a sheet has several of them, the first here counts.
-var headings = [...][]string{
-	columnEmail:     {"work email", "work email address", "email", "email address", "mail"},
-	columnName:      {"full name", "name", "display name", "employee name"},
-	columnFirstName: {"first name", "given name"},
-	columnLastName:  {"last name", "surname", "family name"},
-	columnTeam:      {"team", "team name", "department", "department name"},
-	columnRole:      {"role"},
-}
-
 // sheet is the people whom an import lists.
 type sheet struct {
 	rows    []sheetRow
 	isFile  bool
-	ignored []string // headings
+	gone    map[string]string // by address: the heading and the cell that mark a row as gone
+	chosen  []string          // what each column is read as
+	ignored []string          // headings
 	notes   []string
 }
 
@@ -66,7 +47,7 @@ func (s *sheet) field(line int) string {
 
 // sheetOf reads the file or the list of a request.
 func sheetOf(x *client.MemberImport) (*sheet, error) {
-	s := &sheet{isFile: x.File != ""}
+	s := &sheet{isFile: x.File != "", gone: map[string]string{}}
 	if s.isFile && len(x.Members) > 0 {
 		return nil, api.InvalidField("file", "cannot be given together with members")
 	}
@@ -78,6 +59,12 @@ func sheetOf(x *client.MemberImport) (*sheet, error) {
 			return nil, api.InvalidField("file", "cannot be read: %v", err)
 		}
 	}
+	if s.isFile && !x.RemoveMissing { // otherwise such a row is refused, since it may be a member's
+		s.skipRowsWithoutAddress()
+	}
+	if len(s.rows) == 0 && len(s.gone) > 0 {
+		return nil, api.InvalidField("file", "marks everybody as gone; export those who still work here, too")
+	}
 	if len(s.rows) == 0 { // or remove_missing would remove everybody
 		return nil, api.InvalidField("file", "lists nobody; give a spreadsheet with a column email and a row for each person")
 	}
@@ -85,22 +72,17 @@ func sheetOf(x *client.MemberImport) (*sheet, error) {
 }
 
 func (s *sheet) read(file string) error {
-	in := base64.NewDecoder(base64.StdEncoding, strings.NewReader(file))
-	table, err := bill.ReadTable(in, bill.TableOptions{Key: append([]string{"email"}, headings[columnEmail]...), MaxBytes: maxSheetBytes, MaxRows: maxSheetRows})
+	table, err := readTable(file)
 	if err != nil {
 		return err
 	}
-	var at [len(headings)]int
-	for column := range at {
-		if at[column], err = table.Column(headings[column]...); err != nil {
-			return err
-		}
+	at, err := chooseColumns(table)
+	if err != nil {
+		return err
 	}
-	for i, heading := range table.Headings {
-		if heading != "" && !slices.Contains(at[:], i) {
-			s.ignored = append(s.ignored, api.Shown(heading))
-		}
-	}
+	statuses := statusColumns(table)
+	s.nameColumns(table, at, statuses)
+	var goneLines []int
 	s.notes = table.Notes
 	for i, row := range table.Rows {
 		if i == len(table.Rows)-1 && isTotalRow(row) {
@@ -111,10 +93,62 @@ func (s *sheet) read(file string) error {
 			return err
 		}
 		cell := func(column int) string { return row.Cell(at[column]) }
-		name := fullName(cell(columnName), cell(columnFirstName), cell(columnLastName))
-		s.add(row.Line, client.MemberRow{Email: cell(columnEmail), Name: name, Team: cell(columnTeam), Role: cell(columnRole)})
+		if n := slices.IndexFunc(statuses, func(c statusColumn) bool { return c.marksGone(row) }); n >= 0 {
+			status := statuses[n].at
+			s.gone[addressIn(cell(columnEmail))] = api.Shown(table.Headings[status]) + " is " + api.Shown(row.Cell(status))
+			goneLines = append(goneLines, row.Line)
+			continue
+		}
+		s.add(row.Line, client.MemberRow{
+			Email: cell(columnEmail),
+			Name:  fullName(cell(columnName), cell(columnFirstName), cell(columnLastName)),
+			Team:  teamOrDepartment(tidy(cell(columnTeam)), cell(columnDepartment), at[columnTeam] >= 0),
+			Role:  cell(columnRole),
+		})
 	}
+	s.noteLines("rows that are marked as gone, and count as missing", goneLines)
 	return nil
+}
+
+// teamOrDepartment returns a row's team. A department that only stands in for an empty team never makes the row wrong.
+func teamOrDepartment(team, department string, hasTeams bool) string {
+	isNoName := bill.LacksValue(department) || slices.Contains(placeholders, teamKey(department))
+	if hasTeams && isNoName {
+		return team
+	}
+	return cmp.Or(team, department)
+}
+
+// nameColumns notes what each column is read as, or that it is ignored.
+func (s *sheet) nameColumns(table *bill.Table, at columns, statuses []statusColumn) {
+	for i, heading := range table.Headings {
+		switch kind := slices.Index(at[:], i); {
+		case kind >= 0:
+			s.chosen = append(s.chosen, api.Shown(heading)+" as "+columnKinds[kind].name)
+		case slices.ContainsFunc(statuses, func(c statusColumn) bool { return c.at == i }):
+			s.chosen = append(s.chosen, api.Shown(heading)+" as status")
+		case heading != "":
+			s.ignored = append(s.ignored, api.Shown(heading))
+		}
+	}
+}
+
+// skipRowsWithoutAddress drops a directory's accounts that have no mailbox.
+func (s *sheet) skipRowsWithoutAddress() {
+	var skipped []int
+	s.rows = slices.DeleteFunc(s.rows, func(row sheetRow) bool {
+		if row.Email == "" {
+			skipped = append(skipped, row.line)
+		}
+		return row.Email == ""
+	})
+	s.noteLines("rows without an address, which are skipped", skipped)
+}
+
+func (s *sheet) noteLines(what string, lines []int) {
+	if len(lines) > 0 {
+		s.notes = append(s.notes, fmt.Sprintf("%s: %d (the first in line %d)", what, len(lines), lines[0]))
+	}
 }
 
 // checkCellLengths refuses a long cell in one of the columns, before it is copied, normalized or quoted in an error.

@@ -2,7 +2,6 @@ package members
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 
@@ -17,22 +16,18 @@ import (
 // maxRolesMailed is how many of its roles an invitation names.
 const maxRolesMailed = 5
 
-// mailInvitation sends an invitation, and reports whether it is on its way to the one who is invited.
-func (h *Handlers) mailInvitation(ctx context.Context, account string, m *client.Member, link string) bool {
-	var message mail.Message
-	h.Machine().View(func(v *fsm.View) { message = composeInvitation(v, account, m, link) })
-	return h.MailLink(ctx, message, "an invitation could not be mailed; its link is returned to the inviter", "member", m.ID)
-}
-
 // composeInvitation says who invites, to what, and until when. The inviter and the roles are those that are stored.
-func composeInvitation(v *fsm.View, account string, to *client.Member, link string) mail.Message {
-	m := cmp.Or(people.Of(v).MemberByEmail(account, to.Email), &people.Member{}) // the account may have been deleted since
+func composeInvitation(v *fsm.View, m *people.Member, link string) mail.Message {
+	account, to := m.Account, people.Of(v).Address(m)
+	if p := people.Of(v).Person(m.Person); !p.SignsIn() { // the link chooses their password, so no directory may divert it
+		to = p.Email
+	}
 	zone, _ := period.Location(cmp.Or(v.Account(account), &fsm.Account{}).Timezone)
 	company := api.EntityName(v, account, account)
 	inviter, inviterInFull := inviterOf(v, m)
 
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s,\n\n", strings.TrimSpace("Hello "+to.Name))
+	fmt.Fprintf(&text, "%s,\n\n", strings.TrimSpace("Hello "+people.Of(v).NameOf(m)))
 	fmt.Fprintf(&text, "%s has invited you to %s on Bursar, where %[2]s manages its access to AI models and what they cost.\n\n", inviterInFull, company)
 	if roles := rolesText(v, m); roles != "" {
 		fmt.Fprintf(&text, "You will join as %s.\n\n", roles)
@@ -41,9 +36,9 @@ func composeInvitation(v *fsm.View, account string, to *client.Member, link stri
 		ends := api.Moment(m.EndsAt)
 		fmt.Fprintf(&text, "Your access will end on %s.\n\n", mail.Time(ends, zone))
 	}
-	fmt.Fprintf(&text, "Accept with this link. It works once, until %s:\n%s\n\n", mail.Time(to.Invitation.ExpiresAt, zone), link)
+	fmt.Fprintf(&text, "Accept with this link. It works once, until %s:\n%s\n\n", mail.Time(api.Moment(m.Invitation.ExpiresAt), zone), link)
 	text.WriteString("If you did not expect this, you can ignore it.\n")
-	return mail.Message{To: to.Email, Subject: inviter + " has invited you to " + company + " on Bursar", Text: text.String()}
+	return mail.Message{To: to, Subject: inviter + " has invited you to " + company + " on Bursar", Text: text.String()}
 }
 
 // inviterOf names who has invited a member: briefly, and with their address, because anybody can choose a name.

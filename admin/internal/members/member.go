@@ -2,7 +2,6 @@ package members
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -71,11 +70,9 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 	})
 	out, err := h.readMember(ctx, in.Account, id)
 	if err == nil && invited {
-		link := h.InvitationLink(secret)
 		out.Body.Invitation = &client.Invitation{ExpiresAt: api.Moment(invite.Invitation.ExpiresAt)}
-		if !h.mailInvitation(ctx, in.Account, &out.Body, link) {
-			out.Body.Invitation.Link = link
-		}
+		outcome := awaitMail(func(until time.Time) bool { return h.mailInvitation(ctx, secret, mail.Message{HandBackUntil: until}) })
+		h.showOutcome(out.Body.Invitation, outcome, secret)
 	}
 	return out, err
 }
@@ -93,17 +90,6 @@ func (h *Handlers) newInvite(ctx context.Context, account, email, name string, g
 // InvitationLink returns where the console takes an invitation. A browser sends nobody what stands after the #.
 func (h *Handlers) InvitationLink(secret string) string {
 	return h.Outside().PublicURL + api.ConsolePath + "#/invitation/" + secret
-}
-
-// MailLink sends a mail with a link, and reports whether it is on its way. The holder of the link becomes the person
-// it is for, so nobody else gets it if a mail can be sent. failed and about are for the log if it cannot.
-func (h *Handlers) MailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
-	// A caller can end the context by closing his half of the connection, and still read the answer.
-	err := h.Outside().Mail.Send(context.WithoutCancel(ctx), m)
-	if err != nil && !errors.Is(err, mail.ErrNoServer) {
-		h.Log().WarnContext(ctx, failed, append(about, "err", err)...)
-	}
-	return err == nil && h.Outside().Mail.Delivers()
 }
 
 func domainGrants(roles []client.HeldRole) (out []people.Grant) {
@@ -176,10 +162,11 @@ func MemberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Me
 	}
 	x = client.Member{ID: m.ID, Status: string(m.Status), Roles: wireGrants(grants), CreatedAt: api.MomentOrNull(m.CreatedAt), UpdatedAt: api.MomentOrNull(m.UpdatedAt)}
 	if p := people.Of(v).Person(m.Person); p != nil {
-		x.Email, x.Name = p.Email, people.Of(v).NameOf(m)
+		x.Email, x.Name = people.Of(v).Address(m), people.Of(v).NameOf(m)
+		x.LedgerEmail = api.LedgerEmail(m)
 	}
 	if m.Invitation != nil {
-		x.Invitation = &client.Invitation{ExpiresAt: api.Moment(m.Invitation.ExpiresAt)}
+		x.Invitation = &client.Invitation{ExpiresAt: api.Moment(m.Invitation.ExpiresAt), NotMailed: m.Invitation.Unmailed}
 	}
 	if m.Joined {
 		x.Person = m.Person
@@ -236,7 +223,16 @@ func (h *Handlers) signOutMember(ctx context.Context, in *api.ObjectInput) (*api
 
 func (h *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
 	who := api.Caller(ctx)
-	if err := h.Propose(ctx, people.Body(people.RemoveMember{By: who.By(in.Account), Account: in.Account, Member: in.ID})); err != nil {
+	remove := people.RemoveMember{By: who.By(in.Account), Account: in.Account, Member: in.ID}
+	h.Machine().View(func(v *fsm.View) { // no list has the id of somebody who was removed
+		if m := people.Of(v).MemberByEmail(in.Account, in.ID); m != nil && m.Removed {
+			remove.Member = m.ID
+		}
+	})
+	if err := h.Propose(ctx, people.Body(remove)); err != nil {
+		if api.ProblemOf(err).Status == http.StatusNotFound && remove.Member != in.ID {
+			err = api.NotFound("account %q has no member %q", in.Account, in.ID)
+		}
 		return nil, err
 	}
 	return &api.Done{Index: h.Applied()}, nil

@@ -105,7 +105,7 @@ func (h *Handlers) listLeavers(ctx context.Context, in *api.AccountInput) (*api.
 		for _, m := range people.Of(v).Gone(in.Account) {
 			x := &client.Leaver{Member: m.ID, Status: string(m.Status), LeftAt: api.Moment(m.UpdatedAt)}
 			if p := people.Of(v).Person(m.Person); p != nil {
-				x.Email, x.Name = p.Email, p.Name
+				x.Email, x.Name = people.Of(v).Address(m), p.Name
 			}
 			gone[m.ID] = x
 		}

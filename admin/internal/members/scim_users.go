@@ -9,9 +9,9 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/scim"
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/mail"
 )
 
 // scimUsers are the members of the calling directory's account. It implements scim.Handler.
@@ -29,17 +29,14 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 		return nil, err
 	}
 	account, id := directory(r).account, ""
-	var invited *client.Member
+	needsLink := false
 	h.h.Machine().View(func(v *fsm.View) {
 		s := people.Of(v)
 		id = s.MemberNamed(account, *c.Set.UserName)
-		if m := s.Invited(digest); m != nil && len(s.Providers(account)) == 0 { // else the provider signs him in
-			p := s.Person(m.Person)
-			invited = &client.Member{ID: m.ID, Email: p.Email, Name: p.Name, Invitation: &client.Invitation{ExpiresAt: api.Moment(m.Invitation.ExpiresAt)}}
-		}
+		needsLink = len(s.Providers(account)) == 0 // else the provider signs them in
 	})
-	if invited != nil {
-		h.h.mailInvitation(r.Context(), account, invited, h.h.InvitationLink(secret))
+	if needsLink { // a directory can do nothing about a mail, so it does not wait
+		go h.h.mailInvitation(r.Context(), secret, mail.Message{})
 	}
 	return h.Get(r, id)
 }

@@ -151,7 +151,7 @@ func (s *auditSubject) part(v *fsm.View, part string) string {
 // name returns what people call an id. It returns "" for a generated id that has no name.
 func (s *auditSubject) name(v *fsm.View, id string) string {
 	if person := people.Of(v).Person(id); person != nil {
-		if m := people.Of(v).MemberByEmail(s.account, person.Email); m != nil {
+		if m := people.Of(v).MemberOfPerson(s.account, person.ID); m != nil {
 			id = m.ID
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
@@ -46,7 +45,7 @@ func homeOf(v *fsm.View, who *api.Identity, account string) *home {
 func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) *home {
 	s, account := people.Of(v), rights.Account
 	h := &home{owner: api.WireOwner(v, account, rights.ID), team: s.Member(account, rights.ID).Team()}
-	from := append(s.Places(v, rights, people.KeyOwn), h.owner.Email)
+	from := append(s.Places(v, rights, people.KeyOwn), api.BookedAs(h.owner))
 	for k := range access.Of(v).Owned(account, h.owner.ID) {
 		if seesKey != nil && !seesKey(k.ID) {
 			continue
@@ -111,7 +110,7 @@ func (h *Handlers) readHome(ctx context.Context, account string, find func(*fsm.
 		return 0, nil, out, err
 	}
 	out.Member, out.Budgets = *found.owner, mergeAllowances(lists[len(found.keys):])
-	if out.Spend, err = h.spendOf(ctx, account, found.spentAt, fsm.UsageQuery{Member: strings.ToLower(found.owner.Email)}); err != nil {
+	if out.Spend, err = h.spendOf(ctx, account, found.spentAt, fsm.UsageQuery{Member: api.BookedAs(found.owner)}); err != nil {
 		return 0, nil, out, err
 	}
 	for i, k := range found.keys {

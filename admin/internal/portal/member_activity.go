@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/keys"
@@ -70,7 +69,7 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	if found == nil {
 		return nil, api.NotFound("no member %q in account %q whose activity you may read", api.Shown(in.ID), in.Account)
 	}
-	member := strings.ToLower(found.owner.Email)
+	member := api.BookedAs(found.owner)
 	zone, _, err := h.ledger.AccountZone(in.Account)
 	if err != nil {
 		return nil, err

@@ -100,7 +100,7 @@ func (h *Handlers) listMemberSpend(ctx context.Context, in *listMemberSpendInput
 func remainderOf(sums map[string]memberSums, rows []spendRow) *client.OtherSpend {
 	left := client.OtherSpend{Today: sums[everybody].today, Month: sums[everybody].month}
 	for _, r := range rows {
-		if s := sums[strings.ToLower(r.Member.Email)]; r.Month != nil {
+		if s := sums[strings.ToLower(cmp.Or(r.Member.LedgerEmail, r.Member.Email))]; r.Month != nil {
 			left.Today, left.Month = left.Today-s.today, left.Month-s.month
 		}
 	}
@@ -128,7 +128,7 @@ func (h *Handlers) spendRows(ctx context.Context, in *listMemberSpendInput, sums
 				}
 				r := spendRow{MemberSpend: client.MemberSpend{Member: x}, stored: m, name: strings.ToLower(cmp.Or(x.Name, x.Email))}
 				if seesActivity(ctx, v, m) || who.Is(id) && mayReadHome(&who) == nil {
-					s := sums[strings.ToLower(x.Email)]
+					s := sums[strings.ToLower(cmp.Or(x.LedgerEmail, x.Email))]
 					r.Today, r.Month, r.last = &s.today, &s.month, s.last
 					r.showsLimit = showsLimits(v, places, m)
 					if r.LastUsedAt = api.MomentOrNull(s.last); s.isRecent {

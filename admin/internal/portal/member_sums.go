@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/internal/ledger"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/modelname"
@@ -30,7 +31,9 @@ func (h *Handlers) addOwnSums(ctx context.Context, account string, zone period.Z
 	if who.Person() == nil || mayReadHome(&who) != nil {
 		return nil
 	}
-	own, err := h.sumsOfMembers(ctx, account, zone, nil, who.Person().Email)
+	var email string
+	h.Machine().View(func(v *fsm.View) { email = people.Of(v).Email(account, who.By(account).ID) })
+	own, err := h.sumsOfMembers(ctx, account, zone, nil, cmp.Or(email, who.Person().Email))
 	maps.Copy(sums, own)
 	return err
 }

@@ -131,7 +131,7 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 	s := people.Of(n.v)
 	m := s.Member(n.account, id)
 	if p := s.Person(id); p != nil {
-		m = s.MemberByEmail(n.account, p.Email)
+		m = s.MemberOfPerson(n.account, p.ID)
 	} else if m == nil && strings.Contains(id, "@") {
 		m = s.MemberByEmail(n.account, id)
 	}
@@ -141,8 +141,7 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 	if _, seen := members.MemberSeen(ctx, n.v, m); !seen && !n.audits {
 		return client.Name{}
 	}
-	p := s.Person(m.Person)
-	return client.Name{Kind: "member", Name: cmp.Or(s.NameOf(m), p.Email), Email: p.Email}
+	return client.Name{Kind: "member", Name: cmp.Or(s.NameOf(m), s.Address(m)), Email: s.Address(m)}
 }
 
 func (n *namer) token(id string) client.Name {

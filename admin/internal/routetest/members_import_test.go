@@ -89,7 +89,6 @@ func TestABadRowIsNamedAndNothingIsWritten(t *testing.T) {
 	p.Must("POST", "/v1/accounts/acme/entities/app/move", `{"parent":"dev"}`)
 	p.Must("PUT", p.ownLimit("web", 0, "never")+"/credit-grants/paid", `{"amount":3}`)
 	for _, c := range []struct{ token, row, want string }{
-		{p.Root, ",New,", "has no email"},
 		{p.Root, "cy@acme.test.,New,", "is no address"},
 		{p.Root, "'cy@acme.test',New,", "is no address"},
 		{p.Root, "BO@acme.test,web,", "is also in line 2"},

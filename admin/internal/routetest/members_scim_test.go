@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/admintest"
 	"github.com/bursar-dev/bursar/admin/internal/members"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -93,9 +94,14 @@ func TestJoinersMoversAndLeaversAsEntraSendsThem(t *testing.T) {
 	if r.JSON["displayName"] != "Ada B." || r.JSON["name"].(map[string]any)["familyName"] != "Byron" || !strings.Contains(string(r.Body), "byron@acme.test") {
 		t.Errorf("%s", r.Body)
 	}
-	if x := d.Must("GET", "/v1/accounts/acme/members/"+id, ""); x.JSON["email"] != "ada@acme.test" {
-		t.Errorf("a directory has changed with which address somebody signs in: %s", x.Body)
+	if x := d.Must("GET", "/v1/accounts/acme/members/"+id, ""); x.JSON["email"] != "byron@acme.test" {
+		t.Errorf("the member lacks the directory's address: %s", x.Body)
 	}
+	d.Machine.View(func(v *fsm.View) {
+		if people.Of(v).PersonByEmail("ada@acme.test") == nil {
+			t.Error("a directory has changed with which address somebody signs in")
+		}
+	})
 	d.Patch("/Groups/"+group, `{"op":"Remove","path":"members","value":[{"value":"`+id+`"}]}`)
 	if _, roles := d.Member(id); roles != "" {
 		t.Errorf("a mover still has %q", roles)

@@ -9,6 +9,7 @@
 //	signin.go            a password; accepting an invitation
 //	signin_totp.go, signin_passkey.go   a code; a passkey
 //	signin_me.go         a person's password, sessions and personal tokens
+//	signin_address.go    a new address or name
 //	signin_guesses.go, signin_failures.go   how many guesses there are, and what the audit trail says of them
 //	signin_ceremony.go   what a browser carries between two requests, so that any node finishes
 //	password_*.go        a forgotten password, and a reset by an administrator

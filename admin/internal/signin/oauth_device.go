@@ -15,6 +15,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -188,7 +189,7 @@ func (h *Handlers) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.A
 		if l == nil {
 			return api.Conflict("the login has just ended or been refreshed again")
 		}
-		out.Account, out.Email = l.Account, people.Of(v).Email(l.Account, l.Member)
+		out.Account, out.Email = l.Account, cmp.Or(api.WireOwner(v, l.Account, l.Member), new(client.Owner)).Email
 		out.ExpiresIn = min(access.LoginTokenTTL.Milliseconds(), l.ExpiresAt-l.RefreshedAt) / 1000
 		if k := access.Of(v).Key(l.Account, l.Key); k != nil {
 			out.Entity = k.Entity

@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -24,6 +25,7 @@ type resetTicket struct {
 	Person string `json:"p"`
 	Epoch  uint64 `json:"e"`
 	EndsAt int64  `json:"t"`
+	Email  string `json:"m,omitempty"` // to which it was mailed; it ends when the person leaves that address
 }
 
 const (
@@ -60,7 +62,7 @@ func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests
 	if err := h.countReset(ctx, requests, guess.KeyOf("reset-from", api.BrowserOf(ctx).IP()), guess.KeyOf("reset", email)); err != nil {
 		return nil, err
 	}
-	ticket := resetTicket{EndsAt: time.Now().Add(ticketTTL).UnixMilli()}
+	ticket := resetTicket{Email: email, EndsAt: time.Now().Add(ticketTTL).UnixMilli()}
 	if p := h.personByEmail(email); p != nil && p.Password != "" && h.enters(p) {
 		ticket.Person, ticket.Epoch = p.ID, p.Epoch
 	}
@@ -70,7 +72,7 @@ func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests
 		return nil, err
 	}
 	if ticket.Person != "" {
-		go h.members.MailLink(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
+		go h.members.Mail(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
 			Text: "Somebody, probably you, has asked to reset your Bursar password.\n\nOpen this link to choose a new password. It works once, for an hour:\n" + h.Outside().PublicURL + api.ConsolePath + "#/reset/" + secret +
 				"\n\nIf you did not ask for this, ignore it. Your password has not changed.\n"}, "a reset mail could not be sent", "person", ticket.Person)
 	}
@@ -103,31 +105,42 @@ func (h *Handlers) countReset(ctx context.Context, requests chan struct{}, keys 
 }
 
 func tooManyResets(wait time.Duration) error {
-	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many reset requests; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
+	p := api.NewProblem(http.StatusTooManyRequests, api.CodeOverloaded, "too many requests for a link; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
 	return p.WithRetryAfter(wait)
 }
 
 func (h *Handlers) sealTicket(ctx context.Context, t resetTicket) (string, error) {
+	return h.sealLink(ctx, ticketPrefix, ticketField, t)
+}
+
+// sealLink returns the secret of a link that carries a ticket. One field's cannot be opened as another's.
+func (h *Handlers) sealLink(ctx context.Context, prefix, field string, t any) (string, error) {
 	text, err := json.Marshal(t)
 	if err != nil {
 		return "", err
 	}
-	sealed, err := h.Seal(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}), string(text), "", ticketField)
-	return ticketPrefix + base64.RawURLEncoding.EncodeToString(sealed), err
+	sealed, err := h.Seal(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}), string(text), "", field)
+	return prefix + base64.RawURLEncoding.EncodeToString(sealed), err
+}
+
+// openLink reads the ticket of a link, and reports whether it is one.
+func (h *Handlers) openLink(secret, prefix, field string, ticket any) bool {
+	sealed, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(secret, prefix))
+	if err != nil || len(sealed) == 0 || h.Vault() == nil {
+		return false
+	}
+	text, err := h.Vault().Open(sealed, "", field)
+	return err == nil && json.Unmarshal([]byte(text), ticket) == nil
 }
 
 // ticketHolder returns the person whose password a link may set, or nil.
 func (h *Handlers) ticketHolder(secret string) (p *people.Person) {
-	sealed, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(secret, ticketPrefix))
-	if err != nil || len(sealed) == 0 || h.Vault() == nil {
-		return nil
-	}
 	var t resetTicket
-	if text, err := h.Vault().Open(sealed, "", ticketField); err != nil || json.Unmarshal([]byte(text), &t) != nil || t.EndsAt <= api.Now() {
+	if !h.openLink(secret, ticketPrefix, ticketField, &t) || t.EndsAt <= api.Now() {
 		return nil
 	}
 	h.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(t.Person) })
-	if p == nil || p.Epoch != t.Epoch {
+	if p == nil || p.Epoch != t.Epoch || cmp.Or(t.Email, p.Email) != p.Email {
 		return nil
 	}
 	return p

@@ -36,7 +36,7 @@ func TestAResetLinkExpires(t *testing.T) {
 	a := newHandlers(f.Configs[0])
 	p := a.personByEmail("ada@acme.test")
 	for ends, works := range map[int64]bool{api.Now() - 1: false, api.Now() + 600_000: true} {
-		secret, err := a.sealTicket(t.Context(), resetTicket{p.ID, p.Epoch, ends})
+		secret, err := a.sealTicket(t.Context(), resetTicket{p.ID, p.Epoch, ends, p.Email})
 		if err != nil || (a.ticketHolder(secret) != nil) != works {
 			t.Errorf("a link that should work: %t; %v", works, err)
 		}

@@ -31,6 +31,7 @@ func (h *Handlers) Register() {
 	h.RegisterOAuth()
 	h.resetRoutes()
 	h.forgotRoutes()
+	h.addressRoutes()
 	h.totpRoutes()
 	h.passkeyRoutes()
 	h.oidcRoutes(h.Mux())

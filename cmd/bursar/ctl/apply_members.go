@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,7 +147,7 @@ func (s *Conn) compareWithList(ctx context.Context, account string, rows []clien
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return nil, err
 		}
-		members[m.Email] = m
+		members[m.Email], members[cmp.Or(m.LedgerEmail, m.Email)] = m, m
 	}
 	for _, row := range rows {
 		m, exists := members[strings.ToLower(row.Email)]

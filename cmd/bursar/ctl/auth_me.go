@@ -25,6 +25,8 @@ type meCmd struct {
 	Session  mySessionCmd  `cmd:"" help:"Your browser sessions."`
 	Login    myLoginCmd    `cmd:"" help:"Your logins from terminals and agents."`
 	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions, logins and personal tokens end."`
+	Email    myEmailCmd    `cmd:"" help:"Change your address. Your keys, limits and history stay yours."`
+	Name     myNameCmd     `cmd:"" help:"Change your name."`
 	Codes    myCodesCmd    `cmd:"" help:"Two-factor authentication (2FA) with an authenticator app."`
 }
 
@@ -189,6 +191,34 @@ type mySessionEndCmd struct {
 
 func (c *mySessionEndCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.as(ctx, k, func(s *Conn, _ string) error { return s.EndSession(ctx, c.ID) })
+}
+
+type myEmailCmd struct {
+	To      string `xor:"step" required:"" env:"-" help:"Your new address, which gets a link." placeholder:"EMAIL"`
+	Confirm string `xor:"step" required:"" env:"-" help:"That link, to finish without a browser." placeholder:"LINK"`
+	personFlags
+}
+
+func (c *myEmailCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.as(ctx, k, func(s *Conn, _ string) error {
+		if c.Confirm != "" {
+			return s.ConfirmMyEmail(ctx, c.Confirm[strings.LastIndex(c.Confirm, "=")+1:])
+		}
+		err := s.ChangeMyEmail(ctx, c.To)
+		if err == nil {
+			fmt.Fprintf(k.Stderr, "A link is on its way to %s. Open it within an hour, or give it to --confirm.\n", visible(c.To))
+		}
+		return err
+	})
+}
+
+type myNameCmd struct {
+	Name string `arg:"" help:"Your new name."`
+	personFlags
+}
+
+func (c *myNameCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.as(ctx, k, func(s *Conn, _ string) error { return s.ChangeMyName(ctx, c.Name) })
 }
 
 type myPasswordCmd struct{ personFlags }

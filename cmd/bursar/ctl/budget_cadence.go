@@ -150,8 +150,27 @@ func (s *Conn) readCadences(ctx context.Context, account string, budgets []clien
 	return found, nil
 }
 
+// useFirstAddresses names members as their stored budgets do, so that a new address finds the budget that it changes.
+func (s *Conn) useFirstAddresses(ctx context.Context, account string, budgets []client.Assignment) {
+	const prefix = fsm.SubjectMember + ":"
+	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
+		return
+	}
+	first := map[string]string{}
+	members, _ := client.Collect(s.Members(ctx, account)) // without them, the cluster still writes the right member's budget
+	for _, m := range members {
+		if m.LedgerEmail != "" {
+			first[prefix+m.Email] = prefix + m.LedgerEmail
+		}
+	}
+	for i, b := range budgets {
+		budgets[i].Subject = cmp.Or(first[fsm.NormalSubject(b.Subject)], b.Subject)
+	}
+}
+
 // resolveBudgets completes the cadences of budgets from those that they change, or from the default that they replace.
 func (s *Conn) resolveBudgets(ctx context.Context, account string, budgets []client.Assignment) error {
+	s.useFirstAddresses(ctx, account, budgets)
 	existing, err := s.readCadences(ctx, account, budgets)
 	if err != nil {
 		return err

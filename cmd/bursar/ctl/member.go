@@ -33,7 +33,12 @@ var memberColumns = []column[client.Member]{
 	{title: "MEMBER", cell: func(m client.Member) string { return m.ID }},
 	{title: "EMAIL", cell: func(m client.Member) string { return m.Email }},
 	{title: "NAME", cell: func(m client.Member) string { return m.Name }},
-	{title: "STATUS", cell: func(m client.Member) string { return m.Status }},
+	{title: "STATUS", cell: func(m client.Member) string {
+		if m.Invitation != nil && m.Invitation.NotMailed {
+			return m.Status + " (not mailed)"
+		}
+		return m.Status
+	}},
 	{title: "ROLES", cell: func(m client.Member) string { return heldText(m.Roles) }},
 	{title: "UNTIL", cell: func(m client.Member) string {
 		if m.EndsAt == nil {
@@ -47,6 +52,8 @@ var invitationColumn = column[client.Member]{title: "INVITATION (shown once)", c
 	switch {
 	case m.Invitation == nil:
 		return "none needed"
+	case m.Invitation.Link == "" && m.Invitation.NotMailed:
+		return "being mailed"
 	case m.Invitation.Link == "":
 		return "sent by mail"
 	}
@@ -118,7 +125,7 @@ func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if strings.EqualFold(m.Email, r.Member) {
+		if strings.EqualFold(m.Email, r.Member) || strings.EqualFold(m.LedgerEmail, r.Member) {
 			return m.ID, nil
 		}
 	}
@@ -227,6 +234,9 @@ func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {
+			if s.RemoveMember(ctx, c.Account, c.Member) == nil { // they were removed from lower down, and so are not listed
+				return nil
+			}
 			return err
 		}
 		return s.RemoveMember(ctx, c.Account, id)

@@ -31,6 +31,8 @@ type memberImportCmd struct {
 func (*memberImportCmd) Help() string {
 	return `The columns are found by their headings: email, name, team or department, and role. Only email is required. An
 empty cell changes nothing, and a team that does not exist is created. If a row is wrong, nothing is written.
+
+A directory's export is read as it is. A row that it marks as gone counts as missing.
 `
 }
 
@@ -110,8 +112,10 @@ func (c *memberImportCmd) print(s *Conn, result client.ImportedMembers) error {
 		}
 	}
 	printList("New teams", result.NewTeams)
+	printList("Columns", result.Columns)
 	printList("Ignored columns", result.IgnoredColumns)
 	printList("Note", result.Notes)
+	printList("Account-wide roles", result.AccountRoles)
 	summary := "Imported: %s.\n"
 	if c.DryRun {
 		summary = "Dry run: %s. Nothing was written.\n"

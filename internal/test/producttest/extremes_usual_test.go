@@ -82,4 +82,4 @@ var comesAfter = map[string]string{
 const notSent = `(providers|servers|guardrails)/\{id\}/test$|gateway/test$|^POST .*/runs$|/oidc/.*/\{id\}|/cluster/(nodes|reset-time|transfer)`
 
 // neverAccepted matches the routes that need what this test lacks. They get their extremes all the same.
-const neverAccepted = `/passkey|/totp|/login|/invitations/|/password/|/v1/setup|write-offs|/persons/reset|/backup/segment|/deletions/|/identity-providers/`
+const neverAccepted = `/passkey|/totp|/login|/invitations/|/password/|/me/email|/v1/setup|write-offs|/persons/reset|/backup/segment|/deletions/|/identity-providers/`
