@@ -75,7 +75,7 @@ export function useLimits(of: Holder) {
   found?.own.sort((a, b) => Number(a.total - a.used) - Number(b.total - b.used));
   const member = of.entity ? undefined : activity.data;
   const entity = of.entity ?? (everywhere ? account : member?.places.map((p) => p.id).find(mayChange));
-  return { found, error: of.entity ? chain.error : activity.error, place: entity ? { entity, subject: member && `member:${member.member.email}` } : undefined };
+  return { found, error: of.entity ? chain.error : activity.error, place: entity ? { entity, subject: member && `member:${member.member.ledger_email ?? member.member.email}` } : undefined };
 }
 
 /** Raises or lowers a limit for a while. */

@@ -19,7 +19,7 @@ import { usePaged } from "../parts/usePaged";
 
 type Entry = Schemas["AuditEntry"];
 
-const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "person.erase": "Erasures", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
+const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "person.erase": "Erasures", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "provider.": "Providers", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
 
 export function Audit() {
   const { query, set, account } = useAddress();

@@ -10,6 +10,7 @@ import { date, fromNow, moment } from "../api/time";
 import { Card, Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
 import { Logins } from "../parts/Logins";
+import { ConfirmEmail, NameAndEmail } from "../parts/NameAndEmail";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { Copyable } from "../parts/Same";
 
@@ -25,6 +26,8 @@ export function Profile() {
     <div className="page">
       <Head title="Profile" note={me.person.email} />
       <div className="stack profile">
+        <ConfirmEmail />
+        {bySSO === false && <NameAndEmail key={me.person.email} of={me.person} />}
         {bySSO && <Card title="Password and 2FA"><Text size="sm" c="dimmed">You signed in with SSO, so your identity provider manages these.</Text></Card>}
         {bySSO === false && <><Password /><SecondFactor /><Passkeys /></>}
         <Sessions /><Logins /><Tokens />

@@ -19,6 +19,8 @@ type Action = { id: string; label: string; hint?: string; words?: string; icon: 
 
 const pageOf: Record<string, string> = { budget: "budgets", key: "keys", policy: "policies", provider: "providers" };
 
+const requestID = /^[0-9A-Z]{26}$/;
+
 export function Palette() {
   const [text, setText] = useState("");
   const [typed] = useDebouncedValue(text.trim(), 120);
@@ -44,6 +46,12 @@ export function Palette() {
     { id: `refusals ${best.id}`, label: `Why was ${best.name || best.id} refused?`, icon: IconBan, run: () => go("refusals", { entity: best.id }) });
   if (text.trim() && asked) {
     things.push(...(people.data?.items ?? []).map((m): Action => ({ id: m.id!, label: m.name || m.email!, hint: m.email, icon: IconUser, run: () => go("members", me.can("ledger:read") ? { person: m.id } : { member: m.id }) })));
+  }
+  if (requestID.test(asked) && me.sees("ledger") && !things.some((t) => t.id.includes(asked))) {
+    things.push(
+      { id: `call ${asked}`, label: "The call with this request ID", icon: IconReceipt, run: () => go("ledger", { event: asked }) },
+      { id: `refusal ${asked}`, label: "Why it was refused or failed", icon: IconBan, run: () => go("refusals", { request: asked }) },
+    );
   }
   for (const k of keys.data?.items ?? []) {
     const hint = [k.hint, k.owner?.email ?? k.entity, k.status].join(" · ");

@@ -10,6 +10,7 @@ import { allGroups, nameOfItem, remaindersOf, type TopItem } from "../../api/top
 import { quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Head } from "../../parts/Card";
+import { PlacePicker } from "../../parts/PlacePicker";
 import { Table, type TableColumn } from "../../parts/Table";
 import { useTypes, useTypesInView } from "../../parts/useTypes";
 import { place } from "../../place";
@@ -49,7 +50,8 @@ export function Usage() {
   const periods = usePeriods(entity);
   const period = periods.find((p) => p.value === query.period) ?? periods[0];
   const groupings = useGroupings(entity);
-  const by = groupings.find((g) => g.value === query.by) ?? groupings[0]!;
+  const wanted = query.by ?? (place.root ? undefined : "entity:team");
+  const by = groupings.find((g) => g.value === wanted) ?? groupings[0]!;
   const type = /^entity:(.+)/.exec(by.value)?.[1];
   const filter = { entity, capability, from: period?.start ?? "", to: period?.end ?? "" };
   const ranking = { ...filter, exact: true, group_by: type ? "entity" : by.value, entity_type: type, limit: allGroups };
@@ -72,6 +74,7 @@ export function Usage() {
   return (
     <div className="page fill">
       <Head title={place.root ? "Usage" : "Explore"}>
+        {!place.root && <PlacePicker permission="usage:read" />}
         <Select
           size="xs"
           w={230}

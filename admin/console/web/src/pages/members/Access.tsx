@@ -18,6 +18,7 @@ import { Name } from "../../parts/Name";
 import { quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { EndDate } from "./EndDate";
+import { NotMailed } from "./NotMailed";
 import { WhatEnds } from "./WhatEnds";
 
 type Member = Schemas["Member"];
@@ -57,6 +58,7 @@ export function Access({ of: m }: { of: Member }) {
         )
       }
     >
+      <NotMailed of={m} />
       <dl className="parts">
         {held.map((r) => (
           <div key={`${r.role} ${r.entity} ${r.source}`}>

@@ -76,8 +76,8 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
   return (
     <Stack gap="sm">
       <Text size="sm" c="dimmed">
-        A CSV file or an Excel workbook with the columns email, name, team and role. Only the email is required, and an
-        empty cell changes nothing. You see the changes before they are made.
+        A CSV file or an Excel workbook with the columns email, name, team and role, or your directory’s export. Only
+        the email is required, and an empty cell changes nothing. You see the changes before they are made.
       </Text>
       <Group gap="sm">
         <FileButton key={file?.at} accept=".csv,.tsv,.txt,.xlsx,text/csv" onChange={(f) => void choose(f)}>
@@ -147,7 +147,13 @@ function Changes({ of }: { of: Result }) {
   const groups = Object.entries(actions)
     .map(([action, label]) => ({ action, label, people: of.items.filter((m) => m.action === action) }))
     .filter((g) => g.people.length);
-  const lists = { "New teams": of.new_teams, "Ignored columns": of.ignored_columns, Note: of.notes };
+  const lists = {
+    "Account-wide roles": of.account_roles ?? [],
+    "New teams": of.new_teams,
+    Columns: of.columns ?? [],
+    "Ignored columns": of.ignored_columns,
+    Note: of.notes,
+  };
   return (
     <>
       <Tabs defaultValue={groups[0]?.action} keepMounted={false}>

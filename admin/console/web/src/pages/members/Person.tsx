@@ -28,7 +28,7 @@ export function Person({ id }: { id: string }) {
     <div className="page home">
       <Head title={name} note={<>{member?.name && member.email} {member && member.status !== "active" && <Badge size="sm" variant="light" color="orange">{member.status}</Badge>}</>}>
         {member && <ChangeLimitButton of={{ member: id, name }} />}
-        {data && <GiveMoreButton name={name} email={data.member.email} budgets={data.budgets} />}
+        {data && <GiveMoreButton name={name} email={data.member.ledger_email ?? data.member.email} budgets={data.budgets} />}
         {member && <MoveButton member={member} />}
         {member && <EndAccess of={member} />}
       </Head>

@@ -10,9 +10,12 @@ import type { Filter, TableColumn } from "../../parts/Table";
 
 export type Row = Schemas["MemberSpend"];
 
-const colours: Record<string, string> = { active: "teal", invited: "blue", suspended: "orange" };
+const colours: Record<string, string> = { active: "teal", invited: "blue", suspended: "orange", "not mailed": "orange" };
 
-export const Status = ({ of: m }: { of: Schemas["Member"] }) => <Badge size="sm" variant="light" color={colours[m.status ?? ""] ?? "gray"}>{m.status}</Badge>;
+export function Status({ of: m }: { of: Schemas["Member"] }) {
+  const status = m.invitation?.not_mailed ? "not mailed" : (m.status ?? "");
+  return <Badge size="sm" variant="light" color={colours[status] ?? "gray"}>{status}</Badge>;
+}
 
 /** A budget is marked from this share of its limit on. */
 const nearly = 0.8;
@@ -49,6 +52,7 @@ export function filtersOf(teams: Schemas["Entity"][], spend: boolean): Filter<Ro
     { value: "full", label: "Near or at their limit", has: (r) => r.limit !== null && Number(r.used) >= nearly * Number(r.limit) },
   ];
   const byStatus: Filter<Row>["options"] = ["invited", "suspended"].map((status) => ({ value: status, label: status === "invited" ? "Invited" : "Suspended", has: (r) => r.member.status === status }));
+  byStatus.push({ value: "unmailed", label: "Invitation not mailed", has: (r) => !!r.member.invitation?.not_mailed });
   return [...(teams.length ? [inTeam] : []), { id: "only", label: "Only", all: "Everybody", options: [...(spend ? byUse : []), ...byStatus] }];
 }
 

@@ -135,7 +135,7 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
     Number(isLead(b, team)) - Number(isLead(a, team)) || nameOfMember(a.member).localeCompare(nameOfMember(b.member));
   const paged = usePaged("members", all?.toSorted(leadsFirst));
   const spentBy = ({ email }: Schemas["Member"]) => spend?.items.find((i) => i.id === email?.toLowerCase())?.usage.usd ?? (spend && spend.groups <= allGroups ? 0 : undefined);
-  const others = spend && all && less(spend.total, spend.items.filter((i) => all.some((m) => m.member.email?.toLowerCase() === i.id))).usage.usd;
+  const others = spend && all && less(spend.total, spend.items.filter((i) => all.some((m) => (m.member.ledger_email ?? m.member.email)?.toLowerCase() === i.id))).usage.usd;
   return (
     <Card title="Members" places={placesFor([spend?.total.usage.usd])} note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}

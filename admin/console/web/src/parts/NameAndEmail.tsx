@@ -1,0 +1,117 @@
+// A person's own name and address, and the end of the link that proves a new address.
+import { Alert, Button, Group, PasswordInput, Stack, Text, TextInput } from "@mantine/core";
+import { useState, type SyntheticEvent } from "react";
+import { useAddress } from "../address";
+import { api, session, take, type Schemas } from "../api/client";
+import { useMe } from "../api/me";
+import { useChange } from "../api/queries";
+import { Card } from "./Card";
+import { Failure } from "./Say";
+
+export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
+  const needsCode = useMe().factors.includes("totp");
+  const [name, setName] = useState(person.name);
+  const [email, setEmail] = useState(person.email);
+  const [password, setPassword] = useState("");
+  const [code, setCode] = useState("");
+  const hasNewName = name.trim() !== person.name;
+  const hasNewEmail = email.trim().toLowerCase() !== person.email;
+  const save = useChange(async (_: void) => {
+    if (hasNewName) await take(api.POST("/v1/me/name", { body: { name: name.trim() } }));
+    if (!hasNewEmail) return "Name changed.";
+    await session.withPassword({ email: person.email, password, code: code.trim() || undefined });
+    await take(api.POST("/v1/me/email", { body: { email } }));
+    setEmail(person.email);
+    setPassword("");
+    setCode("");
+    return `A link is on its way to ${email}. Open it within an hour to change your address.`;
+  });
+  function submit(e: SyntheticEvent) {
+    e.preventDefault();
+    save.mutate();
+  }
+  return (
+    <Card title="Name and email">
+      <form onSubmit={submit}>
+        <Stack gap="sm">
+          <Group grow align="start">
+            <TextInput
+              label="Your name"
+              autoComplete="name"
+              value={name}
+              onChange={(e) => setName(e.currentTarget.value)}
+            />
+            <TextInput
+              label="Your address"
+              type="email"
+              value={email}
+              onChange={(e) => setEmail(e.currentTarget.value)}
+            />
+          </Group>
+          {hasNewEmail && (
+            <Group grow align="start">
+              <PasswordInput
+                label="Your password"
+                autoComplete="current-password"
+                value={password}
+                onChange={(e) => setPassword(e.currentTarget.value)}
+                visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }}
+              />
+              {needsCode && (
+                <TextInput
+                  label="2FA code"
+                  autoComplete="one-time-code"
+                  value={code}
+                  onChange={(e) => setCode(e.currentTarget.value)}
+                />
+              )}
+            </Group>
+          )}
+          <Text size="xs" c="dimmed">
+            A new address gets a link first. Your keys, limits and history stay yours.
+          </Text>
+          <Failure error={save.error} />
+          {save.data && (
+            <Text size="sm" role="status">
+              {save.data}
+            </Text>
+          )}
+          <Group>
+            <Button type="submit" loading={save.isPending} disabled={hasNewEmail ? !password : !hasNewName}>
+              {hasNewEmail ? "Send the link" : "Update"}
+            </Button>
+          </Group>
+        </Stack>
+      </form>
+    </Card>
+  );
+}
+
+export function ConfirmEmail() {
+  const { query, set } = useAddress();
+  const confirm = useChange(
+    (token: string) => take(api.POST("/v1/me/email/confirm", { body: { token } })),
+    () => set({ confirm: undefined }, { replace: true }),
+  );
+  const token = query.confirm;
+  if (!token) {
+    return (
+      confirm.isSuccess && (
+        <Alert role="status" color="teal" variant="light" p="sm">
+          Your address has changed. Sign in with it from now on.
+        </Alert>
+      )
+    );
+  }
+  return (
+    <Card title="Confirm your new address">
+      <Stack gap="sm" align="start">
+        <Text size="sm">From then on, you sign in with the address that got this link.</Text>
+        <Failure error={confirm.error} />
+        <Button loading={confirm.isPending} onClick={() => confirm.mutate(token)}>
+          Confirm
+        </Button>
+      </Stack>
+    </Card>
+  );
+}
