@@ -16,7 +16,7 @@ export function NameAndEmail({ of: person }: { of: Schemas["Person"] }) {
   const [code, setCode] = useState("");
   const hasNewName = name.trim() !== person.name;
   const hasNewEmail = email.trim().toLowerCase() !== person.email;
-  const save = useChange(async (_: void) => {
+  const save = useChange<void, string>(async () => {
     if (hasNewName) await take(api.POST("/v1/me/name", { body: { name: name.trim() } }));
     if (!hasNewEmail) return "Name changed.";
     await session.withPassword({ email: person.email, password, code: code.trim() || undefined });
