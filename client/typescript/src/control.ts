@@ -745,6 +745,10 @@ export type Effective = {
   "warnings": Array<string>;
 };
 
+export type EmailProof = {
+  "token": string;
+};
+
 export type Embed = {
   "capabilities"?: Array<string> | null;
   "entity"?: string;
@@ -1035,6 +1039,8 @@ export type ImportedMember = {
 };
 
 export type ImportedMembers = {
+  "account_roles"?: Array<string>;
+  "columns"?: Array<string>;
   "ignored_columns": Array<string>;
   "items": Array<ImportedMember>;
   "new_teams": Array<string>;
@@ -1044,6 +1050,7 @@ export type ImportedMembers = {
 export type Invitation = {
   "expires_at": string;
   "link"?: string;
+  "not_mailed"?: boolean;
 };
 
 export type InvitationDetails = {
@@ -1724,6 +1731,7 @@ export type Member = {
   "ends_at"?: string;
   "id"?: string;
   "invitation"?: Invitation;
+  "ledger_email"?: string;
   "name"?: string;
   "person"?: string;
   "read_only"?: boolean;
@@ -1839,6 +1847,14 @@ export type NamesQuery = {
   "ids": Array<string>;
 };
 
+export type NewEmail = {
+  "email": string;
+};
+
+export type NewName = {
+  "name": string;
+};
+
 export type NewPassword = {
   "new": string;
   "old"?: string;
@@ -1883,6 +1899,7 @@ export type OverspendCause = {
 export type Owner = {
   "email": string;
   "id": string;
+  "ledger_email"?: string;
   "name": string;
 };
 

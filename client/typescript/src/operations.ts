@@ -45,9 +45,24 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/session/passkey/begin", once: true });
   }
 
+  /** Mail a link to your new address; it needs a sign-in without SSO in the last five minutes. */
+  changeMyEmail(body: c.NewEmail): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/me/email", body, once: true });
+  }
+
+  /** Change your name, in all your accounts. */
+  changeMyName(body: c.NewName): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/me/name", body, once: true });
+  }
+
   /** Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner. */
   completeSetup(body: c.Setup): Promise<c.SignedIn> {
     return this._json({ method: "POST", path: "/v1/setup", body, once: true });
+  }
+
+  /** Change your address by the mailed link; your keys, limits, usage and history stay yours. */
+  confirmMyEmail(body: c.EmailProof): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/me/email/confirm", body, once: true });
   }
 
   /** Enable 2FA with the first code; the recovery codes are returned only once. */
@@ -230,7 +245,7 @@ export class Operations extends ControlPlane {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query, accept });
   }
 
-  /** Streams the response as a file. Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
+  /** Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
   downloadAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/audit", query, accept });
   }
@@ -730,7 +745,7 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, query });
   }
 
-  /** Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
+  /** Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
   iterAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
     return this._iterate({ method: "GET", path: "/v1/audit", query });
   }
@@ -1070,7 +1085,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, query });
   }
 
-  /** Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
+  /** Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
   listAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
     return this._json({ method: "GET", path: "/v1/audit", query });
   }

@@ -45,9 +45,21 @@ class Operations(ControlPlane):
         """Begin to sign in with a passkey: the response is for navigator.credentials.get."""
         return self._json(Operation("POST", "/v1/session/passkey/begin", repeatable=False))
 
+    def change_my_email(self, body: c.NewEmail) -> None:
+        """Mail a link to your new address; it needs a sign-in without SSO in the last five minutes."""
+        self._send(Operation("POST", "/v1/me/email", body=body, repeatable=False))
+
+    def change_my_name(self, body: c.NewName) -> None:
+        """Change your name, in all your accounts."""
+        self._send(Operation("POST", "/v1/me/name", body=body, repeatable=False))
+
     def complete_setup(self, body: c.Setup) -> c.SignedIn:
         """Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner."""
         return self._json(Operation("POST", "/v1/setup", body=body, repeatable=False))
+
+    def confirm_my_email(self, body: c.EmailProof) -> None:
+        """Change your address by the mailed link; your keys, limits, usage and history stay yours."""
+        self._send(Operation("POST", "/v1/me/email/confirm", body=body, repeatable=False))
 
     def confirm_totp(self, body: c.OneTimeCode) -> c.RecoveryCodes:
         """Enable 2FA with the first code; the recovery codes are returned only once."""
@@ -194,7 +206,7 @@ class Operations(ControlPlane):
         return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> Iterator[bytes]:
-        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
         return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> Iterator[bytes]:
@@ -594,7 +606,7 @@ class Operations(ControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.AuditEntry]:
-        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
         return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Balance]:
@@ -866,7 +878,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
-        """Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
         return self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def list_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListBalance:
@@ -1507,9 +1519,21 @@ class AsyncOperations(AsyncControlPlane):
         """Begin to sign in with a passkey: the response is for navigator.credentials.get."""
         return await self._json(Operation("POST", "/v1/session/passkey/begin", repeatable=False))
 
+    async def change_my_email(self, body: c.NewEmail) -> None:
+        """Mail a link to your new address; it needs a sign-in without SSO in the last five minutes."""
+        await self._send(Operation("POST", "/v1/me/email", body=body, repeatable=False))
+
+    async def change_my_name(self, body: c.NewName) -> None:
+        """Change your name, in all your accounts."""
+        await self._send(Operation("POST", "/v1/me/name", body=body, repeatable=False))
+
     async def complete_setup(self, body: c.Setup) -> c.SignedIn:
         """Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner."""
         return await self._json(Operation("POST", "/v1/setup", body=body, repeatable=False))
+
+    async def confirm_my_email(self, body: c.EmailProof) -> None:
+        """Change your address by the mailed link; your keys, limits, usage and history stay yours."""
+        await self._send(Operation("POST", "/v1/me/email/confirm", body=body, repeatable=False))
 
     async def confirm_totp(self, body: c.OneTimeCode) -> c.RecoveryCodes:
         """Enable 2FA with the first code; the recovery codes are returned only once."""
@@ -1656,7 +1680,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> AsyncIterator[bytes]:
-        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
         return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
@@ -2056,7 +2080,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
-        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
         return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Balance]:
@@ -2328,7 +2352,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     async def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
-        """Who changed what, newest first; a token of one account sees that account's. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
         return await self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     async def list_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListBalance:

@@ -123,6 +123,7 @@ Budget = TypedDict("Budget", {
 Owner = TypedDict("Owner", {
     "email": str,
     "id": str,
+    "ledger_email": NotRequired[str],
     "name": str,
 })
 
@@ -1025,6 +1026,10 @@ Effective = TypedDict("Effective", {
     "warnings": list[str],
 })
 
+EmailProof = TypedDict("EmailProof", {
+    "token": str,
+})
+
 Embed = TypedDict("Embed", {
     "capabilities": NotRequired[list[str] | None],
     "entity": NotRequired[str],
@@ -1345,6 +1350,7 @@ ImportedBill = TypedDict("ImportedBill", {
 Invitation = TypedDict("Invitation", {
     "expires_at": str,
     "link": NotRequired[str],
+    "not_mailed": NotRequired[bool],
 })
 
 ImportedMember = TypedDict("ImportedMember", {
@@ -1360,6 +1366,8 @@ ImportedMember = TypedDict("ImportedMember", {
 })
 
 ImportedMembers = TypedDict("ImportedMembers", {
+    "account_roles": NotRequired[list[str]],
+    "columns": NotRequired[list[str]],
     "ignored_columns": list[str],
     "items": list[ImportedMember],
     "new_teams": list[str],
@@ -1864,6 +1872,7 @@ Member = TypedDict("Member", {
     "ends_at": NotRequired[str],
     "id": NotRequired[str],
     "invitation": NotRequired[Invitation],
+    "ledger_email": NotRequired[str],
     "name": NotRequired[str],
     "person": NotRequired[str],
     "read_only": NotRequired[bool],
@@ -2519,6 +2528,14 @@ MoveEntity = TypedDict("MoveEntity", {
 
 NamesQuery = TypedDict("NamesQuery", {
     "ids": list[str],
+})
+
+NewEmail = TypedDict("NewEmail", {
+    "email": str,
+})
+
+NewName = TypedDict("NewName", {
+    "name": str,
 })
 
 NewPassword = TypedDict("NewPassword", {
