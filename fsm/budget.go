@@ -137,6 +137,9 @@ type Budget struct {
 	Round      uint32    `msgpack:"j,omitempty"` // tells their answers from those to an earlier change
 	Asked      bool      `msgpack:"q,omitempty"` // a node was granted more than its birth slice, so there were calls
 
+	// From Version9 on.
+	Unrelieved int64 `msgpack:"b,omitempty"` // what bookings have taken off beyond Used; see ledger_booking.go
+
 	// From Version6 on. It has a row of its own, and is part of Limit; see credit.go.
 	Credits *Credits `msgpack:"-"` // nil: the budget has had no credit grant
 }

@@ -77,11 +77,7 @@ func (l *lineReader) add(target backfillTarget, used map[int]int64) {
 	if l.at < target.start || l.at >= target.end {
 		return
 	}
-	for _, q := range l.usage {
-		if q.Capability == target.capability {
-			used[target.change] = saturate.Add(used[target.change], q.Amount)
-		}
-	}
+	used[target.change] = saturate.Add(used[target.change], AmountInPeriod(l.usage, target.capability, target.start, target.end))
 }
 
 // BackfillSum is what an entity has used of a capability in [Start, End), in the lines up to History.Through.
@@ -198,7 +194,7 @@ func (r *lineRecorder) sumBackfills(sums []BackfillSum) (err error) {
 		err := r.eachTotal(&f, r.into.Through, func(l *Line, _ int64) error {
 			for _, id := range l.Event.Chain {
 				for _, s := range entities[id] {
-					s.Amount = saturate.Add(s.Amount, amountOf(l.Event.Usage, s.Capability))
+					s.Amount = saturate.Add(s.Amount, AmountInPeriod(l.Event.Usage, s.Capability, s.Start, s.End))
 				}
 			}
 			return nil

@@ -13,6 +13,7 @@ import (
 // createAssignment stores a new assignment. Its present period begins with used spent already.
 func (t *txn) createAssignment(tn *tenant, a *Assignment, used int64) {
 	a.Num = t.nextAssignment()
+	refunded := -used
 	used = max(used, t.resumePlan(a))
 	r := t.storeAssignment(a)
 	t.put(assignmentIDKey(tn.ID, a.ID), a.Num)
@@ -24,6 +25,12 @@ func (t *txn) createAssignment(tn *tenant, a *Assignment, used int64) {
 			t.s.cached(b.Key).peak = used // its thresholds were passed before they were set
 			t.touch(b)
 		}
+	}
+	if refunded > 0 && t.s.version() >= Version9 {
+		start, _ := t.s.period(a.Cadence, t.s.now)
+		b := t.materialize(r, start)
+		b.Unrelieved = refunded
+		t.touch(b)
 	}
 	if r.value != nil {
 		t.seen(tn.ID, a.Entity, r.value)

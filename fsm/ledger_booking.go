@@ -13,8 +13,10 @@ import (
 // It has its amount twice, as usd and as booked_usd. So every sum says how much of it no call has cost, and the index
 // finds these lines. Only a further booking changes one. They need Version9.
 //
-// Invariant: a booking's charges are exactly what it has added to each budget's Used, which stays at zero or above.
-// It touches no credits.
+// The hazard: a budget's Used stops at zero. If a fee is undone after its refund, and then the refund, that leaves spend behind.
+//
+// Invariant: Used − Unrelieved is the sum of a budget's calls and bookings, in any order, and neither is negative. Only
+// bookings draw on Unrelieved. A line's charges are exactly what it has added to Used. It touches no credits.
 
 // The kinds of lines that are bookings.
 const (

@@ -3,15 +3,18 @@ package fsm
 import (
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // shortestDayMS is the length of a day on which clocks go forward, in the zones where they go furthest.
 const shortestDayMS = 22 * hourMS
 
-// BookedPeriod is a period of a budget in which a booking counts.
+// BookedPeriod is a period of a dollar budget in which a booking's first day is.
 type BookedPeriod struct {
 	*Assignment // without ID and Num if a default has yet to give it
 	Start, End  int64
+	Counts      bool // it holds the days whole. So a month's lump counts against no daily budget
 }
 
 // spenders returns those whose budgets a booking concerns. member is its member's name.
@@ -25,8 +28,7 @@ func (b *Booking) spenders(member string) (all []Spender) {
 	return all
 }
 
-// BookedPeriods returns the periods of dollar budgets that hold a booking's days whole. So a month's lump counts against
-// no daily budget. member is its member's name.
+// BookedPeriods returns a period of each budget that a booking concerns. member is its member's name.
 func (v *View) BookedPeriods(account string, b *Booking, member string) (all []BookedPeriod) {
 	first, last := b.Days.Noons(v.s.zone(account))
 	for _, sp := range b.spenders(member) {
@@ -35,9 +37,7 @@ func (v *View) BookedPeriods(account string, b *Booking, member string) (all []B
 				continue
 			}
 			start, end := v.s.period(a.Cadence, first)
-			if last < end && end-shortestDayMS >= start {
-				all = append(all, BookedPeriod{a, start, end})
-			}
+			all = append(all, BookedPeriod{a, start, end, last < end && end-shortestDayMS >= start})
 		}
 	}
 	return all
@@ -45,10 +45,9 @@ func (v *View) BookedPeriods(account string, b *Booking, member string) (all []B
 
 // countsBooking reports whether a budget measures what a booking has. A rest follows its pool, by chargeRests.
 func (s *state) countsBooking(a *Assignment, b *Booking) bool {
-	countsDollars := a.Capability == CapUSD || a.Capability == CapBookedUSD
 	countsModel := len(a.Models) == 0 || a.Models.Has(b.Model)
 	isOutOfScope := slices.ContainsFunc(a.Scope, func(id string) bool { return !slices.Contains(b.Chain, id) })
-	return countsDollars && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
+	return isDollars(a.Capability) && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
 }
 
 // chargesOf returns what a booking asks of each budget. A person who has made no call gets their budgets now.
@@ -63,7 +62,9 @@ func (t *txn) chargesOf(tn *tenant, b *Booking, member string) (all []Charge) {
 		}
 	}
 	for _, p := range v.BookedPeriods(tn.ID, b, member) {
-		all = append(all, Charge{Budget: BudgetKey{p.Num, p.Start}, Amount: b.USD})
+		if p.Counts {
+			all = append(all, Charge{Budget: BudgetKey{p.Num, p.Start}, Amount: b.USD})
+		}
 	}
 	return all
 }
@@ -79,9 +80,9 @@ func (t *txn) chargeBooking(tn *tenant, l *Line, charges []Charge) {
 		if b == nil {
 			continue
 		}
-		if c.Amount = max(c.Amount, min(0, b.Forfeited-b.Used)); c.Amount == 0 {
-			continue
-		}
+		due := saturate.Sub(c.Amount, b.Unrelieved)
+		c.Amount = max(due, min(0, c.Amount), min(0, b.Forfeited-b.Used))
+		b.Unrelieved = saturate.Sub(c.Amount, due)
 		t.charge(tn, c.Budget, c.Amount)
 		if r.value != nil {
 			t.seen(tn.ID, r.of.ID, r.value)
@@ -96,43 +97,75 @@ func (t *txn) chargeBooking(tn *tenant, l *Line, charges []Charge) {
 // Rebook returns the booking that changes the sum of a booking's lines by an amount. What it takes back, it takes only
 // from the budgets that have counted those lines.
 func (v *View) Rebook(lines []*Line, by int64) Booking {
-	var sum int64
-	for _, l := range lines {
-		sum += amountOf(l.Event.Usage, CapUSD)
-	}
+	sum, counted := v.s.countedBy(lines)
 	b := lines[0].Booking()
 	b.USD = by
-	b.Undoes = by == towards(-sum, by)
+	b.Undoes = undoes(sum, by)
 	if !b.Undoes {
 		return b
 	}
-	counted := v.s.countedBy(lines)
 	for _, key := range slices.SortedFunc(maps.Keys(counted), BudgetKey.Compare) {
 		b.Charges = append(b.Charges, Charge{Budget: key, Amount: towards(-counted[key], by)})
 	}
 	return b
 }
 
+// undoes reports whether an amount takes back some or all of a sum.
+func undoes(sum, amount int64) bool { return amount == towards(-sum, amount) }
+
 // towards returns as much of an amount as lies between zero and a bound.
 func towards(bound, amount int64) int64 { return min(max(amount, min(bound, 0)), max(bound, 0)) }
 
-// countedBy returns what budgets have counted of some lines: by their charges, or by a later backfill.
-func (s *state) countedBy(lines []*Line) map[BudgetKey]int64 {
-	counted := map[BudgetKey]int64{}
+// countedBy returns the sum of a booking's lines, and what budgets have counted of it: when it was booked, or by a later backfill.
+func (s *state) countedBy(lines []*Line) (sum int64, counted map[BudgetKey]int64) {
+	counted = map[BudgetKey]int64{}
 	for _, l := range lines {
-		e := &l.Event
+		e, usd := &l.Event, amountOf(l.Event.Usage, CapUSD)
 		for _, c := range e.Charges {
-			counted[c.Budget] += c.Amount
+			if undoes(sum, usd) {
+				counted[c.Budget] += towards(-counted[c.Budget], usd)
+			} else {
+				counted[c.Budget] += usd
+			}
 		}
-		for _, id := range e.Chain {
-			for _, a := range (&View{s: s}).Assignments(e.Account, id) {
-				start, _ := s.period(a.Cadence, e.At)
-				isCharged := slices.ContainsFunc(e.Charges, func(c Charge) bool { return c.Budget.Assignment == a.Num })
-				if !isCharged && a.backfilled(s.zoneRules(), l) {
-					counted[BudgetKey{a.Num, start}] += amountOf(e.Usage, a.Capability)
-				}
+		sum += usd
+		s.addBackfills(counted, l)
+	}
+	return sum, counted
+}
+
+func (s *state) addBackfills(counted map[BudgetKey]int64, l *Line) {
+	e := &l.Event
+	for _, id := range e.Chain {
+		for _, a := range (&View{s: s}).Assignments(e.Account, id) {
+			isCharged := slices.ContainsFunc(e.Charges, func(c Charge) bool { return c.Budget.Assignment == a.Num })
+			if isCharged || !a.backfilled(s.zoneRules(), l) {
+				continue
+			}
+			start, end := s.period(a.Cadence, e.At)
+			if amount := AmountInPeriod(e.Usage, a.Capability, start, end); amount != 0 {
+				counted[BudgetKey{a.Num, start}] += amount
 			}
 		}
 	}
-	return counted
 }
+
+// AmountInPeriod returns how much of a sum counts in a new budget's period. Sums do not say which days a booking has, so a period
+// that is shorter than a month takes none.
+func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amount int64) {
+	takesBookings := HoldsAMonth(start, end) || !isDollars(capability)
+	for _, q := range usage {
+		if q.Capability == capability {
+			amount += q.Amount
+		}
+		if q.Capability == CapBookedUSD && !takesBookings {
+			amount -= q.Amount
+		}
+	}
+	return amount
+}
+
+// HoldsAMonth reports whether a period is at least as long as some month.
+func HoldsAMonth(start, end int64) bool { return end-27*msPerDay > start }
+
+func isDollars(capability string) bool { return capability == CapUSD || capability == CapBookedUSD }

@@ -44,8 +44,9 @@ type checkedAssignment struct {
 }
 
 type checkedBudget struct {
-	used    int64
-	clamped bool // a correction would have gone below zero
+	used     int64
+	backfill int64 // negative if refunds exceed the spend; used then begins at zero
+	clamped  bool  // a correction would have gone below zero
 }
 
 // newBudgetCheck counts the account's budgets to decide how many passes they take.
@@ -182,12 +183,10 @@ func (c *budgetCheck) count(l *Line) {
 			if !c.v.settledBefore(l, a.CreatedAt, a.made) || e.At < a.start || e.At >= a.end {
 				continue
 			}
-			for _, q := range e.Usage {
-				if q.Capability == a.Capability {
-					b := c.budget(BudgetKey{a.Num, a.start})
-					b.used = saturate.Add(b.used, q.Amount)
-				}
-			}
+			b := c.budget(BudgetKey{a.Num, a.start})
+			before := max(0, b.backfill)
+			b.backfill = saturate.Add(b.backfill, AmountInPeriod(e.Usage, a.Capability, a.start, a.end))
+			b.used = saturate.Add(b.used, max(0, b.backfill)-before)
 		}
 	}
 }

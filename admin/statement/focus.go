@@ -136,6 +136,9 @@ func (f *focusTable) writeBilled(r focusRow, billed *big.Int) {
 	if r.category == "Usage" {
 		sku, pricing, unitPrice = Inert(r.description), "Standard", averageCost(billed, r.events, s.Invoice.Decimals)
 		frequency, quantity, unit = "Usage-Based", focusDecimal(big.NewInt(r.events), 0), "Requests"
+		if isBooked := r.events == 0 && r.class == "" && billed.Sign() != 0; isBooked { // price times quantity must be the cost
+			quantity, unit = focusDecimal(big.NewInt(1), 0), "Units"
+		}
 	} else {
 		r.from, r.to = s.From, s.To
 	}

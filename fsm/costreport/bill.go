@@ -49,6 +49,8 @@ type ImportDocument struct {
 	Last   string `msgpack:"l" json:"last_day"`
 	Total  string `msgpack:"t" json:"total"`
 	Before string `msgpack:"b" json:"booked_before"`
+	Clear  bool   `msgpack:"c" json:"clear,omitempty"`
+	Logins int    `msgpack:"g" json:"changed_logins,omitempty"`
 }
 
 // login says whose a vendor's user name is.

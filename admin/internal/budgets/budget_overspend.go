@@ -63,7 +63,8 @@ type overspendSum struct {
 // add takes in the lines of a budget, newest first. Those that came last have passed its limit.
 func (s *overspendSum) add(l *fsm.Line, budget fsm.BudgetKey) {
 	i := slices.IndexFunc(l.Event.Charges, func(c fsm.Charge) bool { return c.Budget == budget })
-	if i < 0 || l.Kind != fsm.KindUsage {
+	isSpend := l.Kind == fsm.KindUsage || l.IsBooking()
+	if i < 0 || !isSpend || l.Event.Charges[i].Amount < 0 {
 		return
 	}
 	charged, passed := l.Event.Charges[i].Amount, int64(0)
@@ -75,7 +76,7 @@ func (s *overspendSum) add(l *fsm.Line, budget fsm.BudgetKey) {
 		return
 	}
 	cause := s.of(enforcer.OverspendCause(&l.Event))
-	cause.Calls, cause.Passed, s.unexplained = cause.Calls+1, cause.Passed+passed, s.unexplained-passed
+	cause.Calls, cause.Passed, s.unexplained = cause.Calls+l.Counts(), cause.Passed+passed, s.unexplained-passed
 	switch {
 	case !exceeded:
 	case s.Capability == fsm.CapUSD:

@@ -132,6 +132,10 @@ func (h *Handlers) readHistory(ctx context.Context, d *fsm.Default, bucket fsm.B
 	budget := &d.Budgets[0]
 	q := fsm.UsageQuery{Bucket: bucket, EntityType: d.Type, Capability: budget.Capability, Limit: fsm.MaxPage}
 	q.From, q.To = history.Span()
+	if q.Capability == fsm.CapUSD { // with the part that is booked
+		q.Capability = ""
+	}
+	start, end := h.Machine().ZoneRules().Period(budget.Cadence, q.From)
 	switch d.Subject {
 	case "":
 		q.GroupBy = []fsm.Dimension{fsm.ByEntity}
@@ -150,10 +154,11 @@ func (h *Handlers) readHistory(ctx context.Context, d *fsm.Default, bucket fsm.B
 	return h.ledger.SourceWithin(ctx, d.Account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
 		spender := cmp.Or(row.Entity, row.Member, row.Subject)
 		otherModel := len(budget.Models) > 0 && !budget.Models.Has(row.Model)
-		if otherModel || row.Entity == d.Under || len(row.Usage) == 0 {
+		amount := fsm.AmountInPeriod(row.Usage, budget.Capability, start, end)
+		if otherModel || row.Entity == d.Under || amount == 0 {
 			return nil
 		}
-		return history.Add(spender, row.Bucket, row.Usage[0].Amount)
+		return history.Add(spender, row.Bucket, amount)
 	})
 }
 

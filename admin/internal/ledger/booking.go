@@ -104,7 +104,10 @@ func (h *Handlers) closedWarnings(ctx context.Context, account string, days fsm.
 }
 
 // budgetEffects adds up what bookings do to the present periods of hard budgets.
-type budgetEffects map[budgetID]*budgetEffect
+type budgetEffects struct {
+	of      map[budgetID]*budgetEffect
+	skipped string // whose budget of a month or more does not hold a booking's days
+}
 
 // budgetID also tells budgets apart that a default has yet to give.
 type budgetID struct {
@@ -116,24 +119,31 @@ type budgetID struct {
 
 type budgetEffect struct {
 	client.StoppedBudget
-	hadRoom bool
+	hadRoom    bool
+	unrelieved int64
 }
 
 // add takes in a booking. member is its member's name.
-func (all budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, member string) {
+func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, member string) {
 	now := api.Now()
+	if all.of == nil {
+		all.of = map[budgetID]*budgetEffect{}
+	}
 	for _, p := range v.BookedPeriods(account, b, member) {
-		if !p.Leased() || p.End <= now {
+		_, email, _ := strings.Cut(p.Subject, ":")
+		if !p.Counts && !b.Undoes && fsm.HoldsAMonth(p.Start, p.End) {
+			all.skipped = cmp.Or(email, p.Entity)
+		}
+		if !p.Counts || !p.Leased() || p.End <= now {
 			continue
 		}
 		id := budgetID{p.Spender(), p.Num, strings.Join(p.Models, ","), p.Start, p.End}
-		if all[id] == nil {
+		if all.of[id] == nil {
 			budget := v.Budget(p.Assignment, p.Start)
-			_, email, _ := strings.Cut(p.Subject, ":")
 			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every), Limit: budget.Limit, Used: budget.Used}
-			all[id] = &budgetEffect{x, x.Used < x.Limit}
+			all.of[id] = &budgetEffect{x, x.Used < x.Limit, budget.Unrelieved}
 		}
-		all[id].Used = max(0, saturate.Add(all[id].Used, amountAt(b, p.Num)))
+		all.of[id].Used = saturate.Add(all.of[id].Used, amountAt(b, p.Num))
 	}
 }
 
@@ -151,8 +161,9 @@ func amountAt(b *fsm.Booking, budget uint64) (amount int64) {
 }
 
 // stops returns the budgets that are newly exhausted, those of teams first.
-func (all budgetEffects) stops() (stopped []client.StoppedBudget) {
-	for x := range maps.Values(all) {
+func (all *budgetEffects) stops() (stopped []client.StoppedBudget) {
+	for x := range maps.Values(all.of) {
+		x.Used -= x.unrelieved
 		if x.hadRoom && x.Used >= x.Limit {
 			stopped = append(stopped, x.StoppedBudget)
 		}

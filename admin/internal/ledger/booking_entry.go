@@ -175,7 +175,8 @@ func (h *Handlers) entryWarnings(ctx context.Context, entry *costreport.Entry) (
 	}
 	if spent < -b.USD {
 		const negative = "%s has spent only %s at %s in that month, so reports will show a negative sum. No budget goes below zero."
-		warnings = append(warnings, fmt.Sprintf(negative, cmp.Or(b.Member, b.Chain[0]), dollarText(spent), b.Provider))
+		who := strings.TrimPrefix(b.Member+" in "+b.Chain[0], " in ")
+		warnings = append(warnings, fmt.Sprintf(negative, who, dollarText(spent), b.Provider))
 	}
 	return warnings, nil
 }

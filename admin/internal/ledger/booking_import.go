@@ -161,6 +161,7 @@ func (x *billImport) write(ctx context.Context, lines []fsm.Booking) error {
 	running.Unfinished = joinDays(running.Unfinished, x.days)
 	step := &costreport.ImportStep{After: x.bill.Step, Logins: x.logins, Audit: &costreport.ImportDocument{
 		Vendor: x.bill.Vendor, First: x.days.First, Last: x.days.Last, Total: dollarText(x.out.Total), Before: dollarText(x.out.Before),
+		Clear: x.in.Clear, Logins: len(x.logins),
 	}}
 	for {
 		n := min(len(lines), fsm.MaxBookings)

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -18,8 +19,8 @@ type bookedRow struct {
 	usd   int64
 }
 
-// readLedger returns what the report has booked for the import's days. A row has several entries if two names have
-// turned out to be one person's.
+// readLedger returns what the report has booked for the import's days. A row has several entries if it is the
+// account's, and people have been erased.
 func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, error) {
 	first, last := x.days.Noons(x.zone)
 	month, _ := fsm.BucketMonth.Period(x.zone, first) // a lump has the time of its first day
@@ -52,7 +53,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 			return nil, api.Conflict(split, b.Provider, b.Days.First, b.Days.Last)
 		}
 		name := names.Name(fsm.SubjectMember, b.Member)
-		key := billRow{cmp.Or(x.personOf(name).email, name), b.Model, b.Days}
+		key := billRow{x.personOf(name).email, b.Model, b.Days} // the file cannot find an erased person either
 		booked[key] = append(booked[key], open[seq])
 		x.out.Before += open[seq].usd
 	}
@@ -69,7 +70,13 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	for _, p := range x.persons {
 		teams[p.email] = p.team
 	}
-	effects := budgetEffects{}
+	for _, row := range rows {
+		isReplaced := len(booked[row]) > 0 && billed[billRow{row.member, row.model, x.days}] != 0
+		if isReplaced && row.member != "" {
+			teams[row.member] = booked[row][0].lines[0].Event.Chain[0]
+		}
+	}
+	var effects budgetEffects
 	for some := range slices.Chunk(rows, fsm.MaxBookings) { // a view holds up the log
 		x.Machine().View(func(v *fsm.View) {
 			for _, row := range some {
@@ -79,6 +86,10 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 				}
 			}
 		})
+	}
+	if effects.skipped != "" {
+		const skipped = "A budget of %s does not count this, because it resets within these days. Export the days before and after apart."
+		x.out.Warnings = append(x.out.Warnings, fmt.Sprintf(skipped, effects.skipped))
 	}
 	stops := effects.stops()
 	x.out.Stopped, x.out.Stops = len(stops), api.OrNone(stops[:min(len(stops), maxListedRows)])
@@ -104,18 +115,21 @@ func (x *billImport) linesFor(v *fsm.View, row billRow, team string, usd int64, 
 		return nil
 	}
 	for _, b := range booked {
-		if usd != b.usd {
-			lines = append(lines, v.Rebook(b.lines, usd-b.usd))
+		var keeps int64
+		if isOfErased := row.member == "" && b.lines[0].Event.Member != ""; !isOfErased {
+			keeps, usd = usd, 0
 		}
-		usd = 0
+		if keeps != b.usd {
+			lines = append(lines, v.Rebook(b.lines, keeps-b.usd))
+		}
 	}
 	if usd == 0 {
 		return lines
 	}
-	return []fsm.Booking{{
+	return append(lines, fsm.Booking{
 		Kind: fsm.KindBill, Provider: x.bill.Name.ID, Chain: chainOf(v, x.account, team),
 		Member: row.member, Model: row.model, Days: row.days, USD: usd,
-	}}
+	})
 }
 
 func sumOfRows(rows []*bookedRow) (usd int64) {

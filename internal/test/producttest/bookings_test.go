@@ -3,6 +3,7 @@ package producttest
 import (
 	"encoding/base64"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -70,6 +71,10 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 		}
 		b.bill("2027-03-10", "octo,m,60\n"+lee+",m,20\n", object{"logins": object{"Octo": kim}})
 		b.hasRoom("web", kim, 40)
+		daily := budget(500, "day")
+		daily["entity"], daily["backfill"] = "firm", true
+		b.do("PUT "+firm+"/assignments", object{"assignments": []object{daily}})
+		b.hasRoom("firm", "", 500)
 		b.hasRoom("data", lee, 45) // a lump is in no day
 
 		b.restartAt(began.AddDate(0, 0, 14), false)
@@ -79,6 +84,7 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 		b.bill("2027-03-10", "octo,m,58\n"+lee+",m,15\n", object{})
 		b.hasRoom("web", "", 142)
 		b.hasRoom("data", "", 193) // it has not counted what is taken back
+		b.do("POST "+firm+"/member-imports", object{"members": []object{{"email": kim, "team": "data"}}})
 		if x := b.bill("2027-04-01", "octo,m,110\n", object{}); x.Changed != 1 || x.Vanished.USD != 15e9 {
 			t.Errorf("a longer lump gives %+v", x)
 		}
@@ -88,14 +94,25 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 			b.entry("refund", -30, object{"entity": "data"})
 			b.hasRoom("data", "", 200)
 		}
-		b.entry("move", 25, object{"entity": "data", "from_member": kim})
+		b.entry("move", 25, object{"entity": "data", "from_member": kim, "from_entity": "web"})
 		b.hasRoom("web", kim, 15)
-		b.hasRoom("data", "", 175)
+		b.hasRoom("data", "", 198)
 		for _, id := range []string{"refund", "move", "move"} {
 			b.do("POST "+firm+"/manual-entries/"+id+"/reverse", nil)
 		}
 		b.hasRoom("web", "", 90)
 		b.hasRoom("data", "", 193)
+
+		for seed := range uint64(6) { // undone in any order, entries leave nothing behind
+			dice := rand.New(rand.NewPCG(seed, 0))
+			for i := range 4 {
+				b.entry(fmt.Sprint("e", seed, "-", i), 2*dice.Int64N(100)-99, object{"entity": "data"})
+			}
+			for _, i := range dice.Perm(4) {
+				b.do(fmt.Sprint("POST ", firm, "/manual-entries/e", seed, "-", i, "/reverse"), nil)
+			}
+			b.hasRoom("data", "", 193)
+		}
 
 		b.comparesOnlyItsCalls()
 		change := decoded[client.UsageChange](b.do("GET "+firm+"/usage/change?from=2027-03-01T08:00:00Z&to=2027-04-01T07:00:00Z", nil))
@@ -120,7 +137,7 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 
 		b.do("POST "+firm+"/member-imports", object{"members": []object{{"email": lee}}, "remove_missing": true})
 		b.do("POST "+firm+"/erasures", object{"subject": "member:" + kim})
-		if x := b.bill("2027-04-01", "octo,m,900\n", object{}); x.Before != x.Total || x.Unknown.Count != 1 {
+		if x := b.bill("2027-04-01", "octo,m,900\n", object{}); x.Unchanged != 1 || x.Unknown.Count != 1 {
 			t.Errorf("after an erasure: %+v", x)
 		}
 		if state := string(b.snapshot()); strings.Contains(state, kim) || strings.Contains(state, "octo") {
