@@ -21,6 +21,7 @@ func TestAWriteHasOneActionWhetherItIsDoneOrRefused(t *testing.T) {
 		{"DELETE", "/providers/p", ""},
 		{"PUT", member + "/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`},
 		{"POST", member + "/sign-out", ""},
+		{"POST", member + "/revoke-keys", ""},
 	} {
 		p.Call(auditor, w.method, "/v1/accounts/acme"+w.path, w.body)
 		p.Must(w.method, "/v1/accounts/acme"+w.path, w.body)

@@ -180,6 +180,7 @@ var contract = []string{
 	"POST /v1/accounts/{account}/members/{id}/suspend",
 	"POST /v1/accounts/{account}/members/{id}/end-date",
 	"POST /v1/accounts/{account}/members/{id}/resume",
+	"POST /v1/accounts/{account}/members/{id}/revoke-keys",
 	"POST /v1/accounts/{account}/members/{id}/sign-out",
 	"GET /v1/accounts/{account}/members/{id}/activity",
 	"GET /v1/accounts/{account}/refusals",

@@ -149,6 +149,7 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/accounts/acme/members/{member}/end-date", `{"ends_at":null}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/members/{member}/resume", "", 403, 403, 409, 409, 403, 403, 409, 404},
 	{"POST", "/v1/accounts/acme/members/{member}/sign-out", "", 403, 403, 200, 200, 403, 403, 200, 404},
+	{"POST", "/v1/accounts/acme/members/{member}/revoke-keys", "", 403, 403, 200, 200, 403, 403, 200, 404},
 	{"DELETE", "/v1/accounts/acme/members/{member}", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"GET", "/v1/accounts/acme/refusals", "", 403, 200, 200, 200, 403, 200, 200, 404},
 

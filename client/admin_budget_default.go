@@ -22,7 +22,7 @@ type Default struct {
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
-	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" unit:"key" label:"approval limit" maxProperties:"16" doc:"with the subject member, by capability: how much a member's leads may add to that member's budget in a period. A lead has request:approve where the member has a role"`
+	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" unit:"key" label:"approval limit" maxProperties:"16" doc:"with a type or the subject member, by capability: how much leads may add to each one's budget in a period. A lead has request:approve where the member has a role"`
 
 	TeamLimits []TeamLimit `json:"team_limits,omitempty" since:"8" item:"per-member" nullable:"false" maxItems:"1000" doc:"with the subject member: teams whose members get another limit. A member keeps one budget, whose limit is their own exception, else their team's, else the default's"`
 

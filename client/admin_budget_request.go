@@ -128,6 +128,7 @@ type Raise struct {
 	Until     *time.Time `json:"until,omitempty" label:"end" required:"false" doc:"when it ends; if omitted, when the budget resets"`
 	Reason    string     `json:"reason,omitempty" maxLength:"1000"`
 	Request   string     `json:"request,omitempty" readOnly:"true" doc:"the approved request that created it"`
+	MayUndo   bool       `json:"may_undo,omitempty" readOnly:"true" doc:"in a list: the caller may end it as a lead"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 }
 

@@ -38,6 +38,13 @@ type Key struct {
 	OwnerStatus string `json:"owner_status,omitempty" enum:"suspended,removed" readOnly:"true" doc:"how its owner has left, which disables the key; if status is active, they left before cluster version 5"`
 
 	DisabledByLead bool `json:"disabled_by_lead,omitempty" readOnly:"true" doc:"a lead has disabled it, so a lead may enable it"`
+
+	LeadsMayRotate *bool    `json:"leads_may_rotate,omitempty" omitted:"stays" label:"rotation by leads" doc:"of a shared key: the leads of its team may rotate it, and so get its secret. A move ends that"`
+	LeadsMayRaise  []string `json:"leads_may_raise,omitempty" readOnly:"true" doc:"ids of its budgets whose approval limit has something left"`
+
+	RotationRenews bool       `json:"rotation_renews,omitempty" readOnly:"true" doc:"a policy's max_key_days has set expires_at, so a rotation sets it anew"`
+	OutlivesPolicy bool       `json:"outlives_policy,omitempty" readOnly:"true" doc:"its secret is valid for longer than a policy's max_key_days allows a new one; rotate it"`
+	OldUsedAt      *time.Time `json:"old_secrets_used_at,omitempty" readOnly:"true" doc:"when a previous secret was last accepted, to within a minute; absent: not since the last rotation"`
 }
 
 // Rotation is the body of POST …/keys/{id}/rotate.

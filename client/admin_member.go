@@ -66,7 +66,10 @@ type Member struct {
 
 	ActiveKeys int `json:"active_keys,omitempty" readOnly:"true" doc:"how many of the member's own API keys work, without child keys; they stop when the member is suspended or removed"`
 
-	EndsAt *time.Time `json:"ends_at,omitempty" label:"end date" doc:"when the member is suspended; absent: never. An invitation without it leaves it as it is"`
+	LastSignInAt *time.Time `json:"last_sign_in_at,omitempty" readOnly:"true" doc:"absent: none since cluster version 9, or the caller may not read the members of their team"`
+	SecondFactor string     `json:"second_factor,omitempty" enum:"none,totp,passkey,sso" readOnly:"true" doc:"what they have besides a password; with sso, the identity provider decides"`
+
+	EndsAt *time.Time `json:"ends_at,omitempty" label:"end date" doc:"when the member is suspended; absent: never. An invitation without it leaves it as it is. In an invitation that gives a member a further role, it ends only that role"`
 }
 
 // MemberRoles is the body of PUT …/members/{id}/roles.
@@ -151,6 +154,11 @@ func (a *Admin) SuspendMember(ctx context.Context, account, id string) (Member, 
 // ResumeMember ends SuspendMember. The member has to sign in anew.
 func (a *Admin) ResumeMember(ctx context.Context, account, id string) (Member, error) {
 	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/resume", repeatable, nil)
+}
+
+// RevokeMemberKeys is SignOutMember, and also revokes all of the member's own keys. They stay a member.
+func (a *Admin) RevokeMemberKeys(ctx context.Context, account, id string) (Member, error) {
+	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/revoke-keys", repeatable, nil)
 }
 
 // SignOutMember ends a member's sessions and personal tokens for the account, on every node.

@@ -51,6 +51,8 @@ type Policy struct {
 
 	ForbidPremiumTiers *bool `json:"forbid_premium_tiers,omitempty" since:"9" label:"ban on premium service tiers" doc:"calls that ask for the service tier priority or ultrafast, or for a speed such as fast, are refused with tier_blocked"`
 
+	MaxKeyDays *int `json:"max_key_days,omitempty" since:"9" label:"longest key life in days" minimum:"0" maximum:"3650" doc:"a new key, or a rotated secret, expires after at most so many days. Older keys keep working, and have outlives_policy. 0: no limit"`
+
 	Allowance *PlanAllowance `json:"allowance,omitempty" since:"9" doc:"credits for each customer that is put on this plan, for each seat. A binding gives none. An edit takes effect at each customer's next renewal"`
 }
 
@@ -127,6 +129,8 @@ type Effective struct {
 	Warnings   []string       `json:"warnings" nullable:"false"`
 
 	CustomersNameOthers bool `json:"customers_name_others,omitempty" doc:"only for the account's root: a customer has an API key that no policy with named_entities keeps to its own part of the tree"`
+
+	RestrictedByTeam []string `json:"restricted_by_team,omitempty" doc:"for the account itself: up to 1,000 own keys outside their owner's team, which that team's lists of models or providers restrict"`
 }
 
 // Contribution is one part of one policy.
@@ -270,6 +274,8 @@ type HeldRole struct {
 	Role   string `json:"role"`
 	Entity string `json:"entity"`
 	Source string `json:"source,omitempty" readOnly:"true" doc:"what manages the role: oidc:<provider> or scim; absent: granted manually"`
+
+	EndsAt *time.Time `json:"ends_at,omitempty" readOnly:"true" doc:"when this role ends, as its invitation has said; absent: never"`
 }
 
 // EntityPolicies are the policies that are bound to one entity, without those of the entities above it.

@@ -127,7 +127,8 @@ type Allowance struct {
 	Assignment string     `json:"assignment,omitempty" doc:"id of the budget, as a request for more names it"`
 
 	MayGive       bool  `json:"may_give,omitempty" doc:"in a member's activity: the caller may raise it as an approver, without a request"`
-	ApprovalLimit int64 `json:"approval_limit,omitempty" doc:"with may_give: the most that the caller may still add in this period; absent: any amount"`
+	ApprovalLimit int64 `json:"approval_limit,omitempty" doc:"with may_give: the most that the caller may still add in this period"`
+	MayLower      bool  `json:"may_lower,omitempty" doc:"in a member's activity: the caller may lower it with a negative raise, as the lead of the member's team"`
 
 	CreditBalance
 	CreditGrants []CreditGrant `json:"credit_grants,omitempty" doc:"the latest 20, newest first; absent: shared"`

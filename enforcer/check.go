@@ -106,6 +106,9 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	}
 	if g := sc.path[0].guard; len(c.key) > 0 && g != nil && g.key != nil {
 		d.KeyOf, d.Owner = g.key.Entity, g.member
+		if len(g.key.Secrets) > 1 {
+			e.noteOldSecret(c, g)
+		}
 	}
 	now := e.c.Wall(at)
 	if d.Code = gate(c, ap, sc, now); d.Code != "" {
@@ -120,6 +123,9 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	}
 	if sc.guarded {
 		sc.policies()
+		if len(sc.owner()) > 0 {
+			e.addTeamRestrictions(cat, ap, sc)
+		}
 		if by, err := e.judge(c, d, cat, ap, sc, now); err != nil {
 			return err
 		} else if by >= 0 && c.asksOnlyLists() {

@@ -1,7 +1,9 @@
 package enforcer
 
 import (
+	"context"
 	"fmt"
+	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -127,4 +129,43 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 		it.Event.Hash = CanonicalHash(it.Event, it.Timed)
 	}
 	return nil
+}
+
+// A node reports the use of a key's replaced secrets once in oldSecretEvery. One that finds no place in the queue, or
+// no leader, is reported with the next.
+const (
+	oldSecretEvery      = time.Minute
+	maxOldSecretsQueued = 256
+)
+
+// noteOldSecret notes whether a call shows a replaced secret during its overlap. It neither waits nor allocates.
+func (e *Enforcer) noteOldSecret(c *Call, g *guard) {
+	if g.key.RotatedAt == 0 || c.TokenKey != nil || c.digest == g.key.Secrets[0].Digest {
+		return
+	}
+	now, noted := e.now(), g.oldUseNotedAt.Load()
+	isNews := now-noted >= oldSecretEvery.Milliseconds() && g.key.Opens(&c.digest, now) == access.Active
+	if !isNews || !g.oldUseNotedAt.CompareAndSwap(noted, now) {
+		return
+	}
+	select {
+	case e.oldSecrets <- g:
+	default:
+		g.oldUseNotedAt.Store(0)
+	}
+}
+
+// reportOldSecrets runs until ctx ends.
+func (e *Enforcer) reportOldSecrets(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case g := <-e.oldSecrets:
+			note := access.NoteOldSecret{Account: g.key.Account, ID: g.key.ID}
+			if e.m.Version() >= note.Needs() && e.Propose(ctx, access.Body(note)) != nil {
+				g.oldUseNotedAt.Store(0)
+			}
+		}
+	}
 }

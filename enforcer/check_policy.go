@@ -23,6 +23,8 @@ type guard struct {
 	team     []byte      // of that member; nil for a child key, which a move does not compile again
 	bound    []*bound    // ascending by policy
 	floor    *bound      // the account's default policy; only at the root
+
+	oldUseNotedAt atomic.Int64 // see noteOldSecret
 }
 
 // bound is a policy as it is bound to one entity.
@@ -30,6 +32,8 @@ type bound struct {
 	rules  *rules
 	to     string
 	limits []limiter
+
+	elsewhere *bound // what of it follows a team's members to their keys outside the team; may be nil
 }
 
 // rules is one version of a policy. All its bindings share it.
@@ -37,6 +41,8 @@ type rules struct {
 	*access.Policy
 	once  sync.Once
 	lists *policy.Policy
+
+	restrictions *rules // see access.Policy.Restrictions; may be nil
 }
 
 // compiled returns the policy's lists. The first call that needs them compiles them.
@@ -84,9 +90,16 @@ func (e *Enforcer) bind(c *catalog, p *access.Policy, to string, per access.Per)
 	r := ref.now.Load()
 	if r == nil || r.Policy != p {
 		r = &rules{Policy: p}
+		if part := p.Restrictions(); part != nil {
+			r.restrictions = &rules{Policy: part}
+		}
 		ref.now.Store(r)
 	}
-	return &bound{rules: r, to: to, limits: e.limitersOf(p, to, per)}
+	b := &bound{rules: r, to: to, limits: e.limitersOf(p, to, per)}
+	if r.restrictions != nil {
+		b.elsewhere = &bound{rules: r.restrictions, to: to}
+	}
+	return b
 }
 
 // standing returns why an entity of the call's chain refuses every call, or "".

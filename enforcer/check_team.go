@@ -35,3 +35,26 @@ func (sc *scratch) ownersTeam() []byte {
 	}
 	return nil
 }
+
+// addTeamRestrictions adds the lists of models and providers of a member's team to the policies of their own key,
+// wherever that was made: any lead can give them a role in another team. It allocates nothing.
+func (e *Enforcer) addTeamRestrictions(cat *catalog, ap *accountPlans, sc *scratch) {
+	team := sc.ownersTeam()
+	if team == nil || sc.isAboveKey(view(team)) {
+		return
+	}
+	for at := e.level(cat, ap, team); at.up != nil && !sc.isAboveKey(at.id); at = e.above(ap, at) {
+		if at.guard == nil {
+			continue
+		}
+		for _, b := range at.guard.bound {
+			if b.elsewhere != nil {
+				sc.bound = append(sc.bound, b.elsewhere)
+			}
+		}
+	}
+}
+
+func (sc *scratch) isAboveKey(entity string) bool {
+	return slices.ContainsFunc(sc.keyChain(), func(at *compiled) bool { return at.id == entity })
+}

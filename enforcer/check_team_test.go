@@ -43,3 +43,26 @@ func TestARestrictedModelFollowsAMembersTeamAndNotTheirRoles(t *testing.T) {
 	n.commit(fsm.MoveEntity{Account: "acme", ID: "vision"})
 	want("after her team has left ml", "model_blocked")
 }
+
+func TestOnlyATeamsRestrictionsFollowAKeyElsewhereAndAllocateNothing(t *testing.T) {
+	n := newEvesNode(t)
+	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "hack", Type: "team"}}})
+	_, old := testSecret(4)
+	_, present := testSecret(5)
+	key := access.Key{ID: "key_4", Account: "acme", Entity: "hack", Member: "mem_eve", Secrets: []access.Secret{{Digest: old}}}
+	n.commit(access.Body(access.MakeKey{Key: key}))
+	n.commit(access.Body(access.RotateKey{Account: "acme", ID: key.ID, Digest: present, OverlapMS: 3_600_000}))
+	grants := []people.Grant{{Role: people.Ordinary, Entity: "team"}, {Role: people.Ordinary, Entity: "hack"}}
+	n.commit(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: "mem_eve", Grants: grants}))
+	office := access.Policy{ID: "p", Models: access.Lists{Block: []string{"*opus*"}}, IPs: access.Lists{Allow: []string{"10.0.0.0/8"}}}
+	n.policies(map[string][]string{"p": {"team"}}, office)
+
+	if a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"model":"claude-opus-5"}`, secretOf(4))); a.code() != "model_blocked" {
+		t.Errorf("the model that her team blocks: %s", a.text)
+	}
+	call, d := &Call{Key: []byte(secretOf(4)), Model: []byte("gpt-4o"), Usage: oneRequest}, new(Decision)
+	allocs := testing.AllocsPerRun(10_000, func() { n.decides(t, call, d) })
+	if allocates := allocs != 0 && !raceEnabled; allocates || !d.Allowed {
+		t.Errorf("another model: %s with %v allocations", d.Code, allocs)
+	}
+}

@@ -105,6 +105,7 @@ func (e *Enforcer) Run(ctx context.Context, propose func(context.Context, fsm.Bo
 	running.Go(func() { e.resumeGiving(ctx) })
 	running.Go(func() { e.correctLapses(ctx) })
 	running.Go(func() { e.reportFirstRefusals(ctx) })
+	running.Go(func() { e.reportOldSecrets(ctx) })
 	wait, cancel := context.WithTimeout(ctx, settleWait)
 	_ = e.ship.drained(wait) // best effort: to report earlier is safe
 	cancel()

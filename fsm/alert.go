@@ -47,6 +47,7 @@ const (
 
 	EventCertificateExpiring = "certificate.expiring" // since Version9
 	EventTokenExpiring       = "token.expiring"       // since Version9
+	EventKeyExpiring         = "key.expiring"         // since Version9
 
 	EventCapacityLow  = "capacity.low"  // since Version9
 	EventCapacityFull = "capacity.full" // since Version9
@@ -63,6 +64,7 @@ var AlertEvents = []string{
 	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 	EventCreditLow, EventCreditExpired, EventPriceMissing, EventPriceChanged, EventWeeklySummary, EventCacheFailing,
 	EventCertificateExpiring, EventTokenExpiring, EventCapacityLow, EventCapacityFull, EventNodeLost, EventPeriodClosed,
+	EventKeyExpiring,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
@@ -20,8 +21,8 @@ type Default struct {
 	CreatedAt int64        `msgpack:"created_at"`
 	UpdatedAt int64        `msgpack:"updated_at"`
 
-	// ApprovalLimits say how much a member's leads may add to the member's budget in a period. They ascend by
-	// capability. From Version5 on.
+	// ApprovalLimits say how much leads may add to each of its budgets in a period. They ascend by
+	// capability. From Version5 on, and with a Type from Version9 on.
 	ApprovalLimits []Quantity `msgpack:"approval_limits,omitempty"`
 
 	TeamLimits []TeamLimit `msgpack:"team_limits,omitempty"` // ascending by entity and budget; from Version8 on
@@ -56,7 +57,8 @@ func (DeleteDefault) kind() kind { return kindDeleteDefault }
 
 // Needs implements Versioned.
 func (c PutDefault) Needs() Version {
-	if c.Default.CustomerManaged {
+	delegatesByType := c.Default.Type != "" && len(c.Default.ApprovalLimits) > 0
+	if c.Default.CustomerManaged || delegatesByType {
 		return Version9
 	}
 	if AnyCarries(c.Default.Budgets) || len(c.Default.TeamLimits) > 0 {
@@ -280,8 +282,8 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	}
 	for _, q := range d.ApprovalLimits {
 		switch field := "approval_limits." + q.Capability; {
-		case d.Subject != SubjectMember:
-			f.add(field, "goes with the subject member, because only members have leads; leave it out")
+		case d.Type != "" && t.s.version() < Version9, d.Type == "" && d.Subject != SubjectMember:
+			f.add(field, "goes with a type or the subject member, because of all subjects only members have leads; leave it out")
 		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
 			f.add(field, "is for a capability that none of the default's budgets has; leave it out")
 		case q.Amount < 1 || q.Amount > MaxAmount:
@@ -362,17 +364,41 @@ func (v *View) DefaultsNear(account string, part Subtrees) (all []*Default) {
 	return all
 }
 
-// ApprovalLimit returns how much a member's leads may add to that member's budget in a period, or 0. It also counts
-// for an exception from the default.
+// ApprovalLimit returns how much leads may add to a budget in a period, or 0. It also counts for an exception from
+// the default.
 func (v *View) ApprovalLimit(a *Assignment) (limit int64) {
-	for _, d := range v.s.accounts[a.Account].defaults.under[a.Entity] {
+	for _, d := range v.defaultsBehind(a) {
 		for _, q := range d.ApprovalLimits {
-			if q.Capability == a.Capability && slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.measuresSame(a) }) {
+			if q.Capability == a.Capability {
 				limit = q.Amount
 			}
 		}
 	}
 	return limit
+}
+
+// defaultsBehind returns the nearest defaults that give a budget, or from which it is an exception.
+func (v *View) defaultsBehind(a *Assignment) (found []*Default) {
+	collect := func(under, entityType, subject string) {
+		for _, d := range v.DefaultsUnder(a.Account, under) {
+			gives := slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.measuresSame(a) })
+			if gives && d.Type == entityType && d.Subject == subject {
+				found = append(found, d)
+			}
+		}
+	}
+	if subject, _, isOfSubject := strings.Cut(a.Subject, ":"); isOfSubject {
+		collect(a.Entity, "", subject)
+		return found
+	}
+	if d := v.Default(a.Account, a.Default); d != nil {
+		return []*Default{d}
+	}
+	holder := v.Entity(a.Account, a.Entity)
+	for e := holder; e != nil && found == nil; e = v.Entity(a.Account, e.Parent) {
+		collect(e.Parent, holder.Type, "")
+	}
+	return found
 }
 
 type defaultDocument struct {

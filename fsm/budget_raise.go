@@ -40,7 +40,7 @@ type Raise struct {
 // approved reports whether a raise was made by the right to approve requests, and not by the right to set budgets.
 func (g *Raise) approved() bool { return g.Request != "" || g.Unasked }
 
-// ApprovalLeft returns how much a member's leads may still add to that member's budget in this period.
+// ApprovalLeft returns how much leads may still add to a budget in this period.
 func ApprovalLeft(v ModuleView, a *Assignment) int64 {
 	left := v.ApprovalLimit(a)
 	for _, raise := range a.Raises {
@@ -209,7 +209,7 @@ func checkApprovalLeft(v ModuleView, a *Assignment, amount int64) *Error {
 	if amount <= left {
 		return nil
 	}
-	const format = "leads may add %s more to this member's budget in this period, and this is %s; give less, or ask an owner"
+	const format = "leads may add %s more to this budget in this period, and this is %s; give less, or ask an owner"
 	return &Error{Code: CodeForbid, Message: fmt.Sprintf(format, v.AmountText(a.Capability, left), v.AmountText(a.Capability, amount))}
 }
 
@@ -380,6 +380,9 @@ type RaiseReceipt struct {
 
 // Needs implements Versioned.
 func (c RaiseLimit) Needs() Version {
+	if c.Raise.Unasked && c.Raise.Amount < 0 {
+		return Version9
+	}
 	if c.Raise.Unasked || c.ByLead {
 		return Version8
 	}
@@ -442,9 +445,9 @@ func mergeApproved(raises []Raise) (merged []Raise, gone Raise, ok bool) {
 	return slices.Delete(merged, from, from+1), gone, true
 }
 
-// mergeable reports whether two raises can become one. Approvals only add, and direct raises stay as they were made.
+// mergeable reports whether two raises can become one. Cuts and direct raises stay as they were made.
 func mergeable(a, b *Raise) bool {
-	return a.approved() && b.approved() && a.Amount+b.Amount <= MaxAmount
+	return a.approved() && b.approved() && min(a.Amount, b.Amount) > 0 && a.Amount+b.Amount <= MaxAmount
 }
 
 // endingTogether returns the oldest two mergeable raises with the same end, or −1.

@@ -51,6 +51,7 @@ type ModuleView interface {
 	LimitOf(a *Assignment) int64
 	PoolOf(a *Assignment) *Assignment
 	ApprovalLimit(a *Assignment) int64
+	Default(account, id string) *Default
 	AmountText(capability string, n int64) string
 
 	PlanOf(account, entity string) *CustomerPlan
@@ -404,6 +405,24 @@ func (x *Txn) MemberStatusChanged(account, member string) {
 // SignedOut tells each SignOutListener that the entry has ended sessions.
 func (x *Txn) SignedOut(account, member string, ends func(factors []string) bool) {
 	notify(x.t, func(l SignOutListener, t *Txn, v ModuleView) { l.SignedOut(t, v, account, member, ends) })
+}
+
+// OwnKeyStopper is a module that has members' own keys.
+type OwnKeyStopper interface {
+	// RevokeOwnKeys revokes every key of which a member has a secret of their own.
+	RevokeOwnKeys(t *Txn, account, member string)
+	// DisableOwnKeys disables a member's own keys at some entities.
+	DisableOwnKeys(t *Txn, account, member string, at func(entity string) bool)
+}
+
+// RevokeOwnKeys calls each OwnKeyStopper.
+func (x *Txn) RevokeOwnKeys(account, member string) {
+	notify(x.t, func(l OwnKeyStopper, t *Txn, _ ModuleView) { l.RevokeOwnKeys(t, account, member) })
+}
+
+// DisableOwnKeys calls each OwnKeyStopper.
+func (x *Txn) DisableOwnKeys(account, member string, at func(entity string) bool) {
+	notify(x.t, func(l OwnKeyStopper, t *Txn, _ ModuleView) { l.DisableOwnKeys(t, account, member, at) })
 }
 
 // notify calls f for each module that is an L, in the order of their numbers.

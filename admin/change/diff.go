@@ -197,11 +197,21 @@ func (c Scope) Losses(s *Setting, before, after, given Object) (all []Loss) {
 	for _, f := range is {
 		stays[f.Item] = true
 	}
+	rezoned := map[string]bool{} // the paths, without their zones, of what is new
+	for path, f := range is {
+		if _, existed := was[path]; !existed && f.Item != "" && !f.IsDefault {
+			rezoned[withoutZone(path)] = true
+		}
+	}
 	for _, d := range differences(was, is) {
 		loss := Loss{Difference: d, Omitted: !sent[d.Path].exists()}
 		switch setting := d.From.Setting; {
 		case d.From.IsDefault:
 			continue
+		case !stays[d.From.Item] && rezoned[withoutZone(d.From.Item)+".limit"]: // the budget stays, in another zone
+			if rezoned[withoutZone(d.Path)] {
+				continue
+			}
 		case !stays[d.From.Item]:
 			if loss.Kind = LostItem; d.Path != d.From.Item+".limit" {
 				continue

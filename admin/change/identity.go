@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +53,11 @@ func (b Budget) Name() string {
 	}
 	return name
 }
+
+var zoneInName = regexp.MustCompile(` \([^)]*\)`)
+
+// withoutZone takes the time zone out of a path that has a budget's Name.
+func withoutZone(path string) string { return zoneInName.ReplaceAllString(path, "") }
 
 // Kind is Name without the time zone and the anchor, which a write may leave out.
 func (b Budget) Kind() string {

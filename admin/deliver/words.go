@@ -177,6 +177,8 @@ func accessWording(a *client.Alert, n Names) wording {
 		return say("The API key "+target+" was revoked", " in %s. Its calls are refused from now on.", n.Entity)
 	case fsm.EventKeyExposed:
 		return say("The API key "+target+" was exposed", " in a request to a model. The gateway masked it, but it is probably in a transcript on disk. It works until you rotate it.")
+	case fsm.EventKeyExpiring:
+		return expiryWording(a, n, target)
 	case fsm.EventKeyOwnerLeft:
 		return say(n.Entity+" has API keys that still work although their owners have left", ". The Keys page marks them: revoke them, or hand them over.")
 	case fsm.EventMemberInvited:
@@ -319,4 +321,17 @@ type webhookMessage struct {
 	Type      string       `json:"type"`
 	Timestamp time.Time    `json:"timestamp"`
 	Data      client.Alert `json:"data"`
+}
+
+func expiryWording(a *client.Alert, n Names, name string) wording {
+	var key client.Key
+	_ = json.Unmarshal(a.Details, &key) // the cluster has written them
+	when, fix := "soon", "Create another key, or have an admin change its expiry"
+	if key.ExpiresAt != nil {
+		when = "on " + mail.Time(*key.ExpiresAt, n.Zone)
+	}
+	if key.RotationRenews {
+		fix = "Rotate it to get a new secret and a new expiry"
+	}
+	return say("The API key "+name+" expires "+when, ". Its calls in %s are refused from then on. %s.", n.Entity, fix)
 }

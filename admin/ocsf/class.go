@@ -28,6 +28,8 @@ var activities = map[string]activity{
 	"session.delete":  {authentication, 2}, // logoff
 	"member.sign_out": {authentication, 2},
 
+	"member.revoke_keys": {authentication, 2},
+
 	"member.invite":     {accountChange, 1},
 	"invitation.accept": {accountChange, 2},
 	"member.resume":     {accountChange, 2},

@@ -71,16 +71,21 @@ func subjectsOf(x *trust.Trust, claims jwt.Claims) (subjects client.Subjects, er
 func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Claims) (string, error) {
 	var member, entity string
 	var key *access.Key
+	var revokedAt int64
 	var err error
 	issued, dated := claims.Time("iat")
 	read := func(w *fsm.View) {
 		if member, entity, err = placeOf(w, x, claims); err == nil {
 			// Revoking the key ends the tokens that exist. Disabling it keeps the member out.
 			key = cmp.Or(access.Of(w).RevokedSince(x.Account, member, issued.UnixMilli()), access.Of(w).SignInKey(x.Account, member, entity))
+			revokedAt = people.Of(w).Member(x.Account, member).KeysRevokedAt
 		}
 	}
 	if v.c.Machine.View(read); err != nil {
 		return "", err
+	}
+	if revokedAt != 0 && issued.UnixMilli() <= revokedAt {
+		return "", refuse("its claim iat does not show that it was issued after its member's keys were revoked", x).about(claims, "")
 	}
 	if key != nil && key.RevokedAt != 0 && !dated {
 		return "", refuse("it lacks the claim iat, which shows that it was issued after its member's sign-in key was revoked", x).about(claims, "")

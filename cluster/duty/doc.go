@@ -15,6 +15,6 @@
 //	members.go     suspends members whose end date has come
 //	retention.go   drops old ledger lines
 //	stand_ins.go   corrects stand-in prices once the real ones arrive
-//	tokens.go      announces access tokens that expire soon
+//	tokens.go      announces access tokens and keys that expire soon
 //	wait.go        waits for an entry while nothing is due
 package duty

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Tokens raises the alert token.expiring: the gateway, backend or backup job that has such a token stops with it.
+// It also raises key.expiring.
 type Tokens struct {
 	Machine *fsm.Machine
 	Log     *slog.Logger
@@ -19,6 +21,9 @@ type Tokens struct {
 // Run implements cluster.Config.Duties.
 func (t Tokens) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
 	for again := true; again; again = pause.ForTick(ctx, time.Hour) {
+		if err := t.announceKeys(ctx, propose); err != nil && ctx.Err() == nil {
+			t.Log.Warn("keys that expire soon are not announced yet", "error", err)
+		}
 		if err := t.announce(ctx, propose); err != nil && ctx.Err() == nil {
 			t.Log.Warn("tokens that expire soon are not announced yet", "error", err)
 		}
@@ -53,4 +58,18 @@ func (t Tokens) alertOf(k *fsm.Token, now time.Time) (alert fsm.Body) {
 		alert = expiry.Announce(v, fsm.Alert{Event: fsm.EventTokenExpiring, Account: k.Account, Target: k.ID}, now)
 	})
 	return alert
+}
+
+// maxKeysAnnounced bounds the alerts after one look.
+const maxKeysAnnounced = 2_000
+
+func (t Tokens) announceKeys(ctx context.Context, propose func(context.Context, fsm.Body) error) error {
+	var due []access.AnnounceExpiry
+	t.Machine.View(func(v *fsm.View) { due = access.Of(v).ExpiriesDue(v, time.Now().UnixMilli(), maxKeysAnnounced) })
+	for _, c := range due {
+		if err := propose(ctx, access.Body(c)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -43,9 +43,9 @@ func (p *Policy) IsPlan() bool { return len(p.Budgets) > 0 || p.Allowance != nil
 // OnlyLimits reports whether a policy restricts nothing but amounts and rates.
 func (p *Policy) OnlyLimits() bool {
 	listed := func(l *Lists) bool { return l != nil && len(l.Allow)+len(l.Block) > 0 }
-	hasLists := listed(&p.Models) || listed(&p.IPs) || listed(&p.Members) || listed(p.Tools) || len(p.Guardrails) > 0
+	hasLists := p.restricts() || listed(&p.IPs) || listed(&p.Members) || listed(p.Tools) || len(p.Guardrails) > 0
 	forbids := p.RefuseUnpriced || p.RefuseUnpricedTools || p.ForbidChildKeys || p.ConfineObjects || p.OwnNames || p.ForbidPremiumTiers
-	return !hasLists && !forbids
+	return !hasLists && !forbids && p.MaxKeyDays == 0
 }
 
 // Chain returns an entity and those above it, nearest first.

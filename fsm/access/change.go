@@ -11,6 +11,8 @@ type ChangeKey struct {
 	Disabled  *bool   `msgpack:"d,omitempty"`
 	AsLead    bool    `msgpack:"l,omitempty"` // Disabled is set by a lead, who may not write keys
 
+	LeadsRotate *bool `msgpack:"r,omitempty"`
+
 	Budgets []fsm.Assignment `msgpack:"b,omitempty"` // made or changed; the key's other budgets stay
 	Seed    Seed             `msgpack:"s"`
 
@@ -39,8 +41,12 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		f.Name("name", k.Name)
 	}
 	if c.ExpiresAt != nil && *c.ExpiresAt != k.ExpiresAt {
-		k.ExpiresAt = *c.ExpiresAt
-		checkExpiry(&f, k.ExpiresAt, v.Now())
+		k.changeExpiry(&f, *c.ExpiresAt, s.maxLife(v, old, nil))
+		checkExpiry(&f, *c.ExpiresAt, v.Now())
+	}
+	if c.LeadsRotate != nil {
+		k.LeadsRotate = *c.LeadsRotate
+		k.checkDelegation(&f)
 	}
 	if c.Disabled != nil {
 		if err := k.setDisabled(*c.Disabled, c.AsLead); err != nil {
@@ -64,7 +70,8 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 			return p, err
 		}
 	}
-	if k.Name == old.Name && k.ExpiresAt == old.ExpiresAt && !switched && len(b.changes) == 0 && (old.RevokedAt == 0 || len(c.Budgets) == 0) {
+	isSame := k.Name == old.Name && k.ExpiresAt == old.ExpiresAt && k.LeadsRotate == old.LeadsRotate
+	if isSame && !switched && len(b.changes) == 0 && (old.RevokedAt == 0 || len(c.Budgets) == 0) {
 		return p, nil
 	}
 	if old.RevokedAt != 0 {
@@ -111,20 +118,24 @@ func (c RevokeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	if err != nil || old.RevokedAt != 0 {
 		return p, err
 	}
-	k := *old
-	k.RevokedAt, k.UpdatedAt = v.Now(), v.Now()
-	p.Do = func(t *fsm.Txn) {
-		s.store(t, &k, "key.revoke")
-		s.revokeChildren(t, &k, k.RevokedAt)
-		if k.Parent == "" { // child keys come and go by the thousand
-			t.Alert(k.alert(fsm.EventKeyRevoked), k.document(s))
-		}
-	}
+	p.Do = func(t *fsm.Txn) { s.revoke(t, *old) }
 	return p, nil
+}
+
+func (s *State) revoke(t *fsm.Txn, k Key) {
+	k.RevokedAt, k.UpdatedAt = t.View().Now(), t.View().Now()
+	s.store(t, &k, "key.revoke")
+	s.revokeChildren(t, &k, k.RevokedAt)
+	if k.Parent == "" { // child keys come and go by the thousand
+		t.Alert(k.alert(fsm.EventKeyRevoked), k.document(s))
+	}
 }
 
 // Needs implements fsm.Versioned.
 func (c ChangeKey) Needs() fsm.Version {
+	if c.LeadsRotate != nil {
+		return fsm.Version9
+	}
 	if c.AsLead {
 		return fsm.Version8
 	}

@@ -37,6 +37,8 @@ const (
 	kindEndLogin
 	kindSetPolicies
 	kindMoveKey
+	kindAnnounceExpiry
+	kindNoteOldSecret
 )
 
 // commands decodes a command by its kind. Each new command gets a line here.
@@ -58,6 +60,9 @@ var commands = [...]func(*msgpack.Decoder) (Command, error){
 	kindEndLogin:      decode[EndLogin],
 	kindSetPolicies:   decode[SetPolicies],
 	kindMoveKey:       decode[MoveKey],
+
+	kindAnnounceExpiry: decode[AnnounceExpiry],
+	kindNoteOldSecret:  decode[NoteOldSecret],
 }
 
 func decode[T Command](d *msgpack.Decoder) (Command, error) {

@@ -23,6 +23,9 @@ type keyDocument struct {
 	CreatedAt *string  `json:"created_at"`
 	Parent    string   `json:"parent,omitempty"`
 	ByLead    bool     `json:"disabled_by_lead,omitempty"`
+
+	LeadsRotate bool `json:"leads_may_rotate,omitempty"`
+	Renews      bool `json:"rotation_renews,omitempty"`
 }
 
 func (k *Key) document(s *State) any {
@@ -33,7 +36,7 @@ func (k *Key) document(s *State) any {
 	return keyDocument{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Hint: k.Hint, Disabled: k.Disabled, ExpiresAt: timestamp(k.ExpiresAt),
 		RevokedAt: timestamp(k.RevokedAt), RotatedAt: timestamp(k.RotatedAt), OldUntil: timestamp(k.OldUntil()), CreatedAt: timestamp(k.CreatedAt), Policies: policies, Parent: k.Parent,
-		ByLead: k.ByLead,
+		ByLead: k.ByLead, LeadsRotate: k.LeadsRotate, Renews: k.Renews,
 	}
 }
 
@@ -82,6 +85,7 @@ type policyDocument struct {
 
 	NamedEntities string   `json:"named_entities,omitempty"`
 	ModelsExcept  []string `json:"models_except,omitempty"`
+	MaxKeyDays    int      `json:"max_key_days,omitempty"`
 
 	WaitForApproval int64 `json:"wait_for_approval_ms,omitempty"`
 	WaitOwnKeysOnly bool  `json:"wait_own_keys_only,omitempty"`
@@ -126,6 +130,7 @@ func (p *Policy) document() any {
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
 		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, WaitOwnKeysOnly: p.WaitOwnKeysOnly, Guardrails: p.Guardrails, Strict: p.Strict,
 		ModelsExcept: p.ModelsExcept, ForbidPremiumTiers: p.ForbidPremiumTiers, Allowance: fsm.AllowanceDocumentOf(p.Allowance),
+		MaxKeyDays: p.MaxKeyDays,
 	}
 	if p.OwnNames {
 		d.NamedEntities = "own"

@@ -49,6 +49,7 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	}
 	checkExpiry(&f, k.ExpiresAt, v.Now())
 	checkBudgets(&f, c.Budgets)
+	k.checkDelegation(&f)
 	if len(k.Secrets) != 1 || k.Secrets[0].Digest == [32]byte{} {
 		f.Add("secret", "has no digest")
 	}
@@ -62,6 +63,7 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		return p, conflict("the id or the secret is taken; send the request again to get others")
 	}
 	k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
+	k.beginLife(s.maxLife(v, k, c.Policies))
 	if v.Version() >= fsm.Version5 {
 		k.OwnerStatus = ownerStatusOf(people.Of(v).Member(k.Account, k.Member))
 	}
@@ -127,6 +129,9 @@ func (s Seed) assignment(now int64, n int) string {
 
 // Needs implements fsm.Versioned.
 func (c MakeKey) Needs() fsm.Version {
+	if c.Key.LeadsRotate {
+		return fsm.Version9
+	}
 	if c.Author != nil {
 		return fsm.Version7
 	}

@@ -36,6 +36,10 @@ func (c MoveKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	p.MoveKey = &fsm.MoveEntity{Account: c.Account, ID: c.ID, Parent: c.Entity}
 	p.Do = func(t *fsm.Txn) {
 		s.MemberEntityMoved(t, v, c.Account, c.ID)
+		if moved := *s.Key(c.Account, c.ID); moved.LeadsRotate {
+			moved.LeadsRotate = false // it was delegated to other leads
+			s.write(t, &moved)
+		}
 		t.Audit("key.move", c.Account, c.ID, k.document(s), s.Key(c.Account, c.ID).document(s))
 	}
 	return p, nil

@@ -41,6 +41,7 @@ func ownerStatusOf(m *people.Member) OwnerStatus {
 var (
 	_ fsm.MemberListener  = (*State)(nil)
 	_ fsm.UpgradeListener = (*State)(nil)
+	_ fsm.OwnKeyStopper   = (*State)(nil)
 )
 
 // MemberStatusChanged implements fsm.MemberListener: it stops a member's keys, or lets them work again.
@@ -61,6 +62,29 @@ func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, membe
 		next := *k
 		next.OwnerStatus, next.Exempt, next.UpdatedAt = status, false, v.Now()
 		s.write(t, &next)
+	}
+}
+
+// RevokeOwnKeys implements fsm.OwnKeyStopper. A sign-in key has no secret. It stays, because the member's next login
+// would get a new one without what admins have set on it.
+func (s *State) RevokeOwnKeys(t *fsm.Txn, account, member string) {
+	for k := range s.Owned(account, member) {
+		if k.SignIn {
+			s.revokeChildren(t, k, t.View().Now())
+		} else {
+			s.revoke(t, *k)
+		}
+	}
+}
+
+// DisableOwnKeys implements fsm.OwnKeyStopper. A lead of the place may enable them again.
+func (s *State) DisableOwnKeys(t *fsm.Txn, account, member string, at func(entity string) bool) {
+	for k := range s.Owned(account, member) {
+		if !k.Disabled && at(k.Entity) {
+			next := *k
+			next.Disabled, next.ByLead, next.UpdatedAt = true, true, t.View().Now()
+			s.store(t, &next, "key.disable")
+		}
 	}
 }
 

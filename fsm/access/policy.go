@@ -41,6 +41,7 @@ type Policy struct {
 	ModelsExcept []string `msgpack:"models_except,omitempty"` // teams to which Models does not apply, ascending; from cluster version 8 on
 
 	ForbidPremiumTiers bool `msgpack:"no_premium_tiers,omitempty"` // from cluster version 9 on
+	MaxKeyDays         int  `msgpack:"max_key_days,omitempty"`     // likewise; see key_life.go
 
 	Fallbacks []Fallback `msgpack:"fallbacks,omitempty"` // from cluster version 3 on
 

@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -22,6 +23,61 @@ func (s *State) TeamOf(v fsm.ModuleView, account, entity string) string {
 		}
 	}
 	return entity
+}
+
+// restricts reports whether a policy lists models or providers.
+func (p *Policy) restricts() bool {
+	return len(p.Models.Allow)+len(p.Models.Block) > 0 || p.Providers != nil
+}
+
+// Restrictions returns the part of a policy that follows a team's members to their own keys elsewhere: its lists of
+// models and providers. It is nil if there are none.
+func (p *Policy) Restrictions() *Policy {
+	if !p.restricts() {
+		return nil
+	}
+	return &Policy{ID: p.ID, Account: p.Account, Observe: p.Observe, Models: p.Models, ModelsExcept: p.ModelsExcept, Providers: p.Providers}
+}
+
+// TeamRestrictions yields the Restrictions at and above a team that are not above an entity anyway, and where each is bound.
+func (s *State) TeamRestrictions(v fsm.ModuleView, account, team, entity string) iter.Seq2[*Policy, string] {
+	return func(yield func(*Policy, string) bool) {
+		for e := v.Entity(account, team); e != nil && !v.Within(account, entity, e.ID); e = v.Entity(account, e.Parent) {
+			for _, b := range s.Bound(account, e.ID) {
+				if p := s.Policy(account, b.Policy).Restrictions(); p != nil && !yield(p, e.ID) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// EnforcedOnMember is Enforced for an own key, at an entity, of a member of a team.
+func (s *State) EnforcedOnMember(v fsm.ModuleView, account, team, entity string) []*Policy {
+	all := slices.Collect(s.Enforced(v, account, entity))
+	for p := range s.TeamRestrictions(v, account, team, entity) {
+		if !p.Observe {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// RestrictedElsewhere returns the ids of an account's active keys that are outside their owner's team, and under its
+// restrictions. They ascend.
+func (s *State) RestrictedElsewhere(v fsm.ModuleView, account string, now int64) (ids []string) {
+	for _, member := range people.Of(v).MemberIDs(account) {
+		for k := range s.Owned(account, member) {
+			for p := range s.TeamRestrictions(v, account, s.TeamOf(v, account, k.ID), k.ID) {
+				if !p.Observe && k.Status(now) == Active {
+					ids = append(ids, k.ID)
+					break
+				}
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // checkModelsExcept checks the exempt teams, and sorts them.

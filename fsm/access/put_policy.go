@@ -30,7 +30,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.Allowance != nil || c.Policy.ForbidPremiumTiers {
+	if c.Policy.Allowance != nil || c.Policy.ForbidPremiumTiers || c.Policy.MaxKeyDays != 0 {
 		return fsm.Version9
 	}
 	if fsm.AnyCarries(c.Policy.Budgets) || len(c.Policy.ModelsExcept) > 0 {
@@ -130,6 +130,9 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	checkFallbacks(&f, p.Fallbacks)
 	CheckTools(&f, p.ToolLists())
 	checkGuardrails(&f, p, v)
+	if p.MaxKeyDays < 0 || p.MaxKeyDays > maxKeyDays {
+		f.Add("max_key_days", "is %d; use 1 to %d, or 0 for no limit", p.MaxKeyDays, maxKeyDays)
+	}
 	if p.WaitForApproval < 0 || p.WaitForApproval > MaxWaitForApproval {
 		f.Add("wait_for_approval_ms", "is %d; use 0 to %d, which is 30 minutes", p.WaitForApproval, MaxWaitForApproval)
 	}

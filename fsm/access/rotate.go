@@ -22,6 +22,7 @@ type RotateKey struct {
 	Digest    [32]byte `msgpack:"d"`
 	Hint      string   `msgpack:"h"`
 	OverlapMS int64    `msgpack:"o,omitempty"`
+	AsLead    bool     `msgpack:"l,omitempty"` // by a lead, who may not write keys
 }
 
 func (RotateKey) kind() kind { return kindRotateKey }
@@ -40,13 +41,15 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, err
 	}
 	switch _, taken := s.ByDigest(c.Digest); {
+	case c.AsLead && !old.LeadsRotate:
+		return p, &fsm.Error{Code: fsm.CodeForbid, Message: notDelegated}
 	case old.Parent != "":
 		return p, fixed(old, "secret")
 	case old.SignIn:
 		return p, signInKeyFixed(old, "given a secret")
 	case old.Status(now) == Revoked:
 		return p, revoked(old)
-	case old.Status(now) == Expired:
+	case orForever(old.lastExpiry()) <= now:
 		return p, conflict("key %q has expired, and its new secret would be no good; change expires_at first", old.ID)
 	case taken:
 		return p, conflict("the secret is taken; send the request again to get another")
@@ -54,6 +57,9 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	k := *old
 	k.Secrets, k.Old = []Secret{{Digest: c.Digest}}, slices.Clone(old.Old)
 	end := now + c.OverlapMS
+	if old.Renews { // the key's new expiry is not for them
+		end = min(end, old.ExpiresAt)
+	}
 	for _, before := range old.Secrets {
 		if before.Until == 0 || before.Until > end {
 			before.Until = end
@@ -70,6 +76,8 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	forgotten := k.Old[:max(0, len(k.Old)-MaxOld)]
 	k.Old = k.Old[len(forgotten):]
 	k.Hint, k.RotatedAt, k.UpdatedAt = c.Hint, now, now
+	k.OldUsedAt = 0
+	k.beginLife(s.maxLife(v, old, nil))
 	p.Do = func(t *fsm.Txn) {
 		s.store(t, &k, "key.rotate")
 		s.storeSecret(t, &k, c.Digest)
@@ -77,6 +85,45 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		for _, digest := range forgotten {
 			s.forgetSecret(t, digest)
 		}
+	}
+	return p, nil
+}
+
+// Needs implements fsm.Versioned.
+func (c RotateKey) Needs() fsm.Version {
+	if c.AsLead {
+		return fsm.Version9
+	}
+	return fsm.Version1
+}
+
+const notDelegated = "rotating this key needs key:write, because it reveals the new secret; " +
+	"an admin can delegate that for a shared key with bursar key set --leads-may-rotate"
+
+// checkDelegation refuses to let leads have the secret of a key that is not shared.
+func (k *Key) checkDelegation(f *fsm.Faults) {
+	isShared := k.Member == "" && k.Parent == ""
+	if k.LeadsRotate && !isShared {
+		f.Add("leads_may_rotate", "is for shared keys, and this is a member's own or a child key; leave it out")
+	}
+}
+
+// NoteOldSecret records that a replaced secret of a key has just been used.
+type NoteOldSecret struct {
+	Account string `msgpack:"a"`
+	ID      string `msgpack:"i"`
+}
+
+func (NoteOldSecret) kind() kind { return kindNoteOldSecret }
+
+// Needs implements fsm.Versioned.
+func (NoteOldSecret) Needs() fsm.Version { return fsm.Version9 }
+
+func (c NoteOldSecret) plan(s *State, v fsm.ModuleView) (p fsm.Plan, _ *fsm.Error) {
+	if old := s.Key(c.Account, c.ID); old != nil {
+		k := *old
+		k.OldUsedAt = v.Now()
+		p.Do = func(t *fsm.Txn) { s.writeQuietly(t, &k) }
 	}
 	return p, nil
 }

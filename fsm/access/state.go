@@ -165,9 +165,14 @@ func (s *State) storeFrom(t *fsm.Txn, k *Key, action string, from any) {
 
 // write is store without an entry in the audit trail.
 func (s *State) write(t *fsm.Txn, k *Key) {
+	s.writeQuietly(t, k)
+	t.Touch(k.Account, k.ID)
+}
+
+// writeQuietly is write for a change that decides no call, so nodes need not read the key again.
+func (s *State) writeQuietly(t *fsm.Txn, k *Key) {
 	s.keep(k)
 	t.Put(keyRow(k.Account, k.ID), k)
-	t.Touch(k.Account, k.ID)
 }
 
 // storeSecret records the key of a secret.

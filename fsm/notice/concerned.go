@@ -52,6 +52,8 @@ func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	case a.Event == fsm.EventCertificateExpiring, a.Event == fsm.EventTokenExpiring,
 		a.Event == fsm.EventNodeLost, strings.HasPrefix(a.Event, "capacity."):
 		return allowedAt(v, a.Account, people.Write("token"), a.Account)
+	case a.Event == fsm.EventKeyExpiring:
+		return keyHolders(v, access.Of(v).Key(a.Account, a.Target))
 	case r == nil:
 		return nil
 	case a.Event == fsm.EventRequestMade:
@@ -77,13 +79,25 @@ func concernedBySpike(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
 	told := []*people.Member{spender}
 	for _, place := range request.Workplaces(v, spender) {
 		for _, lead := range leadsOf(v, a.Account, place) {
-			readsAll := !slices.ContainsFunc(spender.Grants, func(g people.Grant) bool { return !reads(lead, g.Entity) })
+			roles := spender.ProtectingRoles(v.Version())
+			readsAll := !slices.ContainsFunc(roles, func(g people.Grant) bool { return !reads(lead, g.Entity) })
 			if readsAll && len(told) <= maxInCharge {
 				told = append(told, lead)
 			}
 		}
 	}
 	return told
+}
+
+// keyHolders returns the owner of a key. For a shared key, it returns the leads of its place and those who may change it.
+func keyHolders(v fsm.ModuleView, k *access.Key) []*people.Member {
+	switch {
+	case k == nil:
+		return nil
+	case k.Member != "":
+		return []*people.Member{people.Of(v).Member(k.Account, k.Member)}
+	}
+	return append(leadsOf(v, k.Account, placeOf(v, k.Account, k.Entity)), allowedAt(v, k.Account, people.Write("key"), k.ID)...)
 }
 
 // placeOf returns the nearest team, project or org at or above an entity, or else the entity.

@@ -157,7 +157,7 @@ func firstVersionOf(pattern string) fsm.Version {
 		return fsm.Version7
 	case strings.HasPrefix(pattern, "summary."), strings.HasPrefix(pattern, "cache."):
 		return fsm.Version8
-	case strings.HasPrefix(pattern, "certificate."), strings.HasPrefix(pattern, "token."),
+	case strings.HasPrefix(pattern, "certificate."), strings.HasPrefix(pattern, "token."), pattern == fsm.EventKeyExpiring,
 		strings.HasPrefix(pattern, "capacity."), strings.HasPrefix(pattern, "node."):
 		return fsm.Version9
 	}

@@ -56,9 +56,9 @@ func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *fsm.Error {
 	return s.mayNotGive(by, "", role, g.Entity)
 }
 
-// mayRule refuses to do something to a member as a whole, unless by could take every role from him.
+// mayRule refuses to do something to a member as a whole, unless by could take each of their ProtectingRoles.
 func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
-	for _, g := range m.Grants {
+	for _, g := range m.ProtectingRoles(v.Version()) {
 		if s.mayTake(v, by, g) != nil {
 			return forbidden("member %q has roles that you may not take away; take away those that you may", m.ID)
 		}
@@ -174,6 +174,16 @@ type SignOut struct {
 	By      By     `msgpack:"b"`
 	Account string `msgpack:"a"`
 	Member  string `msgpack:"m"`
+
+	RevokeKeys bool `msgpack:"k,omitempty"` // their own keys and trusted tokens end, too
+}
+
+// Needs implements fsm.Versioned.
+func (c SignOut) Needs() fsm.Version {
+	if c.RevokeKeys {
+		return fsm.Version9
+	}
+	return fsm.Version1
 }
 
 func (SignOut) kind() kind { return kindSignOut }
@@ -188,5 +198,14 @@ func (c SignOut) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	}
 	next := *old
 	next.SignedOutAt = v.Now()
-	return s.change(v, old, &next, "member.sign_out")
+	if !c.RevokeKeys {
+		return s.change(v, old, &next, "member.sign_out")
+	}
+	next.KeysRevokedAt, next.UpdatedAt = v.Now(), v.Now()
+	p.Do = func(t *fsm.Txn) {
+		s.storeMember(t, &next, "member.revoke_keys")
+		t.RevokeOwnKeys(c.Account, c.Member)
+		t.TouchTokens()
+	}
+	return p, nil
 }

@@ -29,6 +29,7 @@
 //	who belongs to an account          member.go, find.go, invite.go, change_member.go, suspension.go, put_role.go
 //	a member's team, and moves         team.go, move.go
 //	memberships that end on a date     end_date.go
+//	further roles, and their ends      further_role.go
 //	who signs in, and with what        person.go, factor.go, session.go, own_token.go, expiry.go, reset_time.go
 //	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
 //	whom tokens and logins stand for   trusted.go

@@ -69,7 +69,7 @@ func (s *State) mayChangeEnd(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error
 	return nil
 }
 
-// EndMembership carries out a member's end date. It does nothing unless that has come.
+// EndMembership carries out the end date of a member's roles, or else their own. It does nothing unless that has come.
 type EndMembership struct {
 	Account string `msgpack:"a"`
 	Member  string `msgpack:"m"`
@@ -82,6 +82,9 @@ func (EndMembership) Needs() fsm.Version { return fsm.Version8 }
 
 func (c EndMembership) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old := s.Member(c.Account, c.Member)
+	if old != nil && old.hasEndedRoles(v, v.Now()) {
+		return s.endRoles(v, old), nil
+	}
 	if old == nil || !old.endsBy(v, v.Now()) {
 		return p, nil
 	}
@@ -111,13 +114,18 @@ func (c EndMembership) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Er
 
 // endsBy reports whether a member's end date has come. Nothing ends in an account that is deleted.
 func (m *Member) endsBy(v fsm.ModuleView, now int64) bool {
-	return m.EndsAt != 0 && m.EndsAt <= now && v.Account(m.Account) != nil && v.Entity(m.Account, m.Account) != nil
+	return m.EndsAt != 0 && m.EndsAt <= now && m.hasAccount(v)
+}
+
+func (m *Member) hasAccount(v fsm.ModuleView) bool {
+	return v.Account(m.Account) != nil && v.Entity(m.Account, m.Account) != nil
 }
 
 // EndsDue returns the commands for at most limit end dates that have come, in no order.
 func (s *State) EndsDue(v fsm.ModuleView, now int64, limit int) (due []EndMembership) {
 	for _, m := range s.temporary {
-		if len(due) < limit && m.endsBy(v, now) {
+		isDue := m.endsBy(v, now) || m.hasEndedRoles(v, now)
+		if isDue && len(due) < limit {
 			due = append(due, EndMembership{Account: m.Account, Member: m.ID})
 		}
 	}

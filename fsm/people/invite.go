@@ -24,6 +24,9 @@ type Invite struct {
 
 // Needs implements fsm.Versioned.
 func (c Invite) Needs() fsm.Version {
+	if slices.ContainsFunc(c.Grants, Grant.hasEnd) {
+		return fsm.Version9
+	}
 	if c.EndsAt != 0 {
 		return fsm.Version8
 	}
@@ -72,6 +75,9 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if err := s.MayEndRemoval(v, by, old); err != nil {
 		return p, err
 	}
+	if err := s.setRoleEnds(v, by, &next, c.Grants); err != nil {
+		return p, err
+	}
 	if c.EndsAt != 0 && c.EndsAt != next.EndsAt {
 		if err := s.setEnd(v, by, &next, c.EndsAt); err != nil {
 			return p, err
@@ -84,7 +90,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		if repeats := c.Person.Name == "" && old != nil && !old.Removed; v.Version() >= fsm.Version7 && !repeats {
 			next.InvitedAs = new(c.Person.Name)
 		}
-	} else if len(next.Grants) == len(old.Grants) && next.EndsAt == old.EndsAt {
+	} else if slices.Equal(next.Grants, old.Grants) && next.EndsAt == old.EndsAt {
 		return p, conflict("%s is a member already, with these roles: %s", person.Email, old.ID)
 	}
 	next.UpdatedAt = v.Now()

@@ -50,6 +50,10 @@ type Member struct {
 	RemovedFrom string `msgpack:"r,omitempty"` // the entity from which they were removed; see suspension.go
 	EndsAt      int64  `msgpack:"e,omitempty"` // when they are suspended; 0: never. See end_date.go
 	EndSetFrom  string `msgpack:"f,omitempty"` // the entity from which that was set
+
+	// From cluster version 9 on.
+	SignedInAt    int64 `msgpack:"si,omitempty"` // when they last began a session that opens the account
+	KeysRevokedAt int64 `msgpack:"kr,omitempty"` // trusted tokens that are not newer do not act as them
 }
 
 // Grant gives a member a role at an entity.
@@ -60,6 +64,8 @@ type Grant struct {
 	// another system's groups changes only the grants of its own source.
 	Source string `msgpack:"s"`
 	By     string `msgpack:"b"` // the member or the access token that gave it
+
+	EndsAt int64 `msgpack:"x,omitempty"` // 0: never. From cluster version 9 on; see further_role.go
 }
 
 // same reports whether two grants give the same.
@@ -320,17 +326,24 @@ type grantDocument struct {
 	Role   string `json:"role"`
 	Entity string `json:"entity"`
 	Source string `json:"source,omitempty"`
+	EndsAt string `json:"ends_at,omitempty"`
 }
 
 func (m *Member) document() any {
 	d := memberDocument{ID: m.ID, Person: m.Person, Status: m.Status, Removed: m.Removed, Roles: []grantDocument{}, Team: m.TeamID}
 	for _, g := range m.Grants {
-		d.Roles = append(d.Roles, grantDocument{g.Role, g.Entity, g.Source})
+		d.Roles = append(d.Roles, grantDocument{g.Role, g.Entity, g.Source, endText(g.EndsAt)})
 	}
-	if m.EndsAt != 0 {
-		d.EndsAt = time.UnixMilli(m.EndsAt).UTC().Format(time.RFC3339Nano)
-	}
+	d.EndsAt = endText(m.EndsAt)
 	return d
+}
+
+// endText writes an end date as the API does, or nothing for 0.
+func endText(at int64) string {
+	if at == 0 {
+		return ""
+	}
+	return time.UnixMilli(at).UTC().Format(time.RFC3339Nano)
 }
 
 // Counts returns how many members, custom roles and SCIM groups an account has. Removed members count.

@@ -64,6 +64,9 @@ func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	}
 	if changesTeam {
 		next.TeamID, next.Newcomer = c.To, false
+		if i := slices.IndexFunc(next.Grants, Grant{Role: Ordinary, Entity: c.To}.same); i >= 0 {
+			next.Grants[i].EndsAt = 0 // it is no further role any more
+		}
 	}
 	move.From, move.Stays, move.Usage = c.From, s.spendingPlaces(v, &next), c.Usage
 	return fsm.Plan{Move: &move, Do: func(t *fsm.Txn) { s.storeMember(t, &next, actionMove) }}, nil

@@ -29,6 +29,7 @@ func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
 	for _, id := range slices.Sorted(maps.Keys(s.ids)) {
 		if m := *s.ids[id]; m.SignedOutAt > now {
 			m.SignedOutAt = now
+			m.KeysRevokedAt = min(m.KeysRevokedAt, now)
 			s.keepMember(&m)
 			t.Put(memberRow(m.Account, m.ID), &m)
 		}

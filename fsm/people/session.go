@@ -107,6 +107,21 @@ func (s *State) begin(t *fsm.Txn, x *Session, now int64) {
 	}
 	s.keepSession(x)
 	t.Put(rowSession+string(x.Digest[:]), x)
+	if t.View().Version() >= fsm.Version9 {
+		s.noteSignIn(t, x, now)
+	}
+}
+
+// noteSignIn dates a sign-in in the accounts that it opens. UpdatedAt stays, because no right changes.
+func (s *State) noteSignIn(t *fsm.Txn, x *Session, now int64) {
+	for _, m := range s.Memberships(x.Person, now) {
+		if s.OpensTo(m, x.Factors) {
+			next := *m
+			next.SignedInAt = now
+			s.keepMember(&next)
+			t.Put(memberRow(m.Account, m.ID), &next)
+		}
+	}
 }
 
 // end deletes a session or a personal token.

@@ -162,7 +162,7 @@ func (s *State) keepMember(m *Member) {
 	}
 	a.members[m.ID], s.ids[m.ID] = m, m
 	delete(s.temporary, m.ID)
-	if m.EndsAt != 0 {
+	if m.EndsAt != 0 || slices.ContainsFunc(m.Grants, Grant.hasEnd) {
 		s.temporary[m.ID] = m
 	}
 	if delete(a.leaders, m.ID); slices.ContainsFunc(m.Grants, func(g Grant) bool { return g.Role != Ordinary }) {

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -24,17 +25,12 @@ func (a Authority) Decides() bool { return a.Full || a.UpTo > 0 }
 
 // AuthorityOf says what somebody may do with another's request. Full authority needs request:approve above the
 // budget, and for an allocation also directly below its pool. A member's lead has that permission at one of their Workplaces, and may add to the member's budget
-// what the default's approval limit has left in the period.
+// what the default's approval limit has left in the period. That limit also holds for a budget that IsSetAbove an approver.
 func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority {
-	s, entity := people.Of(v), r.Entity
-	if v.Entity(r.Account, entity) == nil {
-		entity = r.Account
-	}
-	j := s.Judge(v, rights, people.RequestApprove, entity)
-	if a := v.AssignmentByNum(r.Number); a != nil && rights.Within != "" {
-		j = s.JudgeBudget(v, rights, people.RequestApprove, a)
-	}
-	if j.Allowed() && mayGiveOfPool(v, rights, r) {
+	if approvesAt(v, rights, r) {
+		if a := v.AssignmentByNum(r.Number); IsSetAbove(v, rights, a) {
+			return Authority{UpTo: fsm.ApprovalLeft(v, a)}
+		}
 		return Authority{Full: true}
 	}
 	m, left := Delegated(v, r)
@@ -44,29 +40,93 @@ func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority 
 	return Authority{UpTo: left}
 }
 
+// approvesAt reports whether rights have request:approve above a request's budget.
+func approvesAt(v fsm.ModuleView, rights *people.Rights, r *Request) bool {
+	s, entity := people.Of(v), r.Entity
+	if v.Entity(r.Account, entity) == nil {
+		entity = r.Account
+	}
+	j := s.Judge(v, rights, people.RequestApprove, entity)
+	if a := v.AssignmentByNum(r.Number); a != nil && rights.Within != "" {
+		j = s.JudgeBudget(v, rights, people.RequestApprove, a)
+	}
+	return j.Allowed() && mayGiveOfPool(v, rights, r)
+}
+
+// IsSetAbove reports whether a budget comes from a default or a plan that was set above an approver who may not set
+// the budget. a may be nil.
+func IsSetAbove(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+	// Alerts name the approvers, and old entries must write the same. Embedded views have their own ceilings.
+	if a == nil || v.Version() < fsm.Version9 || rights.Within != "" {
+		return false
+	}
+	s, roles := people.Of(v), *rights
+	roles.Only = nil // an admin's token that only approves is still an admin's
+	if j := s.Judge(v, &roles, people.Write("assignment"), a.Entity); j.Allowed() {
+		return false
+	}
+	if d := v.Default(a.Account, a.Default); d != nil {
+		j := s.Judge(v, rights, people.RequestApprove, d.Under)
+		return !j.Allowed()
+	}
+	if b, isOfPlan := access.Of(v).Binding(a.Account, a.Policy, a.Entity); isOfPlan {
+		j := s.JudgeBelow(v, rights, people.RequestApprove, cmp.Or(b.SetAt, a.Account))
+		return !j.Allowed()
+	}
+	return false
+}
+
 // Leads reports whether rights are those of one of a member's leads. Nobody leads themselves. m may be nil.
 func Leads(v fsm.ModuleView, rights *people.Rights, m *people.Member) bool {
 	if m == nil || m.ID == rights.ID || rights.Within != "" {
 		return false
 	}
-	s := people.Of(v)
-	return slices.ContainsFunc(Workplaces(v, m), func(place string) bool {
-		above, at := s.Judge(v, rights, people.RequestApprove, place), s.JudgeBelow(v, rights, people.RequestApprove, place)
-		return above.Allowed() || at.Allowed()
-	})
+	return slices.ContainsFunc(Workplaces(v, m), func(place string) bool { return leadsPlace(v, rights, place) })
 }
 
-// MayGive reports whether a member may raise a budget unasked, which they may if they could approve another's request
-// for it. With capped they do so as the lead of the budget's member, within fsm.ApprovalLeft.
-func MayGive(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) (may, capped bool) {
+func leadsPlace(v fsm.ModuleView, rights *people.Rights, place string) bool {
+	s := people.Of(v)
+	above, at := s.Judge(v, rights, people.RequestApprove, place), s.JudgeBelow(v, rights, people.RequestApprove, place)
+	return above.Allowed() || at.Allowed()
+}
+
+// LeadsTeamOf reports whether rights lead a member's own team, and could suspend the member. m may be nil.
+func LeadsTeamOf(v fsm.ModuleView, rights *people.Rights, m *people.Member) bool {
+	return m != nil && m.ID != rights.ID && leadsPlace(v, rights, m.Team()) && people.Of(v).MayRule(v, rights, m)
+}
+
+// MayGive reports whether a member may raise another's budget unasked, within fsm.ApprovalLeft.
+func MayGive(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
 	if people.Of(v).Member(rights.Account, rights.ID) == nil || isOwnBudget(v, rights, a) {
-		return false, false
+		return false
 	}
-	if AuthorityOf(v, rights, &Request{Account: rights.Account, Entity: a.Entity, Number: a.Num}).Full {
-		return true, false
+	if approvesAt(v, rights, &Request{Account: rights.Account, Entity: a.Entity, Number: a.Num}) {
+		return true
 	}
-	isLead := Leads(v, rights, MemberOfSubject(v, rights.Account, a.Subject))
-	return isLead, isLead
+	return Leads(v, rights, MemberOfSubject(v, rights.Account, a.Subject))
+}
+
+// MayLower reports whether a lead may cut a budget: it is a member's, and counts their calls in the lead's team.
+func MayLower(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+	m := MemberOfSubject(v, rights.Account, a.Subject)
+	return LeadsTeamOf(v, rights, m) && v.Within(m.Account, m.Team(), a.Entity)
+}
+
+// MayUndo reports whether a lead may end a raise: one that they have approved, or one that a lead has made unasked and
+// that they could make.
+func MayUndo(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment, g *fsm.Raise) bool {
+	if g.Amount < 0 {
+		return g.Unasked && MayLower(v, rights, a)
+	}
+	r := Of(v).Request(a.Account, g.Request)
+	hasApproved := r != nil && r.DecidedBy == rights.ID
+	isOfLead := g.Unasked || hasApproved
+	return isOfLead && MayChange(v, rights, a)
+}
+
+// MayChange reports whether a lead may give to a budget, or lower it.
+func MayChange(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+	return MayGive(v, rights, a) || MayLower(v, rights, a)
 }
 
 // isOwnBudget reports whether a budget is the member's: by its subject, or at or below their key or their entity.

@@ -15,17 +15,19 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/request"
 )
 
 func (h *Handlers) raiseRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/raises"
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path, ID: "create-raise", Tag: "budgets",
-		Summary: "Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a member may give others what they could approve. To sell credits, use a credit grant",
+		Summary: "Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a lead gives within the approval limit, and lowers the limits of their team's members. To sell credits, use a credit grant",
 		Reach:   api.OfAccount, Needs: "assignment:write", Or: []people.Permission{people.RequestApprove}, At: api.InHandler}, h.createRaise)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-raises", Tag: "budgets",
-		Summary: "List a budget's active raises, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listRaises)
+		Summary: "List a budget's active raises, oldest first", Reach: api.OfAccount, Needs: "assignment:read", At: api.InHandler}, h.listRaises)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{raise}", ID: "end-raise", Tag: "budgets",
-		Summary: "End a raise early, which lowers the limit", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.endRaise)
+		Summary: "End a raise early, which lowers the limit; a lead may end what a lead has given or cut",
+		Reach:   api.OfAccount, Needs: "assignment:write", Or: []people.Permission{people.RequestApprove}, At: api.InHandler}, h.endRaise)
 }
 
 // RaiseIDPrefix is the start of every raise's id that the caller has not chosen.
@@ -38,7 +40,7 @@ type createRaiseInput struct {
 }
 
 func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.Response[client.Raise], error) {
-	right, err := h.judgeRaise(ctx, in)
+	asLead, err := h.judgeRaise(ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -55,8 +57,8 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	if id := in.Body.ID; id != "" && !strings.HasPrefix(id, RaiseIDPrefix) { // a response that is sent back makes another raise
 		raise.ID, command.Once, command.UntilReset = id, true, in.Body.Until == nil
 	}
-	raise.Unasked, command.ByLead = right != setsBudget, right == leadsMember
-	if raise.Unasked {
+	raise.Unasked, command.ByLead = asLead, asLead
+	if asLead && raise.Amount > 0 {
 		_, end := h.Machine().ZoneRules().Period(assignment.Cadence, api.Now())
 		raise.Until = min(raise.Until, end)
 	}
@@ -92,13 +94,21 @@ func RaiseEnd(zones period.Rules, x *fsm.Assignment, until *time.Time) (int64, e
 	return end, nil
 }
 
-func (h *Handlers) listRaises(_ context.Context, in *assignmentInput) (*api.Response[client.List[client.Raise]], error) {
+func (h *Handlers) listRaises(ctx context.Context, in *assignmentInput) (*api.Response[client.List[client.Raise]], error) {
+	refused := h.Allow(ctx, in.Account, people.Read("assignment"), in.ID)
+	if refused != nil && !h.leadMay(ctx, in.Account, in.ID, request.MayChange) {
+		return nil, refused
+	}
 	index := h.Applied()
 	x, err := h.Assignment(in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return &api.Response[client.List[client.Raise]]{Index: index, Body: api.ListOf(x.Raises, "", wireRaise)}, nil
+	page := api.ListOf(x.Raises, "", wireRaise)
+	for i := range page.Items {
+		page.Items[i].MayUndo = h.leadMay(ctx, in.Account, in.ID, undoes(page.Items[i].ID))
+	}
+	return &api.Response[client.List[client.Raise]]{Index: index, Body: page}, nil
 }
 
 type raiseInput struct {
@@ -108,6 +118,10 @@ type raiseInput struct {
 }
 
 func (h *Handlers) endRaise(ctx context.Context, in *raiseInput) (*api.Done, error) {
+	refused := h.Allow(ctx, in.Account, people.Write("assignment"), in.ID)
+	if refused != nil && !h.leadMay(ctx, in.Account, in.ID, undoes(in.Raise)) {
+		return nil, refused
+	}
 	if err := h.Propose(ctx, fsm.EndRaise{Account: in.Account, Assignment: in.ID, Raise: in.Raise}); err != nil {
 		return nil, err
 	}

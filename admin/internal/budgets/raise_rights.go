@@ -2,6 +2,7 @@ package budgets
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -11,44 +12,52 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
-// raiseRight is the right by which a caller raises a limit.
-type raiseRight int
+// Whoever may set a budget makes and ends any raise of it. A lead gives within its approval limit, lowers the limits of
+// their team's members, and undoes both.
 
-const (
-	setsBudget  raiseRight = iota // any raise or cut
-	approvesAll                   // any raise, which ends with the period
-	leadsMember                   // the same within the approval limit
-)
-
-// judgeRaise returns the right by which the caller may make a raise. If the input names the budget of a member who has
-// made no call yet, it makes that budget and puts its id into the input.
-func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (right raiseRight, err error) {
+// judgeRaise refuses a raise that the caller may not make, and reports whether they make it as a lead. If the input
+// names the budget of a member who has made no call yet, it makes that budget and puts its id into the input.
+func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead bool, err error) {
 	if strings.HasPrefix(in.ID, api.DuePrefix) {
 		if in.ID, err = h.makeDueBudget(ctx, in.Account, in.ID); err != nil {
-			return 0, err
+			return false, err
 		}
 	}
 	refused := h.Allow(ctx, in.Account, people.Write("assignment"), in.ID)
-	if refused == nil {
-		return setsBudget, nil
-	}
-	if strings.HasPrefix(in.ID, api.DuePrefix) {
-		return 0, api.Forbidden("none of your roles lets you raise this budget: a lead gives only to others in the team who have a key; request more instead")
-	}
-	budget, err := h.Assignment(in.Account, in.ID)
-	if err != nil || in.Body.Amount < 0 {
-		return 0, refused // the same whether or not the budget exists
-	}
-	who := api.Caller(ctx)
-	var may, capped bool
-	h.Machine().View(func(v *fsm.View) { may, capped = request.MayGive(v, who.In(in.Account), &budget) })
+	hasApprovalLimit := func(v fsm.ModuleView, _ *people.Rights, a *fsm.Assignment) bool { return v.ApprovalLimit(a) > 0 }
 	switch {
-	case !may:
-		return 0, refused
-	case capped:
-		return leadsMember, nil
+	case refused == nil:
+		return false, nil
+	case strings.HasPrefix(in.ID, api.DuePrefix):
+		return false, api.Forbidden("none of your roles lets you raise this budget: a lead gives only to others in the team who have a key; request more instead")
+	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
+		return true, nil
+	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):
+		return false, refused
+	case !h.leadMay(ctx, in.Account, in.ID, hasApprovalLimit):
+		return false, api.Forbidden("a lead gives only within an approval limit, and this budget has none; " +
+			"request more, or ask an owner for bursar default set --approval-limit")
 	}
-	return approvesAll, nil
+	return true, nil
+}
+
+// leadRule says whether a lead may do something to a budget.
+type leadRule func(fsm.ModuleView, *people.Rights, *fsm.Assignment) bool
+
+// leadMay asks a rule about the caller and a budget. A budget that does not exist is refused like any other.
+func (h *Handlers) leadMay(ctx context.Context, account, id string, rule leadRule) (may bool) {
+	rights := api.Caller(ctx).In(account)
+	if budget, err := h.Assignment(account, id); err == nil && rights != nil {
+		h.Machine().View(func(v *fsm.View) { may = rule(v, rights, &budget) })
+	}
+	return may
+}
+
+// undoes returns the rule for ending a raise.
+func undoes(raise string) leadRule {
+	return func(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool {
+		return slices.ContainsFunc(a.Raises, func(g fsm.Raise) bool { return g.ID == raise && request.MayUndo(v, rights, a, &g) })
+	}
 }
 
 // makeDueBudget makes the budget that an id with DuePrefix stands for, as its first call would, and returns its id.
@@ -75,14 +84,18 @@ func (h *Handlers) makeDueBudget(ctx context.Context, account, due string) (stri
 // dueBudgetOfLed finds a budget by its DueID among those of the members whom rights lead, or returns nil.
 func dueBudgetOfLed(v *fsm.View, rights *people.Rights, due string) *fsm.Assignment {
 	for _, m := range people.Of(v).Holding(rights.Account, people.KeyOwn) {
-		if !request.Leads(v, rights, m) {
-			continue
+		var budgets []api.HeldBudget
+		if request.LeadsTeamOf(v, rights, m) { // a newcomer has no key yet
+			budgets = api.HeldAbove(v, m.Account, m.Team(), m.Team(), m.ID)
 		}
-		for k := range access.Of(v).Owned(m.Account, m.ID) {
-			for _, held := range api.HeldByKey(v, k) {
-				if held.DueID() == due {
-					return held.Assignment
-				}
+		if request.Leads(v, rights, m) {
+			for k := range access.Of(v).Owned(m.Account, m.ID) {
+				budgets = append(budgets, api.HeldByKey(v, k)...)
+			}
+		}
+		for _, held := range budgets {
+			if held.DueID() == due {
+				return held.Assignment
 			}
 		}
 	}

@@ -29,7 +29,8 @@ func (h *Handlers) keyRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: one, ID: "revoke-key", Tag: "keys",
 		Summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, h.RevokeKey)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/rotate", ID: "rotate-key", Tag: "keys",
-		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn}, h.rotateKey)
+		Summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", Reach: api.OfAccount, Needs: "key:write", At: "path.id", Own: people.KeyOwn,
+		Or: leadsKeys}, h.rotateKey)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/disable", ID: "disable-key", Tag: "keys",
 		Summary: "Disable a key until it is enabled again; a team's lead may, too", Reach: api.OfAccount, Needs: "key:write", Or: leadsKeys, At: "path.id"}, h.disableKey(true))
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/enable", ID: "enable-key", Tag: "keys",
@@ -61,7 +62,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 	secret, digest := api.NewKeySecret()
 	make := access.MakeKey{Seed: api.NewKeySeed(), Budgets: h.keyBudgets(ctx, in.Account, "", x.Entity, x.Budgets), Key: access.Key{
 		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
-		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
+		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}}, LeadsRotate: isOn(x.LeadsMayRotate),
 	}}
 	var err error
 	if make.Key.Member, err = h.ownerOfNew(ctx, in.Account, x); err != nil {
@@ -162,6 +163,9 @@ func (h *Handlers) putKey(ctx context.Context, in *putKeyInput) (*api.Response[c
 	if x.Name != "" {
 		change.Name = &x.Name
 	}
+	if x.LeadsMayRotate != nil && *x.LeadsMayRotate != isOn(now.Body.LeadsMayRotate) {
+		change.LeadsRotate = x.LeadsMayRotate
+	}
 	var given map[string]json.RawMessage // null and a missing field differ: a key must not live longer because its name changed
 	if err := json.Unmarshal(in.RawBody, &given); err != nil {
 		return nil, err
@@ -206,9 +210,13 @@ type rotateKeyInput struct {
 }
 
 func (h *Handlers) rotateKey(ctx context.Context, in *rotateKeyInput) (*api.Response[client.Key], error) {
+	var key *access.Key
+	h.Machine().View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
+	isOwn := key != nil && api.Caller(ctx).Is(key.Member) && h.Allow(ctx, in.Account, people.KeyOwn, in.ID) == nil
+	asLead := !isOwn && h.Allow(ctx, in.Account, people.Write("key"), in.ID) != nil // the route has admitted them by leadsKeys
 	secret, digest := api.NewKeySecret()
 	out, err := h.writeKey(ctx, in.Account, in.ID, access.RotateKey{
-		Account: in.Account, ID: in.ID, Digest: digest, Hint: access.Hint(secret), OverlapMS: in.Body.OverlapMS,
+		Account: in.Account, ID: in.ID, Digest: digest, Hint: access.Hint(secret), OverlapMS: in.Body.OverlapMS, AsLead: asLead,
 	})
 	if err == nil {
 		out.Body.Secret = secret
@@ -269,6 +277,10 @@ func (h *Handlers) wireKey(k *access.Key) client.Key {
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: api.OrNull(k.Member), ExpiresAt: api.MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
 		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, DisabledByLead: k.ByLead, RotatedAt: api.MomentOrNull(k.RotatedAt),
 		CreatedAt: api.MomentOrNull(k.CreatedAt), UpdatedAt: api.MomentOrNull(k.UpdatedAt),
+		RotationRenews: k.Renews, OldUsedAt: api.MomentOrNull(k.OldUsedAt),
+	}
+	if k.LeadsRotate {
+		x.LeadsMayRotate = new(true)
 	}
 	if until := k.OldUntil(); until > api.Now() {
 		x.OldUntil = api.MomentOrNull(until)
@@ -276,10 +288,14 @@ func (h *Handlers) wireKey(k *access.Key) client.Key {
 	h.Machine().View(func(v *fsm.View) {
 		x.Status, x.Owner = string(access.Of(v).Standing(k, api.Now())), api.WireOwner(v, k.Account, k.Member)
 		x.Misplaced, x.OwnerStatus = misplaced(v, k), ownerStatus(v, k)
+		x.OutlivesPolicy = access.Of(v).OutlivesPolicy(v, k, api.Now())
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {
 			x.Policies = append(x.Policies, b.Policy)
 		}
 		for _, b := range v.Assignments(k.Account, k.ID) {
+			if fsm.ApprovalLeft(v, b) > 0 {
+				x.LeadsMayRaise = append(x.LeadsMayRaise, b.ID)
+			}
 			if b.Policy == "" && len(b.Scope) == 0 && b.Mode == fsm.Cap { // all others are shown among the assignments
 				x.Budgets = append(x.Budgets, budgets.WireBudget(b))
 			}
@@ -287,3 +303,5 @@ func (h *Handlers) wireKey(k *access.Key) client.Key {
 	})
 	return x
 }
+
+func isOn(setting *bool) bool { return setting != nil && *setting }

@@ -277,6 +277,9 @@ func wirePolicy(p *access.Policy) client.Policy {
 		CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
 		ModelsExcept: p.ModelsExcept, Allowance: wireAllowance(p.Allowance),
 	}
+	if p.MaxKeyDays > 0 {
+		x.MaxKeyDays = new(p.MaxKeyDays)
+	}
 	if p.ForbidPremiumTiers {
 		x.ForbidPremiumTiers = new(true)
 	}
@@ -324,6 +327,9 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: budgets.DomainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
 		WaitForApproval: x.WaitForApprovalMS, WaitOwnKeysOnly: x.WaitOwnKeysOnly, Guardrails: x.Guardrails, Strict: x.Strict, OwnNames: x.NamedEntities == client.NamedEntitiesOwn,
 		ModelsExcept: x.ModelsExcept, ForbidPremiumTiers: x.ForbidPremiumTiers != nil && *x.ForbidPremiumTiers,
+	}
+	if x.MaxKeyDays != nil {
+		p.MaxKeyDays = *x.MaxKeyDays
 	}
 	if l := x.Providers; l != nil && len(l.Allow)+len(l.Block) > 0 {
 		p.Providers = &access.Lists{Allow: l.Allow, Block: l.Block}

@@ -24,12 +24,13 @@ type met struct {
 	boundTo string
 }
 
-func (h *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
+func (h *Handlers) effective(ctx context.Context, in *effectiveInput) (*api.Response[client.Effective], error) {
 	id := in.Key + in.Entity
 	if in.Key != "" && in.Entity != "" || id == "" {
 		return nil, api.InvalidField("entity", "or key: name one of the two, and not both")
 	}
 	var all, limitingModels []met
+	var restricted []string
 	index, err := h.View(func(v *fsm.View) (err error) {
 		if err := api.MustHaveAccount(v, in.Account); err != nil {
 			return err
@@ -39,6 +40,12 @@ func (h *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Respon
 		}
 		all, err = policiesMet(v, in.Account, id)
 		team := access.Of(v).TeamOf(v, in.Account, id)
+		for p, boundTo := range access.Of(v).TeamRestrictions(v, in.Account, team, id) {
+			all = append(all, met{p, boundTo})
+		}
+		if id == in.Account && api.Sees(ctx, v, in.Account, "key:read") == nil {
+			restricted = access.Of(v).RestrictedElsewhere(v, in.Account, api.Now())
+		}
 		limitingModels = slices.DeleteFunc(slices.Clone(all), func(p met) bool { return p.ExemptsFromModels(v, team) })
 		return err
 	})
@@ -50,6 +57,7 @@ func (h *Handlers) effective(_ context.Context, in *effectiveInput) (*api.Respon
 		return nil, err
 	}
 	out := client.Effective{Warnings: []string{}}
+	out.RestrictedByTeam = restricted[:min(len(restricted), api.PageMax)]
 	if in.Entity == in.Account {
 		if out.CustomersNameOthers, err = h.customersNameOthers(in.Account); err != nil {
 			return nil, err

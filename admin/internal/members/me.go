@@ -114,7 +114,7 @@ func myAccount(v *fsm.View, r *people.Rights) client.MyAccount {
 func wireGrants(grants []people.Grant) []client.HeldRole {
 	out := []client.HeldRole{}
 	for _, g := range grants {
-		out = append(out, client.HeldRole{Role: g.Role, Entity: g.Entity, Source: g.Source})
+		out = append(out, client.HeldRole{Role: g.Role, Entity: g.Entity, Source: g.Source, EndsAt: api.MomentOrNull(g.EndsAt)})
 	}
 	return out
 }

@@ -43,7 +43,10 @@ func (h *Handlers) memberRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/end-date", ID: "set-member-end-date", Tag: "members",
 		Summary: "Set or clear the time at which a member is suspended", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.setEndDate)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/sign-out", ID: "sign-out-member", Tag: "members",
-		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.signOutMember)
+		Summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", Reach: api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.signOutMember(false))
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/revoke-keys", ID: "revoke-member-keys", Tag: "members",
+		Summary: "Revoke all of a member's own API keys and sign them out, as after a theft; they stay a member",
+		Reach:   api.OfAccount, Needs: "member:write", At: api.Anywhere}, h.signOutMember(true))
 }
 
 type inviteMemberInput struct {
@@ -56,7 +59,9 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 		return nil, api.InvalidField("email", "is required: the email address to invite")
 	}
 	invite, secret := h.newInvite(ctx, in.Account, in.Body.Email, in.Body.Name, domainGrants(in.Body.Roles))
-	invite.EndsAt = endDateOf(in.Body.EndsAt)
+	h.Machine().View(func(v *fsm.View) {
+		invite.SetEnd(people.Of(v).MemberByEmail(in.Account, in.Body.Email), endDateOf(in.Body.EndsAt))
+	})
 	if err := h.Propose(ctx, people.Body(invite)); err != nil {
 		return nil, err
 	}
@@ -186,6 +191,9 @@ func MemberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Me
 	}
 	if may == nil || may(m.Team()) || api.Caller(ctx).Is(m.ID) {
 		x.Team = m.Team()
+		if m.Joined {
+			x.LastSignInAt, x.SecondFactor = api.MomentOrNull(m.SignedInAt), secondFactor(v, m)
+		}
 	}
 	x.ActiveKeys, x.EndsAt = activeKeys(v, m), api.MomentOrNull(m.EndsAt)
 	return x, true
@@ -229,9 +237,11 @@ func endDateOf(at *time.Time) int64 {
 	return api.ExpiryOf(*at)
 }
 
-func (h *Handlers) signOutMember(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
-	who := api.Caller(ctx)
-	return h.changeMember(ctx, in.Account, in.ID, people.SignOut{By: who.By(in.Account), Account: in.Account, Member: in.ID})
+func (h *Handlers) signOutMember(revokeKeys bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Member], error) {
+	return func(ctx context.Context, in *api.ObjectInput) (*api.Response[client.Member], error) {
+		signOut := people.SignOut{By: api.Caller(ctx).By(in.Account), Account: in.Account, Member: in.ID, RevokeKeys: revokeKeys}
+		return h.changeMember(ctx, in.Account, in.ID, signOut)
+	}
 }
 
 func (h *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
@@ -253,6 +263,21 @@ func (h *Handlers) changeMember(ctx context.Context, account, id string, c peopl
 		out.Body.Roles = []client.HeldRole{}
 	}
 	return out, err
+}
+
+// secondFactor says what a member who has joined needs besides a password.
+func secondFactor(v *fsm.View, m *people.Member) string {
+	switch p := people.Of(v).Person(m.Person); {
+	case p == nil:
+		return ""
+	case m.Vouched, !p.SignsIn(): // how the person signs in elsewhere is not this account's to know
+		return "sso"
+	case p.HasSecondFactor():
+		return "totp"
+	case len(p.Passkeys) > 0:
+		return "passkey"
+	}
+	return "none"
 }
 
 // activeKeys counts a member's own keys that work.

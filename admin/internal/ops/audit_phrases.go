@@ -94,6 +94,7 @@ var auditPhrases = map[string]string{
 	"member.resume":            "reinstate {member}",
 	"member.roles":             "change the roles of {member}[ to {roles}]",
 	"member.sign_out":          "sign {member} out everywhere",
+	"member.revoke_keys":       "revoke the keys and sign-ins of {member}",
 	"member.suspend":           "suspend {member}",
 	"role.delete":              "delete {the role}",
 	"role.put":                 "put {the role}",

@@ -58,7 +58,7 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 			return homeOf(v, &who, in.Account)
 		}
 		places = ledgerPlaces(ctx, v, in.Account)
-		found := homeWith(v, m.Rights(), api.Sees(ctx, v, in.Account, "key:read"))
+		found := homeWith(v, rightsSeen(ctx, v, m), api.Sees(ctx, v, in.Account, "key:read"))
 		if found.spentAt = places; !showsLimits(v, places, m) {
 			found.lists = found.lists[:len(found.keys)]
 		}
@@ -111,6 +111,15 @@ func (h *Handlers) getActivity(ctx context.Context, in *api.ObjectInput) (*api.R
 	return &api.Response[client.Activity]{Index: index, Body: out}, nil
 }
 
+// rightsSeen returns a member's rights without their further roles in places whose budgets the caller may not read.
+func rightsSeen(ctx context.Context, v *fsm.View, m *people.Member) *people.Rights {
+	rights := m.Rights()
+	if may := api.Sees(ctx, v, m.Account, "assignment:read"); may != nil {
+		rights.Grants = slices.DeleteFunc(slices.Clone(rights.Grants), func(g people.Grant) bool { return !may(g.Entity) })
+	}
+	return rights
+}
+
 // markGivable says of a member's own allowances what the reader may add to them as an approver.
 func markGivable(v *fsm.View, reader *people.Rights, h *home, allowances []client.Allowance) {
 	for _, held := range slices.Concat(h.lists...) {
@@ -118,12 +127,11 @@ func markGivable(v *fsm.View, reader *people.Rights, h *home, allowances []clien
 		if i < 0 || held.Whose() != client.OfMember || held.Unlimited {
 			continue
 		}
-		may, capped := request.MayGive(v, reader, held.Assignment)
-		if capped {
+		if request.MayGive(v, reader, held.Assignment) {
 			allowances[i].ApprovalLimit = fsm.ApprovalLeft(v, held.Assignment)
-			may = allowances[i].ApprovalLimit > 0
 		}
-		allowances[i].MayGive = may
+		allowances[i].MayGive = allowances[i].ApprovalLimit > 0
+		allowances[i].MayLower = request.MayLower(v, reader, held.Assignment)
 	}
 }
 
@@ -164,7 +172,11 @@ func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
 	}
 	for _, needs := range []people.Permission{"member:read", "ledger:read", "assignment:read"} {
 		may := api.Sees(ctx, v, m.Account, needs)
-		if may != nil && (len(m.Grants) == 0 || slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return !may(g.Entity) })) {
+		if may == nil {
+			continue
+		}
+		roles := m.ProtectingRoles(v.Version())
+		if len(roles) == 0 || slices.ContainsFunc(roles, func(g people.Grant) bool { return !may(g.Entity) }) {
 			return false
 		}
 	}
@@ -238,7 +250,7 @@ func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
 		places = append(places, k.Entity)
 	}
 	for _, place := range places {
-		for p := range access.Of(v).Enforced(v, account, place) {
+		for _, p := range access.Of(v).EnforcedOnMember(v, account, h.team, place) {
 			if !seen[p.ID] && len(p.Models.Allow)+len(p.Models.Block) > 0 && !p.ExemptsFromModels(v, h.team) {
 				out.Policies = append(out.Policies, client.ModelLists{Allow: api.OrNone(p.Models.Allow), Block: api.OrNone(p.Models.Block)})
 			}

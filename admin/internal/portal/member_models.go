@@ -38,12 +38,13 @@ func modelOfferOf(v *fsm.View, account string, h *home, sellers *seller.Director
 	}
 	for _, id := range from {
 		var lists []*policy.Policy
-		for p := range access.Of(v).Enforced(v, account, id) {
-			if p.ExemptsFromModels(v, h.team) {
-				continue
-			}
+		for _, p := range access.Of(v).EnforcedOnMember(v, account, h.team, id) {
 			if compiled[p.ID] == nil {
-				compiled[p.ID] = policy.Compile(&access.Policy{Models: p.Models})
+				part := &access.Policy{Providers: p.Providers}
+				if !p.ExemptsFromModels(v, h.team) {
+					part.Models = p.Models
+				}
+				compiled[p.ID] = policy.Compile(part)
 			}
 			lists = append(lists, compiled[p.ID])
 		}

@@ -59,8 +59,9 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 	case x == nil || who.Key() != nil || d.To == request.Withdrawn && who.Token() == nil:
 		return nil, api.NotFound("no request %q in account %q", id, account)
 	default:
-		var lead bool
+		var lead, isSetAbove bool
 		h.Machine().View(func(v *fsm.View) {
+			isSetAbove = request.IsSetAbove(v, who.In(account), v.AssignmentByNum(x.Number))
 			if authority := request.AuthorityOf(v, who.In(account), x); authority.UpTo > 0 {
 				d, err = limitToLead(v, x, d, authority.UpTo)
 				lead = true
@@ -70,6 +71,9 @@ func (h *Handlers) decideRequest(ctx context.Context, account, id string, d requ
 		mayAsView := who.IsView() && h.Allow(ctx, account, people.RequestApprove, x.Assignment) == nil
 		if !lead && !mayAsView {
 			err = h.Allow(ctx, account, people.RequestApprove, x.Entity)
+		}
+		if err == nil && !lead && isSetAbove {
+			err = api.Forbidden("this budget comes from a default or a plan above you, and no approval limit has anything left; leave it to an owner")
 		}
 	}
 	if err != nil {
@@ -92,7 +96,7 @@ func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) 
 		format := func(n int64) string {
 			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
 		}
-		return d, api.Forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
+		return d, api.Forbidden("you may add up to %s to this budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
 	}
 	_, end := v.Period(v.AssignmentByNum(x.Number).Cadence, api.Now())
 	d.Until = min(cmp.Or(d.Until, x.Until), end)

@@ -50,7 +50,7 @@ func (p *run) termsAt(ctx context.Context, field string) (t *memberTerms) {
 		for _, held := range api.HeldAbove(v, p.account, place, place, m.ID) {
 			t.addBudget(v, held, m.Joined || readsAll) // an invitation must not reveal a stranger's spend
 		}
-		for policy := range access.Of(v).Enforced(v, p.account, place) {
+		for _, policy := range access.Of(v).EnforcedOnMember(v, p.account, m.Team(), place) {
 			if !policy.ExemptsFromModels(v, m.Team()) {
 				t.addModels(policy.Models)
 			}
@@ -144,4 +144,21 @@ func (p *run) limitWords(l memberLimit) (words string) {
 		words += ", " + p.scope.Amount(l.capability, l.remaining) + " remaining"
 	}
 	return cmp.Or(words, "no limit")
+}
+
+// warnOfTeamWithoutRole says that a change of roles is no move.
+func (p *run) warnOfTeamWithoutRole(ctx context.Context) {
+	if p.kind != "member" || !p.part {
+		return
+	}
+	p.box.View(func(v *fsm.View) {
+		m := people.Of(v).Member(p.account, p.id)
+		if m == nil || len(m.Grants) == 0 || m.Team() == p.account || m.HasRoleInTeam() {
+			return
+		}
+		if may := api.Sees(ctx, v, p.account, "member:read"); may == nil || may(m.Team()) {
+			const format = "%s has no role left in their team, but keeps the limit and the models of %s; to change that, use bursar member move."
+			p.warn(client.WriteWarning{Code: "no_effect"}, format, people.Of(v).Email(p.account, m.ID), m.Team())
+		}
+	})
 }

@@ -211,6 +211,7 @@ func (p *run) try(ctx context.Context) error {
 	p.warnOfBudgets(ctx, budgets, p.box.Budgets(p.account, now))
 	p.warnOfNoEffect(overruled, p.overruled(ctx))
 	p.describeMove(terms, p.termsAt(ctx, "to"))
+	p.warnOfTeamWithoutRole(ctx)
 	// Another kind of write reaches only what it names.
 	p.out.Sample = p.out.Sample || p.box.Sampled && slices.Contains([]string{kindBudget, kindDefault, kindPolicy, kindBindings}, p.kind)
 	return nil

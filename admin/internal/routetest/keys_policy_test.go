@@ -169,7 +169,7 @@ func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
 	w.Must("PUT", "/v1/accounts/acme/policies/all", `{"default":true}`)
 	w.Call(admin, "PUT", "/v1/accounts/acme/policies/own", `{}`)
 	w.Must("POST", "/v1/accounts/acme/members", `{"email":"one@acme.test","roles":[{"role":"member","entity":"search"}]}`)
-	w.Must("POST", "/v1/accounts/acme/members", `{"email":"two@acme.test","roles":[{"role":"member","entity":"search"},{"role":"member","entity":"zebra"}]}`)
+	w.Must("POST", "/v1/accounts/acme/members", `{"email":"two@acme.test","roles":[{"role":"member","entity":"search"},{"role":"project_admin","entity":"zebra"}]}`)
 	var policies client.List[client.Policy]
 	var members client.List[client.Member]
 	admintest.Decode(t, w.Call(admin, "GET", "/v1/accounts/acme/policies", ""), &policies)

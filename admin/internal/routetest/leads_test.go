@@ -22,6 +22,9 @@ type ledTeams struct {
 	shared                     client.Key // of web, with a budget
 }
 
+// eachKey is a default that gives each key 7 a day, to which leads may add 5.
+const eachKey = `{"type":"key","approval_limits":{"usd":5},"budgets":[{"capability":"usd","limit":7,"cadence":"day"}]}`
+
 // teammate is a member with a key of their own.
 type teammate struct {
 	id, email, token string
@@ -85,7 +88,7 @@ func TestALeadGivesOthersWhatTheyMayApprove(t *testing.T) {
 	}
 	budget := w.allowance(w.lead.token, w.bo).Assignment
 	w.gives(403, w.otherLead, budget, `{"amount":1}`)
-	w.gives(403, w.lead, budget, `{"amount":-1}`)
+	w.gives(403, w.otherLead, budget, `{"amount":-1}`)
 
 	asked := w.wants(200, w.bo.token, "POST", "/requests", `{"assignment":"`+budget+`","amount":7}`).JSON["id"].(string)
 	w.wants(403, w.lead.token, "POST", "/requests/"+asked+"/approve", "")
@@ -105,6 +108,8 @@ func TestALeadGivesThemselvesNothing(t *testing.T) {
 	w.wants(200, w.Root, "PUT", "/assignments", `{"assignments":[{"entity":"web","capability":"usd","limit":5,"cadence":"month"}]}`)
 	w.gives(200, w.admin, w.allowance(w.lead.token, w.lead).Assignment, `{"amount":1}`)
 	w.gives(403, w.lead, w.allowance(w.lead.token, w.lead).Assignment, `{"amount":1}`)
+	w.gives(403, w.lead, w.Assignment(w.shared.ID, "usd").ID, `{"amount":1}`) // no approval limit yet
+	w.wants(200, w.Root, "PUT", "/defaults/keys", eachKey)
 	for entity, status := range map[string]int{w.lead.key.ID: 403, "web": 403, w.otherLead.key.ID: 403, w.shared.ID: 200, w.bo.key.ID: 200} {
 		w.gives(status, w.lead, w.Assignment(entity, "usd").ID, `{"amount":1}`)
 	}
@@ -164,7 +169,7 @@ func TestASpikeConcernsThoseWhoCanStopItAndMayReadIt(t *testing.T) {
 		want           []string
 	}{
 		{"acme", w.bo.id, []string{w.bo.email, w.lead.email}},
-		{"acme", twoTeams.id, []string{twoTeams.email}},
+		{"acme", twoTeams.id, []string{twoTeams.email, w.lead.email}},
 		{"web", w.shared.ID, []string{w.lead.email, w.admin.email, owner.email}},
 		{"acme", "acme", []string{owner.email}},
 	} {
@@ -208,8 +213,64 @@ func TestASharedKeysBudgetConcernsThoseInChargeOfItsTeam(t *testing.T) {
 	if want := []string{w.lead.email, w.admin.email}; err != nil || len(sent) != 1 || fmt.Sprint(sent[0].Left) != fmt.Sprint(want) {
 		t.Errorf("%+v, %v; want it sent to %v", sent, err, want)
 	}
+	w.wants(200, w.Root, "PUT", "/defaults/keys", eachKey)
 	given := w.gives(200, w.lead, budget.ID, `{"amount":4,"until":"2099-01-01T00:00:00Z"}`)
 	if until := admintest.Decoded[client.Raise](t, given.Body).Until; time.Until(*until) > 24*time.Hour {
 		t.Errorf("a lead's raise lasts until %v", until)
+	}
+}
+
+func TestALeadRotatesOnlyASharedKeyThatWasDelegatedToTheirTeam(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	key, delegate := "/keys/"+w.shared.ID, `{"leads_may_rotate":true}`
+	w.wants(403, w.lead.token, "PUT", key, delegate)
+	w.wants(403, w.lead.token, "POST", key+"/rotate", "")
+	w.wants(400, w.admin.token, "PUT", "/keys/"+w.bo.key.ID, delegate)
+	w.wants(403, w.lead.token, "POST", "/keys/"+w.bo.key.ID+"/rotate", "")
+	w.wants(200, w.lead.token, "POST", "/keys/"+w.lead.key.ID+"/rotate", "")
+
+	w.wants(200, w.admin.token, "PUT", key, delegate)
+	w.wants(200, w.admin.token, "PUT", key, `{"name":"renamed"}`)
+	w.wants(200, w.lead.token, "POST", key+"/rotate", "")
+	w.wants(403, w.bo.token, "POST", key+"/rotate", "")
+	w.wants(403, w.otherLead.token, "POST", key+"/rotate", "")
+
+	w.wants(200, w.admin.token, "POST", key+"/move", `{"entity":"ops"}`)
+	w.wants(403, w.otherLead.token, "POST", key+"/rotate", "")
+}
+
+func TestOnlyAFurtherMemberRoleLeavesALeadInCharge(t *testing.T) {
+	t.Parallel()
+	for role, status := range map[string]int{people.Ordinary: 200, people.TeamLead: 403} {
+		w := newLedTeams(t)
+		budget := w.allowance(w.lead.token, w.bo).Assignment
+		w.wants(200, w.otherLead.token, "POST", "/members", fmt.Sprintf(`{"email":%q,"roles":[{"role":%q,"entity":"ops"}]}`, w.bo.email, role))
+		w.wants(200, w.Root, "PUT", "/assignments", `{"assignments":[{"entity":"ops","capability":"usd","limit":5,"cadence":"month"}]}`)
+		page := w.Call(w.lead.token, "GET", "/v1/accounts/acme/members/"+w.bo.id+"/activity", "")
+		if (page.Status == 200) != (status == 200) || strings.Contains(string(page.Body), `"ops"`) {
+			t.Errorf("with the role %s in ops, the lead of web sees %s", role, page.Body)
+		}
+		w.gives(status, w.lead, budget, `{"amount":-5}`)
+		for _, action := range []string{"suspend", "resume", "revoke-keys"} {
+			w.wants(403, w.otherLead.token, "POST", "/members/"+w.bo.id+"/"+action, "")
+			w.wants(status, w.lead.token, "POST", "/members/"+w.bo.id+"/"+action, "")
+		}
+	}
+}
+
+func TestAPreviewSaysWhatStaysOfATeamAndOfARezonedBudget(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	warnings := func(path, body string) string {
+		return fmt.Sprint(w.Must("POST", "/v1/preview", `{"method":"PUT","path":"/v1/accounts/acme`+path+`","body":`+body+`}`).JSON["warnings"])
+	}
+	if got := warnings("/members/"+w.bo.id+"/roles", `{"roles":[{"role":"member","entity":"ops"}]}`); !strings.Contains(got, "models of web") {
+		t.Errorf("without a role in the team: %s", got)
+	}
+	w.wants(200, w.Root, "PUT", "/defaults/keys", eachKey)
+	rezoned := strings.Replace(eachKey, `"day"`, `{"every":"day","timezone":"Asia/Tokyo"}`, 1)
+	if got := warnings("/defaults/keys", rezoned); strings.Contains(got, "removed") {
+		t.Errorf("in another zone: %s", got)
 	}
 }

@@ -324,6 +324,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"wait_own_keys_only", "6", "policies/b", `{"wait_for_approval_ms":1000%s}`, `,"wait_own_keys_only":true`},
 		{"allowance", "8", "policies/d", `{"name":"D"%s}`, `,"allowance":{"capability":"usd","amount":1,"cadence":"month"}`},
 		{"forbid_premium_tiers", "8", "policies/e", `{"name":"E"%s}`, `,"forbid_premium_tiers":true`},
+		{"max_key_days", "8", "policies/e", `{"name":"E"%s}`, `,"max_key_days":90`},
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
 	}
 	p := newPlane(t)

@@ -75,6 +75,7 @@ func mailMembers(account string, version fsm.Version) fsm.Body {
 	}
 	if version >= fsm.Version9 {
 		events = append(events, fsm.EventCertificateExpiring, fsm.EventTokenExpiring, "capacity.*", fsm.EventNodeLost)
+		events = append(events, fsm.EventKeyExpiring)
 	}
 	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }

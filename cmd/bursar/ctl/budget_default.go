@@ -146,7 +146,7 @@ type defaultSetCmd struct {
 	Max      int           `help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
 	IdleDays int           `help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
 
-	ApprovalLimit map[string]string `names:"approval_limits" help:"With --subject member: how much a member's leads may add to that member's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
+	ApprovalLimit map[string]string `names:"approval_limits" help:"With --type or --subject member: how much leads may add to each one's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
 
 	CustomerManaged bool `negatable:"" help:"Let embedded views change it, and go beyond it. Otherwise it is their ceiling."`
 	AdminFlags

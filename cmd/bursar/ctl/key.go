@@ -59,6 +59,18 @@ var keyColumns = []column[client.Key]{
 		return k.Owner.Email
 	}},
 	{title: "PARENT", cell: func(k client.Key) string { return k.Parent }},
+	{title: "OLD SECRET USED", optional: true, cell: func(k client.Key) string {
+		if k.OldUntil != nil && k.OldUsedAt == nil {
+			return "not since the rotation"
+		}
+		return at(k.OldUsedAt)
+	}},
+	{title: "LEADS", optional: true, cell: func(k client.Key) string {
+		if k.LeadsMayRotate == nil {
+			return ""
+		}
+		return "may rotate"
+	}},
 }
 
 var keySecretColumn = column[client.Key]{title: "SECRET (shown once)", cell: func(k client.Key) string { return k.Secret }}
@@ -92,6 +104,9 @@ type keyCreateCmd struct {
 	Name    string   `arg:"" help:"Name of the key."`
 	Policy  []string `help:"Policies that are bound to it." placeholder:"POLICY"`
 	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if you have only key:own."`
+
+	LeadsMayRotate bool `env:"-" help:"Let the leads of its team rotate it, which shows them the new secret."`
+
 	expiryFlags
 	budgetFlags
 	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
@@ -109,19 +124,37 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		s.inheritFromKeyDefaults(ctx, c.Account, budgets)
-		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(
-			s.CreateKey(ctx, c.Account, client.Key{Name: c.Name, Entity: c.Entity, Policies: c.Policy, ExpiresAt: expires, Budgets: budgets, Own: c.Own}))
+		key := client.Key{Name: c.Name, Entity: c.Entity, Policies: c.Policy, ExpiresAt: expires, Budgets: budgets, Own: c.Own}
+		if c.LeadsMayRotate {
+			key.LeadsMayRotate = new(true)
+		}
+		key, err = s.CreateKey(ctx, c.Account, key)
+		if key.RotationRenews && expires != nil {
+			fmt.Fprintf(s.warnings, "warning: a policy ends this secret earlier, at %s; rotate the key before then\n", at(key.ExpiresAt))
+		}
+		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(key, err)
 	})
 }
 
 type keyListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `help:"Only keys of this entity."`
+
+	Outliving bool `env:"-" help:"Only keys that are valid for longer than a policy's --max-key-days allows."`
 	AdminFlags
 }
 
 func (c *keyListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, keyColumns).all(s.Keys(ctx, c.Account, c.Entity)) })
+	return c.With(k, func(s *Conn) error {
+		return table(s, keyColumns).all(func(yield func(client.Key, error) bool) {
+			for key, err := range s.Keys(ctx, c.Account, c.Entity) {
+				isLeftOut := err == nil && c.Outliving && !key.OutlivesPolicy
+				if !isLeftOut && !yield(key, err) {
+					return
+				}
+			}
+		})
+	})
 }
 
 type keyGetCmd struct {
@@ -138,7 +171,10 @@ type keySetCmd struct {
 	Name         string   `help:"New name."`
 	Policy       []string `names:"policies" xor:"policy" help:"Policies to bind to it, replacing the current ones." placeholder:"POLICY"`
 	NoPolicy     bool     `names:"policies" xor:"policy" help:"Unbind all its policies."`
-	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove its expiry."`
+	NeverExpires bool     `names:"expires_at" xor:"expiry" help:"Remove its expiry. One from a policy's --max-key-days stays."`
+
+	LeadsMayRotate bool `env:"-" help:"Let the leads of its team rotate it, which shows them the new secret. End that with --leads-may-rotate=false."`
+
 	expiryFlags
 	budgetFlags
 	Options budgetOptions `embed:"" envprefix:"BURSAR_BUDGET_"`
@@ -157,6 +193,9 @@ func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			return table(s, keyColumns).one(key, err)
 		}
 		next := client.Key{ID: c.ID, Name: c.Name, ExpiresAt: expires, Policies: append([]string{}, c.Policy...)}
+		if isGiven(k, "leads-may-rotate") {
+			next.LeadsMayRotate = &c.LeadsMayRotate
+		}
 		if next.Budgets, err = s.budgetsWith(ctx, c.Budget, &c.Options); err != nil {
 			return err
 		}

@@ -25,8 +25,11 @@ type memberCmd struct {
 	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member and their own API keys."`
 	EndDate memberEndDateCmd `cmd:"" help:"Set or clear the date on which a member is suspended."`
 	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions, logins and personal tokens, on every node."`
-	Reset   memberResetCmd   `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
-	Remove  memberRemoveCmd  `cmd:"" help:"Remove a member and all their access, their own API keys included, on every node."`
+
+	RevokeKeys memberRevokeKeysCmd `cmd:"" help:"Revoke all of a member's own keys and sign them out, as for a stolen laptop. They stay a member."`
+
+	Reset  memberResetCmd  `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
+	Remove memberRemoveCmd `cmd:"" help:"Remove a member and all their access, their own API keys included, on every node."`
 }
 
 var memberColumns = []column[client.Member]{
@@ -56,7 +59,11 @@ var invitationColumn = column[client.Member]{title: "INVITATION (shown once)", c
 func heldText(roles []client.HeldRole) string {
 	var held []string
 	for _, h := range roles {
-		held = append(held, h.Role+" at "+h.Entity)
+		text := h.Role + " at " + h.Entity
+		if h.EndsAt != nil {
+			text += " until " + at(h.EndsAt)
+		}
+		held = append(held, text)
 	}
 	return strings.Join(held, ", ")
 }
@@ -81,7 +88,7 @@ type memberInviteCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Email   string `arg:"" help:"Email address to invite."`
 	Name    string `help:"Their name." placeholder:"NAME"`
-	EndsAt  moment `env:"-" help:"When the membership ends. A date means its beginning, in the account's time zone." placeholder:"TIME"`
+	EndsAt  moment `env:"-" help:"When the membership ends; for a further role, when that role ends. A date means its beginning, in the account's time zone." placeholder:"TIME"`
 	roleFlags
 	AdminFlags
 }
@@ -100,7 +107,11 @@ type memberListCmd struct {
 }
 
 func (c *memberListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, memberColumns).all(s.Members(ctx, c.Account)) })
+	columns := slices.Concat(memberColumns, []column[client.Member]{
+		{title: "LAST SIGN-IN", optional: true, cell: func(m client.Member) string { return at(m.LastSignInAt) }},
+		{title: "2FA", optional: true, cell: func(m client.Member) string { return m.SecondFactor }},
+	})
+	return c.With(k, func(s *Conn) error { return table(s, columns).all(s.Members(ctx, c.Account)) })
 }
 
 // memberRef names a member in a command.
@@ -212,6 +223,21 @@ type memberSignOutCmd struct {
 
 func (c *memberSignOutCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) { return s.SignOutMember(ctx, c.Account, id) })
+}
+
+type memberRevokeKeysCmd struct {
+	memberRef
+	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
+	AdminFlags
+}
+
+func (c *memberRevokeKeysCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Revoke all own keys of %s permanently, and sign them out?", c.Member)); err != nil {
+		return err
+	}
+	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
+		return s.RevokeMemberKeys(ctx, c.Account, id)
+	})
 }
 
 type memberRemoveCmd struct {

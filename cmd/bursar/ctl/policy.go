@@ -28,7 +28,7 @@ type policyCmd struct {
 	Effective policyEffectiveCmd `cmd:"" help:"Show the effective policy of a key or an entity, and which limit is strictest."`
 }
 
-// policyTable prints policies. Allowances have a column only where there is one.
+// policyTable prints policies. Allowances and limits on the life of keys have a column only where there is one.
 func policyTable(ctx context.Context, s *Conn) printer[client.Policy, client.Policy] {
 	allowance := column[client.Policy]{title: "ALLOWANCE", optional: true, cell: func(p client.Policy) string {
 		a := p.Allowance
@@ -37,7 +37,13 @@ func policyTable(ctx context.Context, s *Conn) printer[client.Policy, client.Pol
 		}
 		return a.Capability + "=" + s.cellAmount(ctx, a.Capability, a.Amount) + "/" + a.Cadence.Period()
 	}}
-	return table(s, append(slices.Clone(policyColumns), allowance))
+	keyLife := column[client.Policy]{title: "MAX KEY DAYS", optional: true, cell: func(p client.Policy) string {
+		if p.MaxKeyDays == nil {
+			return ""
+		}
+		return strconv.Itoa(*p.MaxKeyDays)
+	}}
+	return table(s, append(slices.Clone(policyColumns), allowance, keyLife))
 }
 
 var policyColumns = []column[client.Policy]{
@@ -130,6 +136,8 @@ type policySetCmd struct {
 	ConfineObjects      bool `help:"Confine files, batches and stored responses to the project that made them."`
 
 	NamedEntities string `help:"With own, refuse a call that names an entity outside its key's chain and subtree." placeholder:"own"`
+
+	MaxKeyDays int `help:"New keys and rotated secrets expire after at most so many days. To find older keys: bursar key list --outliving." placeholder:"DAYS"`
 
 	WaitForApproval time.Duration `names:"wait_for_approval_ms" help:"Have a gateway call that a budget refuses request more, and wait this long for the decision, such as 9m." placeholder:"DURATION"`
 	WaitOwnKeysOnly bool          `help:"Only members' own keys and logins wait for approval; shared keys are refused at once."`

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -34,7 +35,8 @@ func accountsToCheck(ctx context.Context, r *Report, admin *client.Admin, named 
 	return accounts
 }
 
-// checkCustomerKeys warns of each account in which a customer's key may name other entities.
+// checkCustomerKeys warns of each account in which a customer's key may name other entities. It also names the
+// keys that releases up to 0.7.0 did not hold to their owner's team.
 func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
 	for _, id := range accounts {
 		effective, err := within(ctx, func(ctx context.Context) (client.Effective, error) { return admin.EffectivePolicies(ctx, id, "", id) })
@@ -44,6 +46,10 @@ func checkCustomerKeys(ctx context.Context, r *Report, admin *client.Admin, acco
 		case effective.CustomersNameOthers:
 			c.Warn("named_entities is off, so a customer's key can charge other entities by naming them",
 				fmt.Sprintf("give backends a key at the root, then run `bursar policy set %s own-entities --named-entities own` and `bursar policy bind %[1]s own-entities %[1]s`", id))
+		}
+		if keys := effective.RestrictedByTeam; len(keys) > 0 {
+			const format = "outside their owners' teams, these keys have those teams' restrictions on models and providers: %s"
+			r.Check("keys", id).OK(fmt.Sprintf(format, strings.Join(keys, ", ")))
 		}
 	}
 }
