@@ -242,7 +242,7 @@ var controls = []control{
 }
 
 // notControls are the fields of a policy that do nothing to a call.
-var notControls = []string{"name"}
+var notControls = []string{"max_key_days", "name"}
 
 // settableFields returns the names of the fields that a write can set, and those of their own fields.
 func settableFields(of reflect.Type) (names []string) {
