@@ -10,6 +10,7 @@ async function withTeam() {
   await ask(`${path}/entities`, "PUT", { entities: [{ id: "web", type: "team", name: "Web", parent: "search" }] });
   const budgets = [{ capability: "usd", limit: dollars(20), cadence: "day" }];
   await ask(`${path}/defaults/each`, "PUT", { subject: "member", budgets, approval_limits: { usd: dollars(12) } });
+  await ask(`${path}/defaults/keys`, "PUT", { type: "key", budgets, approval_limits: { usd: dollars(12) } });
   const key = (await ask(`${path}/keys`, "POST", { name: "nightly", entity: "web", budgets })) as Key;
   return { account, path, key };
 }
@@ -32,6 +33,16 @@ test("a lead gives more, sets an end date and pauses a key", async ({ page, brow
   await expect.poll(() => barriers(page)).toEqual([]);
   await dialog.getByRole("button", { name: "Raise" }).click();
   await expect(page.getByRole("region", { name: "Remaining" })).toContainText("$25.00");
+  await page.getByRole("button", { name: "End the raise of $5.00" }).click();
+  await expect(page.getByRole("region", { name: "Remaining" })).toContainText("$20.00");
+  await page.getByRole("button", { name: "Lower limit" }).click();
+  await dialog.getByLabel("New limit").fill("3");
+  await dialog.getByRole("button", { name: "Lower", exact: true }).click();
+  await expect(page.getByRole("region", { name: "Remaining" })).toContainText("$3.00");
+
+  await page.getByRole("button", { name: "Revoke keys" }).click();
+  await dialog.getByRole("button", { name: "Revoke and sign out" }).click();
+  await expect(page.getByText("No key of their own.")).toBeVisible();
 
   await page.getByRole("button", { name: "Set end date" }).click();
   await dialog.getByLabel("First day without access").fill("2099-04-01");

@@ -155,3 +155,9 @@ export function monthsUntil(now: string, n = 13): string[] {
   const [y, m] = now.split("-").map(Number) as [number, number];
   return Array.from({ length: n }, (_, i) => new Date(Date.UTC(y, m - 1 - i, 15)).toISOString().slice(0, 7));
 }
+
+/** When the day in a date field begins: null for an empty field, and undefined while its year is 0002, then 0020. */
+export function startOfTyped(day: string, zone: string): string | null | undefined {
+  if (!day) return null;
+  return /^[2-9]\d{3}-/.test(day) ? momentOn(day, "00:00", zone).toISOString() : undefined;
+}

@@ -6,7 +6,7 @@ import { api, node, take, type Problem } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
-import { fromNow } from "../api/time";
+import { fromNow, startOfTyped } from "../api/time";
 import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
 import { EntityField, useFirstOfType } from "./EntityField";
 import { Failure } from "./Say";
@@ -92,16 +92,39 @@ export function Invite({ close }: { close: () => void }) {
   );
 }
 
-export function GiveRole({ name, give, error, close }: { name: string; give: (r: Held) => Promise<unknown>; error: Problem | null; close: () => void }) {
+type GiveRoleProps = {
+  name: string;
+  mayEnd: boolean;
+  give: (r: Held) => Promise<unknown>;
+  error: Problem | null;
+  close: () => void;
+};
+
+export function GiveRole({ name, mayEnd, give, error, close }: GiveRoleProps) {
+  const { zone } = useAccount();
   const { grant, fields, ready } = useGrant();
-  const submit = (e: FormEvent) => { e.preventDefault(); void give(grant).then(close, () => {}); };
+  const [day, setDay] = useState("");
+  const end = startOfTyped(day, zone);
+  const submit = (e: FormEvent) => {
+    e.preventDefault();
+    void give({ ...grant, ends_at: end ?? undefined }).then(close, () => {});
+  };
   return (
     <Modal opened onClose={close} title={`Give ${name} a role`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={submit}>
         <Stack gap="sm">
           {fields}
+          {mayEnd && (
+            <TextInput
+              type="date"
+              label="Until"
+              description="Optional. When that day begins, this role ends, and the own keys that need it stop."
+              value={day}
+              onChange={(e) => setDay(e.currentTarget.value)}
+            />
+          )}
           <Failure error={error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" disabled={!ready}>Save</Button></Group>
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" disabled={!ready || end === undefined}>Save</Button></Group>
         </Stack>
       </form>
     </Modal>

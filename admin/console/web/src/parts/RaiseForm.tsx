@@ -71,11 +71,19 @@ export function RaiseForm({ budget: b, give, needs, pool, lead, close }: { budge
 
 /** What a budget has on top of its limit now: what was carried over, and raises. Each raise can be ended before its time. */
 export function Raises({ budget: b, may }: { budget: Balance; may: boolean }) {
-  const { zone } = useAccount();
-  const { data, error } = useAsk(["raises", b.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account: a, id: b.assignment } } })), { enabled: !!Number(b.raised) });
-  const end = useChange((raise: string, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}/raises/{raise}", { params: { path: { account: a, id: b.assignment, raise } } })));
   const carried = Number(b.carried ?? 0);
   if (!Number(b.raised) && !carried) return null;
+  return <RaiseList budget={b} may={may} />;
+}
+
+type Listed = Pick<Balance, "assignment" | "capability" | "carried">;
+
+/** may: end any raise. Without it, a lead ends those of leads. */
+export function RaiseList({ budget: b, may }: { budget: Listed; may?: boolean }) {
+  const { zone } = useAccount();
+  const { data, error } = useAsk(["raises", b.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account: a, id: b.assignment } } })));
+  const end = useChange((raise: string, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}/raises/{raise}", { params: { path: { account: a, id: b.assignment, raise } } })));
+  const carried = Number(b.carried ?? 0);
   return (
     <>
       <Failure error={error ?? end.error} />
@@ -84,7 +92,7 @@ export function Raises({ budget: b, may }: { budget: Balance; may: boolean }) {
         {data?.items.map((r) => (
           <div key={r.id}>
             <dt>{Number(r.amount) < 0 ? "Lowered" : "Raised"}{r.until ? ` until ${moment(r.until, zone)}` : ""}{r.reason ? <small>{r.reason}</small> : null}</dt>
-            <dd>{show(b.capability, r.amount)}{may && <Button size="compact-xs" variant="subtle" color="gray" ml={6} loading={end.isPending} onClick={() => end.mutate(r.id!)} aria-label={`End the raise of ${show(b.capability, r.amount)}`}>End</Button>}</dd>
+            <dd>{show(b.capability, r.amount)}{(may || r.may_undo) && <Button size="compact-xs" variant="subtle" color="gray" ml={6} loading={end.isPending} onClick={() => end.mutate(r.id!)} aria-label={`End the raise of ${show(b.capability, r.amount)}`}>End</Button>}</dd>
           </div>
         ))}
       </dl>

@@ -58,7 +58,8 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const who = kind.startsWith("type:") ? { type: name } : { subject: name, max: Number(max) || undefined, idle_days: Number(idle) || undefined };
   const id = was?.id ?? idInView ?? typedID ?? slug(`${under} each ${name}`);
   const budgets = list.budgets.map((b) => ({ ...b, alert_thresholds: b.alert_thresholds?.length ? b.alert_thresholds : undefined }));
-  const delegates = !place.root && kind === "subject:member" && budgets.some((b) => b.capability === "usd");
+  const hasLeads = kind === "subject:member" || kind.startsWith("type:");
+  const delegates = !place.root && hasLeads && budgets.some((b) => b.capability === "usd");
   const leadLimit = delegates ? parseAmount("usd", lead) : undefined, wrongLead = delegates && lead !== "" && !leadLimit;
   const limits = Object.entries({ ...was?.approval_limits, usd: leadLimit as unknown as number }).filter(([capability, n]) => n && budgets.some((b) => b.capability === capability));
   const body: Default = { under: under || undefined, ...who, budgets, approval_limits: limits.length ? Object.fromEntries(limits) : undefined };
@@ -92,7 +93,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             <p className="note">It counts from now. What was used earlier in this period does not count against it.</p>
           )}
           {!wrongTag && <DefaultReplay of={body} />}
-          {delegates && <TextInput label="Leads may approve up to" description="For each member and period. Leads are the lead of the member’s team and the admins of their project." placeholder="Only owners approve" leftSection="$" inputMode="decimal"
+          {delegates && <TextInput label="Leads may approve up to" description={`For each ${name} and period. Leads are the lead of the ${name}’s team and the admins of its project.`} placeholder="Only owners approve" leftSection="$" inputMode="decimal"
             value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
           {"subject" in who && !place.root && (
             <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">

@@ -1,23 +1,79 @@
-// Pausing a key and giving it more, which its team's lead may do, too; and moving a shared key.
-import { Button, Modal, Text } from "@mantine/core";
+// Pausing a key and giving it more, which its team's lead may do, too; and editing, delegating and moving it.
+import { Button, Checkbox, Modal, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
+import { put, send } from "../../api/edit";
 import { useChain, useMay, useMe } from "../../api/me";
 import { useAccount, useChange, type Balance } from "../../api/queries";
+import { isoDay, startOfTyped } from "../../api/time";
 import { budgetName } from "../../api/words";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
 import { Name } from "../../parts/Name";
 import { RaiseForm } from "../../parts/RaiseForm";
-import { quote } from "../../parts/Same";
+import { flags, quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 
 type Key = Schemas["Key"];
 
+export function useLeadsKey(k: Key) {
+  const approves = useMay("request:approve", k.id);
+  return useMay("member:write", k.id) && approves;
+}
+
+export function DelegateRotation({ of: k }: { of: Key }) {
+  const change = useChange((on: boolean, account) =>
+    send(put(["accounts", account, "keys", k.id!], { leads_may_rotate: on })),
+  );
+  return (
+    <>
+      <Checkbox
+        label="Team leads may rotate it"
+        description="A lead who rotates it gets the new secret."
+        checked={!!k.leads_may_rotate}
+        disabled={change.isPending}
+        onChange={(e) => change.mutate(e.currentTarget.checked)}
+      />
+      <Failure error={change.error} />
+    </>
+  );
+}
+
+export function EditKey({ of: k, close }: { of: Key; close: () => void }) {
+  const { id: account, zone } = useAccount();
+  const stored = k.expires_at ? isoDay(k.expires_at, zone) : "";
+  const [name, setName] = useState(k.name ?? "");
+  const [day, setDay] = useState(stored);
+  const expiry = startOfTyped(day, zone);
+  const isChanged = day !== stored;
+  const write = put(["accounts", account, "keys", k.id!], { name, expires_at: isChanged ? expiry : undefined });
+  const change = useChange<void, unknown>(() => send(write));
+  const given = flags({ name, "expires-at": isChanged && day, "never-expires": isChanged && !day });
+  return (
+    <Confirm
+      calm
+      title={`Edit “${k.name}”`}
+      action="Save"
+      disabled={!name || expiry === undefined}
+      close={close}
+      change={change}
+      same={{ cli: `key set ${quote(account)} ${k.id}${given}`, call: write }}
+    >
+      <TextInput label="Name" mb="sm" value={name} onChange={(e) => setName(e.currentTarget.value)} />
+      <TextInput
+        type="date"
+        label="Expires"
+        description={`When that day begins in ${zone}. If empty, only a policy makes it expire.`}
+        value={day}
+        onChange={(e) => setDay(e.currentTarget.value)}
+      />
+    </Confirm>
+  );
+}
+
 export function PauseKey({ of: k }: { of: Key }) {
   const writes = useMay("key:write", k.id);
-  const approves = useMay("request:approve", k.id);
-  const leads = useMay("member:write", k.id) && approves;
+  const leads = useLeadsKey(k);
   const pause = useChange((off: boolean, account) => {
     const path = off ? "/v1/accounts/{account}/keys/{id}/disable" : "/v1/accounts/{account}/keys/{id}/enable";
     return take(api.POST(path, { params: { path: { account, id: k.id! } } }));
@@ -54,7 +110,8 @@ export function GiveKeyMore({ of: k, budget }: { of: Key; budget: Balance }) {
   const approves = useMay("request:approve", k.id);
   const sets = useMay("assignment:write", k.id);
   const isAnothers = !!me.member && k.member !== me.member;
-  if (!approves || sets || !isAnothers || budget.limit == null) return null;
+  const hasRoom = k.leads_may_raise?.includes(budget.assignment);
+  if (!approves || sets || !isAnothers || !hasRoom || budget.limit == null) return null;
   const close = () => setOpen(false);
   return (
     <div>

@@ -19,8 +19,9 @@ import { Name } from "../../parts/Name";
 import { useSpan } from "../../parts/RangePicker";
 import { quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
+import { place } from "../../place";
 import { Allowances } from "../home/Allowances";
-import { GiveKeyMore, MoveKey, PauseKey } from "./KeyActions";
+import { DelegateRotation, EditKey, GiveKeyMore, MoveKey, PauseKey, useLeadsKey } from "./KeyActions";
 import { Secret } from "./Secret";
 
 export type Key = Schemas["Key"];
@@ -38,17 +39,24 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
   const own = !!k.member && k.member === me.member && me.can("key:own");
   const writes = useMay("key:write", k.id), reads = useMay("ledger:read", k.id), budgets = useMay("assignment:write", k.id);
   const total = useAsk(["top", "of key", k.id, span.from], (a) => top(a, span, { by: "model", entity: k.id, limit: 1 }), { enabled: (reads || own) && !k.parent }).data?.total;
-  const [doing, setDoing] = useState<"rotate" | "revoke" | "hand-over" | "move">();
+  const [doing, setDoing] = useState<"rotate" | "revoke" | "hand-over" | "move" | "edit">();
   const balances = useChain(k.id).data?.items.at(-1)?.budgets;
   const allowances = useHome(own && !balances).data?.keys.find((x) => x.key.id === k.id)?.budgets;
   const ownsSecret = own && !k.sign_in;
   const manages = writes || ownsSecret;
+  const isDelegated = useLeadsKey(k) && k.leads_may_rotate;
+  const rotates = manages || isDelegated;
   const ended = k.status === "revoked", calls = { key: k.id, entity: k.parent ? undefined : k.id, range: "month" };
   return (
     <Beside title={k.name} sub={<code>{k.id}</code>} close={close}>
       {k.owner_status && (
         <Alert role="status" color={k.status === "active" ? "red" : "orange"} variant="light" p="sm">
           Its owner {k.owner_status === "removed" ? "was removed" : "is suspended"}, {k.status === "active" ? "but the key still works, because they left before keys stopped with their owners. Revoke it, or hand it over." : "so every node refuses the key. Hand it over if a service depends on it."}
+        </Alert>
+      )}
+      {k.outlives_policy && (
+        <Alert role="status" color="orange" variant="light" p="sm">
+          Its secret lasts longer than a policy now allows. Rotate it to get one that expires in time.
         </Alert>
       )}
       <Group gap="lg" className="facts">
@@ -67,6 +75,12 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
         <div><dt>Created</dt><dd>{k.created_at ? date(k.created_at, zone) : "–"}</dd></div>
         <div><dt>Expires</dt><dd>{k.expires_at ? `${date(k.expires_at, zone)}, ${fromNow(k.expires_at)}` : "Never"}</dd></div>
         {k.old_secrets_until && <div><dt>Previous secret expires</dt><dd>{moment(k.old_secrets_until, zone)}</dd></div>}
+        {(k.old_secrets_until || k.old_secrets_used_at) && (
+          <div>
+            <dt>Previous secret last used</dt>
+            <dd>{k.old_secrets_used_at ? fromNow(k.old_secrets_used_at) : "Not since the rotation"}</dd>
+          </div>
+        )}
       </dl>
       {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3></div>}
       {balances ? balances.map((b) => <Fragment key={b.assignment}><BudgetCard budget={b} />{!ended && <GiveKeyMore of={k} budget={b} />}</Fragment>) : allowances && <Allowances all={allowances} />}
@@ -74,14 +88,17 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
       {!ended && !k.parent && <Group><ChangeLimitButton of={{ entity: k.id, member: k.member ?? undefined, name: `“${k.name}”` }} /></Group>}
       {!ended && (
         <Group gap={8} mt={4}>
-          {manages && !k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
+          {rotates && !k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
           {writes && !k.parent && !k.sign_in && k.member && <Button variant="default" onClick={() => setDoing("hand-over")}>Hand over</Button>}
           {writes && !k.parent && !k.member && <Button variant="default" onClick={() => setDoing("move")}>Move</Button>}
+          {writes && !k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("edit")}>Edit key</Button>}
           <PauseKey of={k} />
           {manages && <Button variant="light" color="red" onClick={() => setDoing("revoke")}>Revoke</Button>}
         </Group>
       )}
       {ended && <Text size="sm" c="dimmed">Every node refuses this key. Its spend stays in the ledger.</Text>}
+      {writes && !ended && !k.parent && !k.member && !place.root && <DelegateRotation of={k} />}
+      {doing === "edit" && <EditKey of={k} close={() => setDoing(undefined)} />}
       {doing === "rotate" && <Rotate of={k} close={() => setDoing(undefined)} />}
       {doing === "hand-over" && <HandOver of={k} close={() => setDoing(undefined)} />}
       {doing === "move" && <MoveKey of={k} close={() => setDoing(undefined)} />}
@@ -115,10 +132,10 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys/{id}/rotate", { params: { path: { account: a, id: k.id! } }, body })));
   return (
     <Modal opened onClose={close} title={`Rotate “${k.name}”`} size={rotate.data ? "xl" : "md"} closeOnClickOutside={!rotate.data} closeOnEscape={!rotate.data} closeButtonProps={{ "aria-label": "Close" }}>
-      {rotate.data ? <Secret secret={rotate.data.secret} close={close} /> : (
+      {rotate.data ? <Secret secret={rotate.data.secret} expires={rotate.data.expires_at} close={close} /> : (
         <form onSubmit={(e) => { e.preventDefault(); rotate.mutate(); }}>
           <Stack gap="sm">
-            <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.</Text>
+            <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " Its expiry begins anew."}</Text>
             <Select label="Current secret expires" value={hours} allowDeselect={false} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
             <Failure error={rotate.error} />
             <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={rotate.isPending}>Rotate</Button></Group>

@@ -37,7 +37,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   if (made) {
     return (
       <Modal opened onClose={() => close(made.id)} title={`Key “${made.name}”`} size="xl" closeOnClickOutside={false} closeOnEscape={false} closeButtonProps={{ "aria-label": "Close" }}>
-        <Secret secret={made.secret} close={() => close(made.id)} />
+        <Secret secret={made.secret} expires={made.expires_at} close={() => close(made.id)} />
       </Modal>
     );
   }

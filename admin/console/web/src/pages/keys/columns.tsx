@@ -15,6 +15,9 @@ export type Used = Partial<Key> & { usd?: number; calls?: number };
 /** A key is idle after so many days without a call. */
 const idleDays = 30;
 
+/** A key is announced so many days before it expires. */
+const noticeDays = 14;
+
 /** Gives keys what they have spent this month, as far as the caller can tell, and returns what they leave of the total. */
 export function useSpend(keys: Key[] | undefined): { rows?: Used[]; remainders: Used[] } {
   const me = useMe();
@@ -60,6 +63,7 @@ export const latestFirst = (a: Key, b: Key) =>
 export function filtersOf(keys: Key[]): Filter<Used>[] {
   const owners = new Map(keys.flatMap((k) => (k.owner ? [[k.owner.id, k.owner.name || k.owner.email] as const] : [])));
   const idleSince = Date.now() - idleDays * 86_400_000;
+  const soon = Date.now() + noticeDays * 86_400_000;
   return [
     {
       id: "owner",
@@ -82,6 +86,12 @@ export function filtersOf(keys: Key[]): Filter<Used>[] {
           has: (k) => k.status === "active" && Date.parse(k.last_used_at ?? k.created_at!) < idleSince,
         },
         { value: "never", label: "Never used", has: (k) => k.status === "active" && !k.last_used_at },
+        {
+          value: "expiring",
+          label: `Expires within ${noticeDays} days`,
+          has: (k) => k.status === "active" && !!k.expires_at && Date.parse(k.expires_at) < soon,
+        },
+        { value: "outliving", label: "Outlives its policy", has: (k) => !!k.outlives_policy },
         { value: "inactive", label: "Not active", has: (k) => k.status !== "active" },
       ],
     },
@@ -175,4 +185,7 @@ export const columnsOf = (zone: string): TableColumn<Used>[] => [
     right: true,
     cell: (k) => <Amount capability="usd" value={k.usd} />,
   },
+  { name: "Created", width: "", exportOnly: true, value: (k) => k.created_at },
+  { name: "Rotated", width: "", exportOnly: true, value: (k) => k.rotated_at ?? undefined },
+  { name: "Expires", width: "", exportOnly: true, value: (k) => k.expires_at ?? undefined },
 ];

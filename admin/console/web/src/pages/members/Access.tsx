@@ -3,7 +3,7 @@ import { Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
-import { edit } from "../../api/edit";
+import { edit, send } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { nameOfRole, useRoles, type Held } from "../../api/roles";
@@ -22,13 +22,15 @@ import { WhatEnds } from "./WhatEnds";
 
 type Member = Schemas["Member"];
 
+const factors = { none: "No 2FA", totp: "2FA with an app", passkey: "Has a passkey", sso: "Uses SSO" };
+
 /** The roles that were granted by hand, as they are written. */
 const granted = (held: Held[]) => ({
   roles: held.filter((r) => !r.source).map(({ role, entity }) => ({ role, entity })),
 });
 
 export function Access({ of: m }: { of: Member }) {
-  const { zone } = useAccount();
+  const { id: account, zone } = useAccount();
   const me = useMe();
   const roles = useRoles();
   const teams = usePlacesOfType("team").data;
@@ -38,6 +40,11 @@ export function Access({ of: m }: { of: Member }) {
   const put = useChange((to: Held[], a) =>
     edit(["accounts", a, "members", m.id!, "roles"], granted(held), granted(to)),
   );
+  const lend = useChange(({ role, entity, ends_at }: Held) => {
+    const body = { email: m.email, roles: [{ role, entity }], ends_at };
+    return send({ method: "POST", path: `/v1/accounts/${account}/members`, body });
+  });
+  const hasLeftTeam = !!m.team && m.team !== account && !held.some((r) => r.entity === m.team);
   const own = m.id === me.member;
   const writes = own ? me.holds("member:write") : me.can("member:write"); // nobody appoints themselves below the account
   const since = m.invitation
@@ -65,6 +72,7 @@ export function Access({ of: m }: { of: Member }) {
               <To {...addressOf(r.entity)} size="sm">
                 <Name id={r.entity} />
               </To>
+              {r.ends_at && <small>until {date(r.ends_at, zone)}</small>}
             </dt>
             <dd>
               {r.source ? (
@@ -93,14 +101,26 @@ export function Access({ of: m }: { of: Member }) {
         </Text>
       )}
       <Failure error={put.error} />
+      {hasLeftTeam && held.length > 0 && (
+        <Text size="sm" className="warm">
+          They keep the limit and the models of <Name id={m.team} /> until they are moved.
+        </Text>
+      )}
+      {m.second_factor && (
+        <Text size="sm" c="dimmed" mt={8}>
+          {m.last_sign_in_at && `Last sign-in ${fromNow(m.last_sign_in_at)} · `}
+          {factors[m.second_factor]}
+        </Text>
+      )}
       <EndDate of={m} />
       <Explain member={m.id!} name={name} />
       {giving && (
         <GiveRole
           name={name}
           close={() => setGiving(false)}
-          give={(r) => put.mutateAsync([...held, r])}
-          error={put.error}
+          mayEnd={!own && m.status === "active"}
+          give={(r) => (r.ends_at ? lend.mutateAsync(r) : put.mutateAsync([...held, r]))}
+          error={lend.error ?? put.error}
         />
       )}
     </Card>
@@ -111,7 +131,7 @@ export function Access({ of: m }: { of: Member }) {
 export function EndAccess({ of: m }: { of: Member }) {
   const { account, set } = useAddress();
   const me = useMe();
-  const [doing, setDoing] = useState<"suspend" | "sign-out" | "remove">();
+  const [doing, setDoing] = useState<"suspend" | "sign-out" | "revoke-keys" | "remove">();
   const done = () => setDoing(undefined);
   const request = { params: { path: { account, id: m.id! } } };
   const resume = useChange<void, unknown>(() => take(api.POST("/v1/accounts/{account}/members/{id}/resume", request)));
@@ -120,6 +140,9 @@ export function EndAccess({ of: m }: { of: Member }) {
   );
   const signOut = useChange<void, unknown>(() =>
     take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", request)),
+  );
+  const revokeKeys = useChange<void, unknown>(() =>
+    take(api.POST("/v1/accounts/{account}/members/{id}/revoke-keys", request)),
   );
   const remove = useChange<void, unknown>(
     () => take(api.DELETE("/v1/accounts/{account}/members/{id}", request)),
@@ -145,6 +168,11 @@ export function EndAccess({ of: m }: { of: Member }) {
           Sign out
         </Button>
       )}
+      {m.status !== "invited" && (
+        <Button variant="default" onClick={() => setDoing("revoke-keys")}>
+          Revoke keys
+        </Button>
+      )}
       {m.status === "active" && (
         <Button variant="light" color="red" onClick={() => setDoing("suspend")}>
           Suspend
@@ -162,7 +190,20 @@ export function EndAccess({ of: m }: { of: Member }) {
       {doing === "sign-out" && (
         <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={same("sign-out")}>
           Every session, login and personal token for this account ends at once, on every node. {name} may sign in
-          again.
+          again. Their API keys keep working.
+        </Confirm>
+      )}
+      {doing === "revoke-keys" && (
+        <Confirm
+          title={`Revoke all keys of ${name}?`}
+          action="Revoke and sign out"
+          close={done}
+          change={revokeKeys}
+          same={same("revoke-keys")}
+        >
+          For a lost or stolen device. All their own keys, sessions, logins and personal tokens end permanently. {name}{" "}
+          stays a member, and can sign in and create new keys. Their password stays, and so do shared keys and access
+          tokens that they know.
         </Confirm>
       )}
       {doing === "remove" && (

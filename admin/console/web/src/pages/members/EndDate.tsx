@@ -5,7 +5,7 @@ import { api, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { nameOfMember } from "../../api/teams";
-import { date, hourMinute, isoDay, momentOn } from "../../api/time";
+import { date, hourMinute, isoDay, startOfTyped } from "../../api/time";
 import { Confirm } from "../../parts/Confirm";
 import { quote } from "../../parts/Same";
 
@@ -36,9 +36,9 @@ function EndDateForm({ of: m, close }: { of: Member; close: () => void }) {
   const { id: account, zone } = useAccount();
   const stored = m.ends_at ? isoDay(m.ends_at, zone) : "";
   const [day, setDay] = useState(stored);
-  const isWhole = /^[2-9]\d{3}-/.test(day); // a year that is being typed is 0002, then 0020
-  const isUnfinished = !!day && !isWhole;
-  const body = { ends_at: isWhole ? momentOn(day, "00:00", zone).toISOString() : null };
+  const end = startOfTyped(day, zone);
+  const isUnfinished = end === undefined;
+  const body = { ends_at: end ?? null };
   const change = useChange<void, unknown>(() =>
     take(api.POST("/v1/accounts/{account}/members/{id}/end-date", { params: { path: { account, id: m.id! } }, body })),
   );

@@ -15,6 +15,7 @@ import { Allowances, Remaining } from "../home/Allowances";
 import { OwnKeys } from "../home/OwnKeys";
 import { Access, EndAccess } from "./Access";
 import { GiveMoreButton } from "./GiveMore";
+import { LeadRaises, LowerLimitButton } from "./LowerLimit";
 import { MoveButton } from "./Move";
 import { KnownBills } from "../../parts/KnownBills";
 
@@ -29,6 +30,7 @@ export function Person({ id }: { id: string }) {
       <Head title={name} note={<>{member?.name && member.email} {member && member.status !== "active" && <Badge size="sm" variant="light" color="orange">{member.status}</Badge>}</>}>
         {member && <ChangeLimitButton of={{ member: id, name }} />}
         {data && <GiveMoreButton name={name} email={data.member.email} budgets={data.budgets} />}
+        {data && <LowerLimitButton name={name} email={data.member.email} budgets={data.budgets} />}
         {member && <MoveButton member={member} />}
         {member && <EndAccess of={member} />}
       </Head>
@@ -45,7 +47,10 @@ export function Person({ id }: { id: string }) {
           </div>
           <div className="columns">
             <div className="stack">
-              <Card title="Budgets">{budgets.length ? <Allowances all={budgets} others /> : <Text size="sm" c="dimmed">No budget limits their calls.</Text>}</Card>
+              <Card title="Budgets">
+                {budgets.length ? <Allowances all={budgets} others /> : <Text size="sm" c="dimmed">No budget limits their calls.</Text>}
+                <LeadRaises budgets={data.budgets} />
+              </Card>
               {member && <Access of={member} />}
               <Boundary name="Recent refusals" box="card"><RecentRefusals of={data} /></Boundary>
               <Boundary name="Models" box="card"><UsableModels of={data} /></Boundary>

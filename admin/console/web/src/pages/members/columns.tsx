@@ -60,6 +60,9 @@ export function columnsOf(roles: Role[], spend: boolean): TableColumn<Row>[] {
     { name: "Email", width: "", exportOnly: true, value: (r) => r.member.email },
     { name: "Status", width: "", exportOnly: true, value: (r) => r.member.status },
     { name: "Roles", value: (r) => r.member.roles?.map((held) => `${held.role}=${held.entity}`).join(" "), width: "minmax(7rem, 1.3fr)", wide: spend, cell: held },
+    { name: "Last sign-in", width: "", exportOnly: true, value: (r) => r.member.last_sign_in_at },
+    { name: "Second factor", width: "", exportOnly: true, value: (r) => r.member.second_factor },
+    { name: "End date", width: "", exportOnly: true, value: (r) => r.member.ends_at },
   ];
   return !spend ? people : [
     ...people,

@@ -103,6 +103,18 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
               {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
               {box("Keys spend only their own", "Refuse a call that names an entity outside its key’s part of the tree.", !!p.named_entities, (on) => ({ named_entities: on ? "own" : undefined }))}
             </RuleGroup>
+            <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
+              <NumberInput
+                label="Longest life of a secret, in days"
+                description="For new keys and rotations. Older keys keep working: the filter “Outlives its policy” under Keys lists them."
+                placeholder="Unlimited"
+                min={1}
+                max={3650}
+                allowDecimal={false}
+                value={p.max_key_days ?? ""}
+                onChange={(days) => change({ max_key_days: Number(days) || undefined })}
+              />
+            </RuleGroup>
             <RuleGroup id="limits" title="Limits" hint="No budget, rate limit or concurrency limit"
               of={{ default: p.default, budgets: body.budgets, rate_limits: body.rate_limits, concurrent: p.concurrent, strict: p.strict, holds: p.holds }}>
               {list.fields}
@@ -202,6 +214,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
     ...(p.allowance && allowanceFlags(p.allowance)),
     concurrent: p.concurrent, observe: p.mode === "observe", strict: p.strict, "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects, "named-entities": p.named_entities,
     "forbid-premium-tiers": p.forbid_premium_tiers,
+    "max-key-days": p.max_key_days,
     "models-except": p.models_except, guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`, "wait-own-keys-only": p.wait_own_keys_only,
     fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced": p.refuse_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;

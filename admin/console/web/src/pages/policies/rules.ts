@@ -1,7 +1,7 @@
 // Policies as people read them.
 import { api, take, type Schemas } from "../../api/client";
 import { useAsk } from "../../api/queries";
-import { limitText } from "../../api/words";
+import { count, limitText } from "../../api/words";
 import { allowanceText } from "../../api/plans";
 
 export type Policy = Schemas["Policy"];
@@ -28,6 +28,7 @@ export const rules = (p: Policy): string[] => [
   ...(p.fallbacks ?? []).map((f) => `${f.from} falls back to ${f.to}`),
   p.wait_for_approval_ms ? `${p.wait_own_keys_only ? "Members’ refused" : "Refused"} calls wait ${Math.round(p.wait_for_approval_ms / 6_000) / 10} min for approval` : "",
   p.named_entities ? "Keys name only their own entities" : "",
+  p.max_key_days ? `New secrets expire after ${count(p.max_key_days, "day")}` : "",
   p.refuse_unpriced ? "Refuses models without a price" : "",
   p.allow_unpriced ? "Allows calls without a price" : "", p.refuse_unpriced_tools ? "Refuses hosted tools without a price" : "",
 ].filter(Boolean);
