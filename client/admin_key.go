@@ -42,7 +42,7 @@ type Key struct {
 	LeadsMayRotate *bool    `json:"leads_may_rotate,omitempty" omitted:"stays" label:"rotation by leads" doc:"of a shared key: the leads of its team may rotate it, and so get its secret. A move ends that"`
 	LeadsMayRaise  []string `json:"leads_may_raise,omitempty" readOnly:"true" doc:"ids of its budgets whose approval limit has something left"`
 
-	RotationRenews bool       `json:"rotation_renews,omitempty" readOnly:"true" doc:"a policy's max_key_days has set expires_at, so a rotation sets it anew"`
+	RotationRenews bool       `json:"rotation_renews,omitempty" readOnly:"true" doc:"a policy's max_key_days has set expires_at, so a rotation extends it"`
 	OutlivesPolicy bool       `json:"outlives_policy,omitempty" readOnly:"true" doc:"its secret is valid for longer than a policy's max_key_days allows a new one; rotate it"`
 	OldUsedAt      *time.Time `json:"old_secrets_used_at,omitempty" readOnly:"true" doc:"when a previous secret was last accepted, to within a minute; absent: not since the last rotation"`
 }

@@ -400,6 +400,12 @@ func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
 	}
 	r.refuses(before, "revoked")
 	r.refuses(r.issuer.Token(claims{"email": "eve@acme.test", "iat": nil}), "lacks the claim iat")
+	stolen := eve()
+	r.accepts(stolen)
+	r.must(people.Body(people.SignOut{By: people.Cluster, Account: "acme", Member: "mem_eve", RevokeKeys: true}))
+	r.refuses(stolen, "keys were revoked")
+	r.pass(2 * time.Second)
+	r.accepts(eve())
 	r.must(people.Body(people.RemoveMember{By: people.Cluster, Account: "acme", Member: "mem_eve"}))
 	r.refuses(eve(), "was removed")
 }

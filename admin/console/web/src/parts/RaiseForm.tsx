@@ -82,6 +82,7 @@ type Listed = Pick<Balance, "assignment" | "capability" | "carried">;
 export function RaiseList({ budget: b, may }: { budget: Listed; may?: boolean }) {
   const { zone } = useAccount();
   const { data, error } = useAsk(["raises", b.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account: a, id: b.assignment } } })));
+  const mayEnd = (r: { may_undo?: boolean }) => may || r.may_undo;
   const end = useChange((raise: string, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}/raises/{raise}", { params: { path: { account: a, id: b.assignment, raise } } })));
   const carried = Number(b.carried ?? 0);
   return (
@@ -92,7 +93,7 @@ export function RaiseList({ budget: b, may }: { budget: Listed; may?: boolean })
         {data?.items.map((r) => (
           <div key={r.id}>
             <dt>{Number(r.amount) < 0 ? "Lowered" : "Raised"}{r.until ? ` until ${moment(r.until, zone)}` : ""}{r.reason ? <small>{r.reason}</small> : null}</dt>
-            <dd>{show(b.capability, r.amount)}{(may || r.may_undo) && <Button size="compact-xs" variant="subtle" color="gray" ml={6} loading={end.isPending} onClick={() => end.mutate(r.id!)} aria-label={`End the raise of ${show(b.capability, r.amount)}`}>End</Button>}</dd>
+            <dd>{show(b.capability, r.amount)}{mayEnd(r) && <Button size="compact-xs" variant="subtle" color="gray" ml={6} loading={end.isPending} onClick={() => end.mutate(r.id!)} aria-label={`End the raise of ${show(b.capability, r.amount)}`}>End</Button>}</dd>
           </div>
         ))}
       </dl>

@@ -45,6 +45,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
   const ownsSecret = own && !k.sign_in;
   const manages = writes || ownsSecret;
   const isDelegated = useLeadsKey(k) && k.leads_may_rotate;
+  const hasOldSecret = !!(k.old_secrets_until || k.old_secrets_used_at);
   const rotates = manages || isDelegated;
   const ended = k.status === "revoked", calls = { key: k.id, entity: k.parent ? undefined : k.id, range: "month" };
   return (
@@ -75,7 +76,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
         <div><dt>Created</dt><dd>{k.created_at ? date(k.created_at, zone) : "–"}</dd></div>
         <div><dt>Expires</dt><dd>{k.expires_at ? `${date(k.expires_at, zone)}, ${fromNow(k.expires_at)}` : "Never"}</dd></div>
         {k.old_secrets_until && <div><dt>Previous secret expires</dt><dd>{moment(k.old_secrets_until, zone)}</dd></div>}
-        {(k.old_secrets_until || k.old_secrets_used_at) && (
+        {hasOldSecret && (
           <div>
             <dt>Previous secret last used</dt>
             <dd>{k.old_secrets_used_at ? fromNow(k.old_secrets_used_at) : "Not since the rotation"}</dd>
@@ -135,7 +136,7 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
       {rotate.data ? <Secret secret={rotate.data.secret} expires={rotate.data.expires_at} close={close} /> : (
         <form onSubmit={(e) => { e.preventDefault(); rotate.mutate(); }}>
           <Stack gap="sm">
-            <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " Its expiry begins anew."}</Text>
+            <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " It also gets a new expiry."}</Text>
             <Select label="Current secret expires" value={hours} allowDeselect={false} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
             <Failure error={rotate.error} />
             <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={rotate.isPending}>Rotate</Button></Group>
