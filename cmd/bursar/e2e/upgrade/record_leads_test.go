@@ -20,11 +20,24 @@ func (r *recorder) fillLeads() {
 	}
 	r.run("key", "move", "north", key.ID, "led")
 	r.run("member", "end-date", "north", "lee@north.test", "--at", "2099-01-01")
+	if r.has("member", "revoke-keys") {
+		r.fillKeyLife(key.ID)
+	}
 	_, notPaused := lead.DisableKey(ctx, "north", key.ID)
 	_, notRaised := lead.Raise(ctx, "north", key.Budgets[0].Assignment, client.Raise{Amount: 1, Until: new(key.CreatedAt.AddDate(70, 0, 0))})
 	if err := errors.Join(notPaused, notRaised, lead.RemoveMember(ctx, "north", leaver)); err != nil {
 		r.T.Fatal(err)
 	}
+}
+
+// fillKeyLife leaves an approval limit for keys, a delegated key, a limit on the life of keys, and a role that ends.
+func (r *recorder) fillKeyLife(key string) {
+	r.run("default", "set", "north", "led-keys", "--type", "key", "--under", "led",
+		"--budget", "requests=5/never", "--approval-limit", "requests=2")
+	r.run("key", "set", "north", key, "--leads-may-rotate")
+	r.run("policy", "set", "north", "key-life", "--max-key-days", "90")
+	r.run("member", "invite", "north", "lee@north.test", "--role", "member=led", "--ends-at", "2098-01-01")
+	r.run("member", "revoke-keys", "north", "max@north.test", "--yes")
 }
 
 // join invites a member, and returns their session and their id.
