@@ -111,6 +111,7 @@ export type Allowance = {
   "every"?: string;
   "limit"?: Integer;
   "may_give"?: boolean;
+  "may_lower"?: boolean;
   "models"?: Array<string> | null;
   "name": string;
   "next_expiry"?: CreditEvent;
@@ -741,6 +742,7 @@ export type Effective = {
   "models": Array<Contribution>;
   "providers"?: Array<Contribution> | null;
   "rate_limits": Array<Contribution>;
+  "restricted_by_team"?: Array<string> | null;
   "tools"?: Array<Contribution> | null;
   "warnings": Array<string>;
 };
@@ -960,6 +962,7 @@ export type Health = {
 };
 
 export type HeldRole = {
+  "ends_at"?: string;
   "entity": string;
   "role": string;
   "source"?: string;
@@ -1116,16 +1119,21 @@ export type Key = {
   "hint"?: string;
   "id"?: string;
   "last_used_at"?: string | null;
+  "leads_may_raise"?: Array<string> | null;
+  "leads_may_rotate"?: boolean;
   "member"?: string | null;
   "misplaced"?: boolean;
   "name"?: string;
   "old_secrets_until"?: string | null;
+  "old_secrets_used_at"?: string;
+  "outlives_policy"?: boolean;
   "own"?: boolean;
   "owner"?: Owner;
   "owner_status"?: "suspended" | "removed";
   "parent"?: string;
   "policies"?: Array<string>;
   "rotated_at"?: string | null;
+  "rotation_renews"?: boolean;
   "secret"?: string;
   "sign_in"?: boolean;
   "status"?: "active" | "disabled" | "expired" | "revoked";
@@ -1724,10 +1732,12 @@ export type Member = {
   "ends_at"?: string;
   "id"?: string;
   "invitation"?: Invitation;
+  "last_sign_in_at"?: string;
   "name"?: string;
   "person"?: string;
   "read_only"?: boolean;
   "roles"?: Array<HeldRole>;
+  "second_factor"?: "none" | "totp" | "passkey" | "sso";
   "status"?: "invited" | "active" | "suspended";
   "team"?: string;
   "updated_at"?: string;
@@ -1994,6 +2004,7 @@ export type Policy = {
   "holds"?: "full";
   "id"?: string;
   "ips"?: IPLists;
+  "max_key_days"?: Integer;
   "members"?: MemberLists;
   "mode"?: "enforce" | "observe";
   "models"?: ModelLists;
@@ -2190,6 +2201,7 @@ export type Raise = {
   "amount": Integer;
   "created_at"?: string;
   "id"?: string;
+  "may_undo"?: boolean;
   "reason"?: string;
   "request"?: string;
   "until"?: string;

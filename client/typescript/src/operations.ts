@@ -75,7 +75,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/me/tokens", body, once: true });
   }
 
-  /** Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a member may give others what they could approve. To sell credits, use a credit grant. */
+  /** Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a lead gives within the approval limit, and lowers the limits of their team's members. To sell credits, use a credit grant. */
   createRaise(account: string, id: string, body: c.Raise): Promise<c.Raise> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/assignments/{id}/raises", ids: { "account": account, "id": id }, body, once: true });
   }
@@ -310,7 +310,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/me/sessions" });
   }
 
-  /** End a raise early, which lowers the limit. */
+  /** End a raise early, which lowers the limit; a lead may end what a lead has given or cut. */
   endRaise(account: string, id: string, raise: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/assignments/{id}/raises/{raise}", ids: { "account": account, "id": id, "raise": raise } });
   }
@@ -1638,6 +1638,11 @@ export class Operations extends ControlPlane {
   /** Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays. */
   revokeKey(account: string, id: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id } });
+  }
+
+  /** Revoke all of a member's own API keys and sign them out, as after a theft; they stay a member. */
+  revokeMemberKeys(account: string, id: string): Promise<c.Member> {
+    return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/revoke-keys", ids: { "account": account, "id": id }, once: true });
   }
 
   /** Rotate a webhook's secret; previous secrets also sign until the overlap ends. */

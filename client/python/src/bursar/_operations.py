@@ -70,7 +70,7 @@ class Operations(ControlPlane):
         return self._json(Operation("POST", "/v1/me/tokens", body=body, repeatable=False))
 
     def create_raise(self, account: str, id: str, body: c.Raise) -> c.Raise:
-        """Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a member may give others what they could approve. To sell credits, use a credit grant."""
+        """Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a lead gives within the approval limit, and lowers the limits of their team's members. To sell credits, use a credit grant."""
         return self._json(Operation("POST", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     def create_request(self, account: str, body: c.Request) -> c.Request:
@@ -258,7 +258,7 @@ class Operations(ControlPlane):
         self._send(Operation("DELETE", "/v1/me/sessions"))
 
     def end_raise(self, account: str, id: str, raise_: str) -> None:
-        """End a raise early, which lowers the limit."""
+        """End a raise early, which lowers the limit; a lead may end what a lead has given or cut."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/assignments/{id}/raises/{raise}", ids={"account": account, "id": id, "raise": raise_}))
 
     def erase_person(self, account: str, body: c.ErasureRequest) -> c.Erasure:
@@ -1321,6 +1321,10 @@ class Operations(ControlPlane):
         """Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}))
 
+    def revoke_member_keys(self, account: str, id: str) -> c.Member:
+        """Revoke all of a member's own API keys and sign them out, as after a theft; they stay a member."""
+        return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/revoke-keys", ids={"account": account, "id": id}, repeatable=False))
+
     def rotate_channel(self, account: str, id: str, body: c.Rotation) -> c.Channel:
         """Rotate a webhook's secret; previous secrets also sign until the overlap ends."""
         return self._json(Operation("POST", "/v1/accounts/{account}/channels/{id}/rotate", ids={"account": account, "id": id}, body=body, repeatable=False))
@@ -1532,7 +1536,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("POST", "/v1/me/tokens", body=body, repeatable=False))
 
     async def create_raise(self, account: str, id: str, body: c.Raise) -> c.Raise:
-        """Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a member may give others what they could approve. To sell credits, use a credit grant."""
+        """Raise a limit temporarily; it takes effect on every node when the call returns. With request:approve, a lead gives within the approval limit, and lowers the limits of their team's members. To sell credits, use a credit grant."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/assignments/{id}/raises", ids={"account": account, "id": id}, body=body, repeatable=False))
 
     async def create_request(self, account: str, body: c.Request) -> c.Request:
@@ -1720,7 +1724,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("DELETE", "/v1/me/sessions"))
 
     async def end_raise(self, account: str, id: str, raise_: str) -> None:
-        """End a raise early, which lowers the limit."""
+        """End a raise early, which lowers the limit; a lead may end what a lead has given or cut."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/assignments/{id}/raises/{raise}", ids={"account": account, "id": id, "raise": raise_}))
 
     async def erase_person(self, account: str, body: c.ErasureRequest) -> c.Erasure:
@@ -2782,6 +2786,10 @@ class AsyncOperations(AsyncControlPlane):
     async def revoke_key(self, account: str, id: str) -> None:
         """Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}))
+
+    async def revoke_member_keys(self, account: str, id: str) -> c.Member:
+        """Revoke all of a member's own API keys and sign them out, as after a theft; they stay a member."""
+        return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/revoke-keys", ids={"account": account, "id": id}, repeatable=False))
 
     async def rotate_channel(self, account: str, id: str, body: c.Rotation) -> c.Channel:
         """Rotate a webhook's secret; previous secrets also sign until the overlap ends."""
