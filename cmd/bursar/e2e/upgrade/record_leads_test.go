@@ -37,7 +37,7 @@ func (r *recorder) fillKeyLife(key string) {
 	r.run("key", "set", "north", key, "--leads-may-rotate")
 	r.run("policy", "set", "north", "key-life", "--max-key-days", "90")
 	r.run("member", "invite", "north", "lee@north.test", "--role", "member=led", "--ends-at", "2098-01-01")
-	r.run("member", "revoke-keys", "north", "max@north.test", "--yes")
+	r.run("member", "revoke-keys", "north", "max@north.test")
 }
 
 // join invites a member, and returns their session and their id.
