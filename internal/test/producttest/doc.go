@@ -29,7 +29,6 @@
 // Three further tests run one node (install_test.go). A feature that depends on time joins years_test.go, which lets ten
 // years pass. A route joins extremes_test.go by itself, which sends it boundary values, and customers_test.go,
 // which counts the rows that it reads for one customer among many. bookings_test.go takes vendors' bills through a year.
-// which counts the rows that it reads for one customer among many.
 // On such a node, leads_test.go generates what leads and members do, and key_life_test.go lets keys and roles age.
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure
