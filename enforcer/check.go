@@ -206,7 +206,7 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	sc.addCaller(e, cat, ap, c)
 	c.Member = sc.member(c.Member)
 	if sc.addresses = ap.knownAs(view(c.Member)); sc.addresses != nil {
-		c.Member = []byte(sc.addresses[0])
+		c.Member = readOnlyBytes(sc.addresses[0])
 	}
 	return ap, nil
 }

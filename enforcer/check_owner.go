@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -49,8 +50,12 @@ func (ap *accountPlans) knownAs(member string) []string {
 	if len(ap.addresses) == 0 {
 		return nil
 	}
-	return ap.addresses[policy.Fold(member)]
+	var room [fsm.MaxSubjectValueBytes]byte
+	return ap.addresses[string(policy.FoldInto(room[:0], readOnlyBytes(member)))]
 }
+
+// readOnlyBytes is the reverse of view.
+func readOnlyBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 // addKey adds a key to the path of an event. In place of a child key that has been removed it
 // takes the nearest key that was above it. Errors: ErrUnavailable.

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	alerts "github.com/bursar-dev/bursar/fsm/notice"
@@ -159,19 +160,14 @@ func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 	}
 	s := gateway.Of(v)
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
-		models := p.Models
-		if former := preset.FormerModels(p.Preset); len(models) == 0 && len(former) > 0 {
-			models = slices.Concat(former, []string{preset.ForOlderGateways})
+		x := client.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: wire.Provider(p)}
+		if former := preset.FormerModels(p.Preset); len(p.Models) == 0 && len(former) > 0 {
+			x.Models = slices.Concat(former, []string{preset.ForOlderGateways})
 		}
 		if p.AliasesOnly {
-			models = []string{noModel}
+			x.Models = []string{noModel}
 		}
-		out.Providers = append(out.Providers, client.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: client.Provider{
-			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Models: models, Aliases: p.Aliases, Priority: int(p.Priority), OnHangup: p.OnHangup,
-			PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, Weight: int(p.Weight), Region: p.Region, Project: p.Project, AliasesOnly: p.AliasesOnly,
-			FirstByteTimeoutMS: p.FirstByteTimeoutMS, Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,
-			Preset: p.Preset, StandInPrices: new(p.StandInPrices),
-		}})
+		out.Providers = append(out.Providers, x)
 	}
 	for _, k := range s.Sinks(account) {
 		out.Sinks = append(out.Sinks, client.SealedSink{Sealed: k.Sealed, Sink: client.Sink{

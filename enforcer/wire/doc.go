@@ -2,4 +2,5 @@
 // refusal alike.
 //
 //	verdict.go   a decision, and the cadence and credits of the budget that has refused
+//	provider.go  a provider, to and from its stored form
 package wire

@@ -166,7 +166,7 @@ func (s *State) MemberOfLogin(account, login string) string { return s.logins[ac
 func (s *State) PlanErasure(_ fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 	logins := s.logins[x.Account]
 	for _, id := range slices.Sorted(maps.Keys(logins)) {
-		if logins[id] == x.Member || id == x.Value {
+		if logins[id] == x.Member || x.Is(id) {
 			x.Remove("vendor_logins", func(t *fsm.Txn) { s.storeLogin(t, &login{Name: Name{x.Account, id}}) })
 		}
 	}

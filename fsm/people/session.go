@@ -118,8 +118,7 @@ func (s *State) noteSignIn(t *fsm.Txn, x *Session, now int64) {
 		if s.OpensTo(m, x.Factors) {
 			next := *m
 			next.SignedInAt = now
-			s.keepMember(&next)
-			t.Put(memberRow(m.Account, m.ID), &next)
+			s.storeQuietly(t, &next)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (a *API) FirstAddress(account, email string) string {
 	return email
 }
 
-// useFirstAddresses rewrites the fields Member and Subject of an input, at any depth.
+// useFirstAddresses rewrites the fields Member, FromMember and Subject of an input, at any depth.
 func (a *API) useFirstAddresses(account string, input any) {
 	if account == "" {
 		return
@@ -66,7 +66,7 @@ func (a *API) rewriteAddresses(account, field string, x reflect.Value) {
 	case reflect.String:
 		if email, isMember := strings.CutPrefix(x.String(), MemberPrefix); isMember && field == "Subject" {
 			x.SetString(MemberPrefix + a.FirstAddress(account, email))
-		} else if field == "Member" {
+		} else if field == "Member" || field == "FromMember" {
 			x.SetString(a.FirstAddress(account, x.String()))
 		}
 	}

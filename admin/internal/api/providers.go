@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/wire"
+	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/internal/seller"
@@ -32,13 +34,9 @@ func ProvidersOf(v *fsm.View, account string) []*stored.Provider {
 // Routable returns ProvidersOf with all that a gateway routes and prices by, and without secrets.
 func Routable(v *fsm.View, account string, sellers *seller.Directory) (all []gateway.Provider) {
 	for _, p := range ProvidersOf(v, account) {
-		all = append(all, gateway.Provider{
-			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Region: p.Region, Project: p.Project, Own: p.Account != "",
-			Preset: p.Preset, Models: p.Models, Aliases: p.Aliases, AliasesOnly: p.AliasesOnly,
-			Sellers:  seller.View{Directory: sellers},
-			Priority: int(p.Priority), Weight: int(p.Weight), Translate: p.Translate, APIs: p.APIs,
-			PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, StandInPrices: new(p.StandInPrices),
-		})
+		x := togateway.Provider(p.Account, wire.Provider(p))
+		x.Sellers = seller.View{Directory: sellers}
+		all = append(all, x)
 	}
 	return all
 }

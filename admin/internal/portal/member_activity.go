@@ -195,7 +195,8 @@ func (h *Handlers) recentCalls(ctx context.Context, account, member string, own 
 			for i := range lines {
 				e := &lines[i].Event
 				isCall := lines[i].Kind == fsm.KindUsage
-				if !isCall || !own && see != nil && !slices.ContainsFunc(e.Chain, see) {
+				isShown := own || see == nil || slices.ContainsFunc(e.Chain, see)
+				if !isCall || !isShown {
 					continue
 				}
 				x := client.RecentCall{EventID: e.ID, At: api.Moment(e.At), Model: e.Model, Usage: api.AmountsOf(e.Usage)}

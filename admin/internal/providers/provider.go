@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/wire"
+	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
@@ -112,21 +114,17 @@ func (h *Handlers) getProvider(ctx context.Context, account, id string) (*api.Re
 	return out, err
 }
 
-// gatewayProvider returns a provider as the gateway takes it.
-func gatewayProvider(id string, x *client.Provider) gateway.Provider {
-	return gateway.Provider{
-		ID: id, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases, OnHangup: x.OnHangup,
-		Headers: x.Headers, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
-		Weight: x.Weight, Region: x.Region, Project: x.Project, AliasesOnly: x.AliasesOnly,
-		FirstByteTimeoutMS: x.FirstByteTimeoutMS, Translate: x.Translate, APIs: x.APIs, Quirks: x.Quirks, WebSockets: x.WebSockets,
-		Preset: x.Preset, StandInPrices: x.StandInPrices,
-	}
+// isSameServer reports whether a write leaves a provider where it is. A preset describes one server, so only then does it
+// outlast a program that cannot name it.
+func isSameServer(old *stored.Provider, x *client.Provider) bool {
+	keepsAddress := x.BaseURL == "" || strings.TrimRight(x.BaseURL, "/") == old.BaseURL
+	return old.Kind == x.Kind && (keepsAddress || old.Preset == "")
 }
 
 func (h *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {
 	var old *stored.Provider
 	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Provider(account, id) })
-	if old != nil && old.Kind == x.Kind { // a preset is of one kind
+	if old != nil && isSameServer(old, x) {
 		if err := api.KeepUnknown(ctx, x, wireProvider(old)); err != nil {
 			return nil, err
 		}
@@ -135,18 +133,13 @@ func (h *Handlers) putProvider(ctx context.Context, account, id string, x *clien
 	if err := secretsOfProvider(old, x.Kind, strings.TrimRight(x.BaseURL, "/"), x.Project).fillHeaders(h.Vault(), x.Headers); err != nil {
 		return nil, err
 	}
-	check := gatewayProvider(id, x)
-	check.Own = account != ""
+	x.ID = id
+	check := togateway.Provider(account, *x)
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}
-	p := &stored.Provider{
-		Account: account, ID: id, Kind: x.Kind, BaseURL: strings.TrimRight(x.BaseURL, "/"), Models: x.Models, Aliases: x.Aliases,
-		Priority: int64(x.Priority), OnHangup: check.Hangup(), PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
-		Weight: int64(x.Weight), Region: x.Region, Project: x.Project, AliasesOnly: x.AliasesOnly,
-		FirstByteTimeoutMS: x.FirstByteTimeoutMS, Translate: x.Translate, APIs: x.APIs, Quirks: x.Quirks, WebSockets: x.WebSockets,
-		Preset: x.Preset, StandInPrices: x.StandInPrices != nil && *x.StandInPrices,
-	}
+	p := wire.StoredProvider(account, x)
+	p.OnHangup = check.Hangup()
 	if h.Machine().Version() < fsm.Version8 {
 		storeAsFormerly(p)
 	}
@@ -189,16 +182,11 @@ func fieldsOf(err error) error {
 }
 
 func wireProvider(p *stored.Provider) client.Provider {
-	x := client.Provider{
-		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: api.OrNone(p.Models), Aliases: p.Aliases,
-		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: api.MomentOrNull(p.CreatedAt), UpdatedAt: api.MomentOrNull(p.UpdatedAt),
-		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, HeaderNames: p.Headers,
-		Weight: int(p.Weight), Region: p.Region, Project: p.Project, AliasesOnly: p.AliasesOnly,
-		FirstByteTimeoutMS: p.FirstByteTimeoutMS, Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,
-		Preset: p.Preset,
-	}
-	if p.StandInPrices || p.Preset != "" {
-		x.StandInPrices = new(p.StandInPrices)
+	x := wire.Provider(p)
+	x.Models, x.CredentialSet, x.HeaderNames = api.OrNone(p.Models), len(p.Sealed) > 0, p.Headers
+	x.CreatedAt, x.UpdatedAt = api.MomentOrNull(p.CreatedAt), api.MomentOrNull(p.UpdatedAt)
+	if !p.StandInPrices && p.Preset == "" {
+		x.StandInPrices = nil
 	}
 	if x.Aliases == nil {
 		x.Aliases = map[string]string{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
@@ -65,7 +66,8 @@ func (h *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 		unsaved = new(wireProvider(old))
 	}
 	fillFromPreset(unsaved)
-	p := gatewayProvider(id, unsaved)
+	unsaved.ID = id
+	p := togateway.Provider(account, *unsaved)
 	p.Own = account != ""
 	if err := secretsOfProvider(old, p.Kind, p.BaseURL, p.Project).addTo(h.Vault(), &p.Credential, &p.Headers); err != nil {
 		return nil, err

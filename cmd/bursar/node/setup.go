@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/internal/preset"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -56,14 +57,9 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 		if slices.Contains(p.Models, preset.ForOlderGateways) {
 			p.Models = nil
 		}
-		s.providers = append(s.providers, gateway.Provider{
-			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Credential: credential, Models: p.Models, Aliases: p.Aliases,
-			Priority: p.Priority, OnHangup: p.OnHangup, Own: p.Account != "", Discarded: discarded,
-			Headers: headers, PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
-			Weight: p.Weight, Region: p.Region, Project: p.Project, AliasesOnly: p.AliasesOnly,
-			FirstByteTimeoutMS: p.FirstByteTimeoutMS, Translate: p.Translate, APIs: p.APIs, Quirks: p.Quirks, WebSockets: p.WebSockets,
-			Preset: p.Preset, StandInPrices: p.StandInPrices,
-		})
+		x := togateway.Provider(p.Account, p.Provider)
+		x.Credential, x.Headers, x.Discarded = credential, headers, discarded
+		s.providers = append(s.providers, x)
 	}
 	for _, k := range sealed.Sinks {
 		headers, err := openHeaders(k.Sealed, account, stored.HeadersField(k.ID))
