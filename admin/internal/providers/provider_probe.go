@@ -68,7 +68,6 @@ func (h *Handlers) testProvider(ctx context.Context, account, id string, unsaved
 	fillFromPreset(unsaved)
 	unsaved.ID = id
 	p := togateway.Provider(account, *unsaved)
-	p.Own = account != ""
 	if err := secretsOfProvider(old, p.Kind, p.BaseURL, p.Project).addTo(h.Vault(), &p.Credential, &p.Headers); err != nil {
 		return nil, err
 	}
