@@ -121,3 +121,22 @@ func (g *Gateway) askAgain(ctx context.Context, secret string, old identity) ide
 	g.known.keep(secret, id)
 	return id
 }
+
+// followHandOver reports whether a call was refused for the former owner of its key, who has left since. The call is
+// then that of a shared key, and can be tried again.
+func (g *Gateway) followHandOver(c *call, refusal error) bool {
+	if !c.who.OwnKey || decisionOf(refusal).Code != client.CodeMemberBlocked {
+		return false
+	}
+	old, known := g.known.of(c.who.Key)
+	if !known || g.askAgain(c.r.Context(), c.who.Key, old).owner != "" {
+		return false
+	}
+	who, err := g.identify(c.r)
+	if err != nil || who.OwnKey {
+		return false
+	}
+	who.Subjects = c.who.Subjects
+	c.who, c.request = who, c.asked
+	return true
+}

@@ -140,6 +140,8 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 		return &client.CheckResponse{Code: client.CodeModelBlocked, Policy: "strict", Detail: "the model is blocked"}
 	case n.shuns != "" && c.Provider == n.shuns:
 		return &client.CheckResponse{Code: client.CodeProviderBlocked, Policy: "strict", Detail: "the provider is blocked"}
+	case c.Member == leaver:
+		return &client.CheckResponse{Code: client.CodeMemberBlocked}
 	case n.bars != "" && c.IP == n.bars:
 		return &client.CheckResponse{Code: client.CodeIPBlocked, Policy: "strict", Detail: "the address is blocked"}
 	case c.ReserveTTLMS > 0 && n.isSpent(c):
