@@ -3,7 +3,10 @@ package upgrade
 import (
 	"encoding/json"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -22,6 +25,7 @@ func (r *recorder) fillLeads() {
 	r.run("member", "end-date", "north", "lee@north.test", "--at", "2099-01-01")
 	if r.has("member", "revoke-keys") {
 		r.fillKeyLife(key.ID)
+		r.fillBookings()
 	}
 	_, notPaused := lead.DisableKey(ctx, "north", key.ID)
 	_, notRaised := lead.Raise(ctx, "north", key.Budgets[0].Assignment, client.Raise{Amount: 1, Until: new(key.CreatedAt.AddDate(70, 0, 0))})
@@ -38,6 +42,25 @@ func (r *recorder) fillKeyLife(key string) {
 	r.run("policy", "set", "north", "key-life", "--max-key-days", "90")
 	r.run("member", "invite", "north", "lee@north.test", "--role", "member=led", "--ends-at", "2098-01-01")
 	r.run("member", "revoke-keys", "north", "max@north.test")
+}
+
+// fillBookings leaves a revised bill, a login, a reversed move, and a refund beyond what a budget has used.
+func (r *recorder) fillBookings() {
+	file, day := filepath.Join(r.T.TempDir(), "bill.csv"), time.Now().AddDate(0, 0, -2)
+	from, to := day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly)
+	r.run("entity", "set", "north", "refunded", "team")
+	r.run("budget", "set", "north", "refunded", "usd", "5", "--every", "never")
+	for _, dollars := range []string{"0.02", "0.01"} {
+		if err := os.WriteFile(file, []byte("user_email,total_net_spend_usd\nmaxi,"+dollars), 0o600); err != nil {
+			r.T.Fatal(err)
+		}
+		r.run("cost-report", "import", "claude", file, "--account", "north", "--report", "seats", "--from", from, "--to", to,
+			"--login", "maxi=max@north.test")
+	}
+	entry := []string{"ledger", "book", "north", "--provider", "seats", "--reason", "Outage", "--entity", "refunded"}
+	r.run(append(entry, "--amount", "-0.01")...)
+	r.run(append(entry, "--amount", "0.01", "--from-entity", "led", "--id", "move")...)
+	r.run("ledger", "reverse", "north", "move")
 }
 
 // join invites a member, and returns their session and their id.
