@@ -57,7 +57,7 @@ func (k *Key) outlives(life int64) bool {
 
 // OutlivesPolicy reports whether a key that has not ended is good for longer than its policies would allow a new one.
 func (s *State) OutlivesPolicy(v fsm.ModuleView, k *Key, now int64) bool {
-	hasEnded := k.RevokedAt != 0 || orForever(k.ExpiresAt) <= now
+	hasEnded := k.RevokedAt != 0 || orForever(k.ExpiresAt) <= now || k.OwnerStatus == OwnerRemoved
 	return !hasEnded && k.outlives(s.maxLife(v, k, nil))
 }
 

@@ -78,6 +78,11 @@ func (rt *Route) admitOther(v *fsm.View, who *Identity, account string) error {
 	who.actor.ID, who.actor.Basis = rights.ID, rights.Basis
 	holdsOthers := rt.orAll(func(p people.Permission) bool { return HoldsSomewhere(v, rights, p) })
 	if rt.Needs != AnyMember && !HoldsSomewhere(v, rights, rt.Needs) && !holdsOthers && (rt.Own == "" || !HoldsSomewhere(v, rights, rt.Own)) {
+		roles := *rights
+		roles.Only = nil
+		if who.PersonalToken() != nil && HoldsSomewhere(v, &roles, rt.Needs) {
+			return Forbidden("this needs %s, which your roles give, but this token lacks; create another with bursar me token create", rt.Needs)
+		}
 		return Forbidden("this needs %s, which none of your roles gives in account %q", rt.Needs, account)
 	}
 	return nil

@@ -135,6 +135,10 @@ type ranking struct {
 func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimension, g *client.TopItem) {
 	if by == fsm.ByMember || g.Kind == string(fsm.ByMember) {
 		g.Name = api.MemberName(ctx, v, account, api.OrEmpty(g.ID))
+		m := people.Of(v).MemberByEmail(account, api.OrEmpty(g.ID))
+		if m != nil && api.LedgerEmail(m) != "" && !api.Caller(ctx).IsView() { // the id is a former address
+			g.Name = cmp.Or(g.Name, people.Of(v).Address(m))
+		}
 	}
 	isEntity := by == fsm.ByEntity || by == fsm.ByKey || g.Kind == string(fsm.ByKey)
 	if e := v.Entity(account, api.OrEmpty(g.ID)); e != nil && isEntity {

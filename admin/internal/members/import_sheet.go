@@ -107,6 +107,7 @@ func (s *sheet) read(file string) error {
 		})
 	}
 	s.noteLines("rows that are marked as gone, and count as missing", goneLines)
+	s.noteOtherStatuses(table, statuses)
 	return nil
 }
 

@@ -1,9 +1,12 @@
 package members
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
 )
 
 // Directories keep former staff in their exports. The words for them are a closed list, because somebody who is on leave or
@@ -12,7 +15,7 @@ var (
 	goneWords = []string{
 		"inactive", "not active", "deactivated", "deprovisioned", "disabled", "suspended", "blocked", "archived", "deleted", "removed",
 		"terminated", "former", "former employee", "ex-employee", "left", "leaver", "offboarded", "resigned", "retired", "dismissed",
-		"separated", "deceased", "bot", "inaktiv", "deaktiviert", "ausgeschieden", "ausgetreten", "ehemalig", "gesperrt",
+		"separated", "withdrawn", "deceased", "bot", "inaktiv", "deaktiviert", "ausgeschieden", "ausgetreten", "ehemalig", "gesperrt",
 		"inactif", "désactivé", "inactivo", "desactivado",
 	}
 	yesWords = []string{"true", "yes", "y", "1", "wahr", "ja", "vrai", "oui", "verdadero", "sí"}
@@ -52,7 +55,35 @@ type statusColumn struct {
 
 func (c statusColumn) marksGone(row bill.TableRow) bool {
 	cell := row.Cell(c.at)
-	return len(cell) <= maxCellBytes && c.gone[lettersOf(cell)]
+	if len(cell) > maxCellBytes {
+		return false
+	}
+	word := lettersOf(cell)
+	return c.gone[word] || c.gone[endOfEmployment.FindString(word)]
+}
+
+// endOfEmployment matches the words that no reason after them takes back, as in "Terminated - Voluntary". "Inactive - Leave" is not one.
+var endOfEmployment = regexp.MustCompile(`^(terminated|resigned|dismissed|separated|offboarded|deceased)`)
+
+// maxStatusesNamed bounds the statuses in a note.
+const maxStatusesNamed = 20
+
+// noteOtherStatuses names the statuses that are taken for active, so that a person sees one that means a leaver.
+func (s *sheet) noteOtherStatuses(t *bill.Table, columns []statusColumn) {
+	usual := slices.Concat([]string{"", "active", "aktiv", "enabled"}, yesWords, noWords)
+	var others []string
+	for _, row := range t.Rows {
+		for _, c := range columns {
+			status := api.Shown(row.Cell(c.at))
+			isOther := !c.marksGone(row) && !slices.Contains(usual, lettersOf(status))
+			if isOther && len(others) < maxStatusesNamed && !slices.Contains(others, status) {
+				others = append(others, status)
+			}
+		}
+	}
+	if len(others) > 0 {
+		s.notes = append(s.notes, "statuses that count as still here: "+strings.Join(others, ", "))
+	}
 }
 
 func statusColumns(t *bill.Table) (all []statusColumn) {

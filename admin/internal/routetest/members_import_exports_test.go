@@ -15,6 +15,7 @@ func TestDirectoriesExportsAreReadInAnyOrderAndDelimiter(t *testing.T) {
 	addresses := []string{"Work email", "Email Address [Required]", "User principal name", "E-Mail-Adresse", "Kontakt"}
 	statuses := [][]string{ // of bo, who is here; of cy, who is gone; and of bo's earlier contract
 		{"Status [READ ONLY]", "On leave", "DEPROVISIONED", "Inaktiv"},
+		{"Worker status", "Inactive - Leave", "Terminated - Voluntary", "Withdrawn"},
 		{"accountEnabled", "", "False", "0"},
 		{"Block credential", "False", "True", "WAHR"},
 	}

@@ -49,7 +49,7 @@ func (ref *budgetRef) find(ctx context.Context, s *Conn, use budgetUse) (client.
 	case len(all) == 0 && use.credits:
 		return client.Capability{}, fmt.Errorf("%s has no such budget that never resets, which credits need; see bursar budget list %s", visible(ref.Assignment), ref.Account)
 	case len(all) == 0:
-		return client.Capability{}, fmt.Errorf("%s has no such budget; see bursar budget list %s", visible(ref.Assignment), ref.Account)
+		return client.Capability{}, fmt.Errorf("%s has no such budget that you may read; see bursar budget list %s", visible(ref.Assignment), ref.Account)
 	case len(all) > 1:
 		names := mapped(all, func(b client.Assignment) string {
 			name := identityOf(&b).Name()

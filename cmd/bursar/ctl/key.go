@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -140,15 +141,25 @@ type keyListCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Entity  string `help:"Only keys of this entity."`
 
-	Outliving bool `env:"-" help:"Only keys that are valid for longer than a policy's --max-key-days allows."`
+	Outliving bool   `env:"-" help:"Only keys that are valid for longer than a policy's --max-key-days allows."`
+	IdleDays  uint16 `env:"-" help:"Only active keys that are older than so many days, and have made no call in them." placeholder:"DAYS"`
 	AdminFlags
+}
+
+func (c *keyListCmd) selects(k *client.Key) bool {
+	if c.Outliving && !k.OutlivesPolicy {
+		return false
+	}
+	since := time.Now().AddDate(0, 0, -int(c.IdleDays))
+	isIdle := k.Status == "active" && cmp.Or(k.LastUsedAt, k.CreatedAt, &since).Before(since)
+	return c.IdleDays == 0 || isIdle
 }
 
 func (c *keyListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		return table(s, keyColumns).all(func(yield func(client.Key, error) bool) {
 			for key, err := range s.Keys(ctx, c.Account, c.Entity) {
-				isLeftOut := err == nil && c.Outliving && !key.OutlivesPolicy
+				isLeftOut := err == nil && !c.selects(&key)
 				if !isLeftOut && !yield(key, err) {
 					return
 				}

@@ -79,7 +79,7 @@ export function Raises({ budget: b, may }: { budget: Balance; may: boolean }) {
 type Listed = Pick<Balance, "assignment" | "capability" | "carried">;
 
 /** may: end any raise. Without it, a lead ends those of leads. */
-export function RaiseList({ budget: b, may }: { budget: Listed; may?: boolean }) {
+export function RaiseList({ budget: b, may, name }: { budget: Listed; may?: boolean; name?: string }) {
   const { zone } = useAccount();
   const { data, error } = useAsk(["raises", b.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account: a, id: b.assignment } } })));
   const mayEnd = (r: { may_undo?: boolean }) => may || r.may_undo;
@@ -92,7 +92,7 @@ export function RaiseList({ budget: b, may }: { budget: Listed; may?: boolean })
         {carried !== 0 && <div><dt>{carried < 0 ? "Overage from the last period" : "Carried over"}</dt><dd>{show(b.capability, b.carried!)}</dd></div>}
         {data?.items.map((r) => (
           <div key={r.id}>
-            <dt>{Number(r.amount) < 0 ? "Lowered" : "Raised"}{r.until ? ` until ${moment(r.until, zone)}` : ""}{r.reason ? <small>{r.reason}</small> : null}</dt>
+            <dt>{name && `${name}: `}{Number(r.amount) < 0 ? "Lowered" : "Raised"}{r.until ? ` until ${moment(r.until, zone)}` : ""}{r.reason ? <small>{r.reason}</small> : null}</dt>
             <dd>{show(b.capability, r.amount)}{mayEnd(r) && <Button size="compact-xs" variant="subtle" color="gray" ml={6} loading={end.isPending} onClick={() => end.mutate(r.id!)} aria-label={`End the raise of ${show(b.capability, r.amount)}`}>End</Button>}</dd>
           </div>
         ))}

@@ -99,6 +99,11 @@ export function LeadRaises({ budgets }: { budgets: Allowance[] }) {
     .filter((b) => b.may_give || b.may_lower)
     .filter((b) => b.assignment?.startsWith("asg_"))
     .map((b) => (
-      <RaiseList key={b.assignment} budget={{ assignment: b.assignment!, capability: b.capability }} may={sets} />
+      <RaiseList
+        key={b.assignment}
+        budget={{ assignment: b.assignment!, capability: b.capability }}
+        may={sets}
+        name={budgetName(b)}
+      />
     ));
 }
