@@ -71,7 +71,8 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		}
 	}
 	isSame := k.Name == old.Name && k.ExpiresAt == old.ExpiresAt && k.LeadsRotate == old.LeadsRotate
-	if isSame && !switched && len(b.changes) == 0 && (old.RevokedAt == 0 || len(c.Budgets) == 0) {
+	limitsRevokedKey := old.RevokedAt != 0 && len(c.Budgets) > 0
+	if isSame && !switched && len(b.changes) == 0 && !limitsRevokedKey {
 		return p, nil
 	}
 	if old.RevokedAt != 0 {

@@ -36,7 +36,10 @@ func (p *Policy) Restrictions() *Policy {
 	if !p.restricts() {
 		return nil
 	}
-	return &Policy{ID: p.ID, Account: p.Account, Observe: p.Observe, Models: p.Models, ModelsExcept: p.ModelsExcept, Providers: p.Providers}
+	return &Policy{
+		ID: p.ID, Account: p.Account, Observe: p.Observe,
+		Models: p.Models, ModelsExcept: p.ModelsExcept, Providers: p.Providers,
+	}
 }
 
 // TeamRestrictions yields the Restrictions at and above a team that are not above an entity anyway, and where each is bound.

@@ -140,7 +140,8 @@ func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, membe
 		id := budgetID{p.Spender(), p.Num, strings.Join(p.Models, ","), p.Start, p.End}
 		if all.of[id] == nil {
 			budget := v.Budget(p.Assignment, p.Start)
-			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every), Limit: budget.Limit, Used: budget.Used}
+			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every)}
+			x.Limit, x.Used = budget.Limit, budget.Used
 			all.of[id] = &budgetEffect{x, x.Used < x.Limit, budget.Unrelieved}
 		}
 		all.of[id].Used = saturate.Add(all.of[id].Used, amountAt(b, p.Num))

@@ -96,7 +96,9 @@ func (x *billImport) readFile(ctx context.Context) (map[billRow]int64, error) {
 
 func (x *billImport) readOptions() (_ bill.Options, err error) {
 	in := x.in
-	s := bill.Settings{Where: in.Where, DateFormat: in.DateFormat, Decimal: in.Decimal, CostUnit: in.CostUnit, ExchangeRates: in.ExchangeRates}
+	s := bill.Settings{
+		Where: in.Where, DateFormat: in.DateFormat, Decimal: in.Decimal, CostUnit: in.CostUnit, ExchangeRates: in.ExchangeRates,
+	}
 	options, wrong := s.Options()
 	if wrong != nil {
 		return options, invalidSetting(wrong)

@@ -146,9 +146,9 @@ var auditPhrases = map[string]string{
 	"sink.put":                  "put {the log export}",
 
 	"buyer.put":             "change the invoice address of {the entity}",
-	"bill.import":           "book {the bill}",
-	"manual_entry.create":   "book {the manual entry}",
-	"manual_entry.reverse":  "reverse {the manual entry}",
+	"bill.import":           "book [{total} for ]{the bill}[, from {first_day} to {last_day}]",
+	"manual_entry.create":   "book {the manual entry}[ of {total} for {entity}]",
+	"manual_entry.reverse":  "reverse {the manual entry}[ of {total} for {entity}]",
 	"cost_report.delete":    "delete {the cost report}",
 	"cost_report.put":       "put {the cost report}",
 	"cost_report.run":       "fetch {the cost report}",

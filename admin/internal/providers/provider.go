@@ -117,8 +117,8 @@ func (h *Handlers) getProvider(ctx context.Context, account, id string) (*api.Re
 // isSameServer reports whether a write leaves a provider where it is. A preset describes one server, so only then does it
 // outlast a program that cannot name it.
 func isSameServer(old *stored.Provider, x *client.Provider) bool {
-	keepsAddress := x.BaseURL == "" || strings.TrimRight(x.BaseURL, "/") == old.BaseURL
-	return old.Kind == x.Kind && (keepsAddress || old.Preset == "")
+	keepsPreset := old.Preset == "" || x.BaseURL == "" || strings.TrimRight(x.BaseURL, "/") == old.BaseURL
+	return old.Kind == x.Kind && keepsPreset
 }
 
 func (h *Handlers) putProvider(ctx context.Context, account, id string, x *client.Provider) (*api.Response[client.Provider], error) {

@@ -120,6 +120,14 @@ func TestBillsAndEntriesCountThroughAYear(t *testing.T) {
 			t.Errorf("the drivers are %+v", change)
 		}
 
+		for day, dollars := range map[int]int64{11: 1, 12: 1, 13: 1, 15: 9000} {
+			b.entry(fmt.Sprint("seats", day), dollars, object{"entity": "firm", "date": fmt.Sprint("2027-03-", day)})
+		}
+		time.Sleep(6 * time.Minute)
+		if alerts := string(b.do("GET "+firm+"/alerts", nil).body); strings.Contains(alerts, fsm.EventSpike) {
+			t.Errorf("a fee is a spike: %s", alerts)
+		}
+
 		b.restartAt(began.AddDate(1, 0, 0), true)
 		time.Sleep(5 * time.Minute)
 		closed := b.do("POST "+firm+"/statements", object{"month": "2027-03"}).body
