@@ -24,7 +24,8 @@ test("a range of hours is chosen by hand", async ({ open }) => {
 });
 
 test("a provider's bill is dropped in, and only its difference is listed", async ({ open }) => {
-  const { items } = await ask(`/v1/accounts/acme/usage?group_by=model&from=${day(-6).toISOString()}&to=${day(-3).toISOString()}`);
+  const sums = await ask(`/v1/accounts/acme/usage?group_by=model&from=${day(-6).toISOString()}&to=${day(-3).toISOString()}`);
+  const items = sums.items.filter((s: any) => !s.usage.booked_usd); // a provider bills calls, not what another vendor booked
   items.sort((a: any, b: any) => a.events - b.events); // on any date, the lines of the first fit one page of the ledger
   const csv = ["Day;Model;Cost", ...items.map((s: any, i: number) => `${s.bucket.slice(0, 10)};${s.group.model};${s.usage.usd + (i ? 0 : 1_250_000_000)}e-9`)].join("\n");
   const page = await open("/acme/statements");

@@ -30,8 +30,8 @@ test("Explore lists, adds up and exports more than fifty spenders", async ({ ope
   await expect(page.getByText(`${ledger.groups} groups`, { exact: true })).toBeVisible();
   await expect(total(page)).toHaveAttribute("value", String(ledger.total.usage.usd));
   const [header, ...rows] = await exported(page);
-  expect(header).toEqual(["spender", "name", "usd", "calls", "period"]);
-  expect(rows.reduce((sum, row) => sum + Number(row.at(-2)), 0)).toBe(ledger.total.events);
+  expect(header).toEqual(["spender", "name", "usd", "calls", "period", "from", "to"]);
+  expect(rows.reduce((sum, row) => sum + Number(row.at(-4)), 0)).toBe(ledger.total.events);
 
   await page.getByLabel("Find a group").fill("payments-code");
   await expect(page.getByText(`1 of ${ledger.groups} groups`)).toBeVisible();
