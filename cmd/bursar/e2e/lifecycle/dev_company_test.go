@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -57,6 +58,7 @@ func TestDevCompletesItsCompanyOnceAfterAKill(t *testing.T) {
 	}
 	newest := want.Since.AddDate(0, 0, -30)
 	lines, err := client.Collect(root.Ledger(ctx, "acme", client.LedgerFilter{Entity: want.Teams[0].ID}))
+	lines = slices.DeleteFunc(lines, func(l client.LedgerLine) bool { return l.Kind == "bill" }) // these are no calls
 	if err != nil || len(lines) == 0 {
 		t.Fatalf("%d lines: %v", len(lines), err)
 	}
