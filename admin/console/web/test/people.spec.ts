@@ -35,6 +35,7 @@ test("somebody who is invited signs in, and comes in again with a second factor"
 
   await page.getByRole("button", { name: "You" }).click();
   await page.getByRole("menuitem", { name: "Sign out" }).click();
+  await expect(page.getByRole("region", { name: "Name and email" })).toBeHidden(); // until then, "Email" finds the profile
   await page.getByLabel("Email").fill(email);
   await page.getByLabel("Password", { exact: true }).fill(password);
   await page.getByRole("button", { name: "Sign in" }).click();
