@@ -68,7 +68,7 @@ type Channel struct {
 	URL       string     `json:"url,omitempty" doc:"of a webhook or of Slack; https, or http to addresses that --outbound-allow names. The end of Slack's is a secret and is returned as …"`
 	To        []string   `json:"to,omitempty" label:"recipients" doc:"mail addresses, with type email"`
 	Events    []string   `json:"events" required:"false" nullable:"false" doc:"events, and groups as budget.*; if omitted: all but summary.weekly"`
-	Entity    *string    `json:"entity" cleared:"The channel now gets the alerts of the whole account." required:"false" doc:"only alerts for this entity and its descendants; null: all"`
+	Entity    *string    `json:"entity" entity:"entity" cleared:"The channel now gets the alerts of the whole account." required:"false" doc:"only alerts for this entity and its descendants; null: all"`
 	Secret    string     `json:"secret,omitempty" readOnly:"true" doc:"signs a webhook's requests; returned only once"`
 	Status    string     `json:"status,omitempty" unset:"active" enum:"active,disabled" doc:"if omitted: active"`
 	Reason    string     `json:"reason,omitempty" readOnly:"true" doc:"why it is disabled"`

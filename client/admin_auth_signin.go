@@ -254,7 +254,7 @@ type IdentityProvider struct {
 type GroupRole struct {
 	Group  string `json:"group" minLength:"1"`
 	Role   string `json:"role" minLength:"1"`
-	Entity string `json:"entity" minLength:"1"`
+	Entity string `json:"entity" entity:"entity" minLength:"1"`
 
 	MoveKeys bool `json:"move_keys,omitempty" doc:"when a member's groups change, own keys and logins that their roles no longer allow move to this team or project"`
 }

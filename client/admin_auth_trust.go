@@ -17,7 +17,7 @@ type Trust struct {
 	Claims      map[string]string `json:"claims,omitempty" label:"claim" doc:"patterns that must all match, by claim; * stands for any text, and a dot leads into an object"`
 	Key         string            `json:"key,omitempty" doc:"id of the key that a token acts as"`
 	MemberClaim string            `json:"member_claim,omitempty" doc:"the claim with the email of the member that a token acts as"`
-	Entity      string            `json:"entity,omitempty" doc:"with member_claim: where all members spend. Default: where each holds a role with key:own"`
+	Entity      string            `json:"entity,omitempty" entity:"entity" doc:"with member_claim: where all members spend. Default: where each holds a role with key:own"`
 	Subjects    map[string]string `json:"subjects,omitempty" label:"subject" doc:"the claim that sets each subject; headers cannot override it"`
 	JWKS        *KeySet           `json:"jwks,omitempty" merge:"whole" label:"public keys" doc:"the issuer's public keys. Default: those that its discovery document names"`
 	SigningKeys []string          `json:"signing_keys" required:"false" nullable:"false" readOnly:"true" doc:"ids of the keys that verify tokens now; empty: none could be fetched yet"`

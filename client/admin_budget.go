@@ -38,13 +38,13 @@ type Capabilities struct {
 // Assignment gives an entity a budget. A nil Limit is unlimited, and still metered.
 type Assignment struct {
 	ID              string     `json:"id,omitempty" file:"-" readOnly:"true"`
-	Entity          string     `json:"entity" identity:""`
+	Entity          string     `json:"entity" entity:"entity" identity:""`
 	Capability      string     `json:"capability" identity:"" alias:"metric"`
 	Limit           *int64     `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
 	Cadence         Cadence    `json:"cadence" identity:"" label:"period"`
 	Enforcement     string     `json:"enforcement,omitempty" unset:"hard" cleared:"Calls are now refused at the limit." enum:"hard,soft" doc:"default hard"`
 	Mode            string     `json:"mode,omitempty" unset:"cap" cleared:"The budget is no longer set aside from its parent's." enum:"cap,allocated" doc:"default cap"`
-	Scope           []string   `json:"scope" identity:"" required:"false" nullable:"false" doc:"it applies only to calls that are charged to all of these entities"`
+	Scope           []string   `json:"scope" entity:"entity" identity:"" required:"false" nullable:"false" doc:"it applies only to calls that are charged to all of these entities"`
 	AlertThresholds []int      `json:"alert_thresholds" unit:"percent" label:"alerts" required:"false" nullable:"false" doc:"percent"`
 	CarryOver       *CarryOver `json:"carry_over,omitempty" label:"carry-over" required:"false" doc:"absent: unused budget does not carry over"`
 	Policy          string     `json:"policy,omitempty" readOnly:"true" doc:"the policy that it belongs to, and is deleted with"`
@@ -62,6 +62,8 @@ type Assignment struct {
 
 	// DefaultBackfill has PutAssignments leave out a Backfill that is false, so that Account.AlignBudgets decides.
 	DefaultBackfill bool `json:"-"`
+
+	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has written it last"`
 }
 
 // Guarantee is the body of PUT …/assignments/{id}/guarantee.

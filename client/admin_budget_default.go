@@ -12,7 +12,7 @@ import (
 // has its budgets for itself.
 type Default struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
-	Under     string     `json:"under,omitempty" unset:"=account" label:"place" cleared:"The default now covers the whole account." doc:"the entity below which it applies; default: the account"`
+	Under     string     `json:"under,omitempty" entity:"entity" unset:"=account" label:"place" cleared:"The default now covers the whole account." doc:"the entity below which it applies; default: the account"`
 	Type      string     `json:"type,omitempty" doc:"an entity type, or key; not with subject"`
 	Subject   string     `json:"subject,omitempty" doc:"member, or a subject that calls name, such as end_user; not with type"`
 	Budgets   []Budget   `json:"budgets" nullable:"false" minItems:"1" maxItems:"16"`
@@ -31,7 +31,7 @@ type Default struct {
 
 // TeamLimit is the limit that one budget of a default has for each member of a team.
 type TeamLimit struct {
-	Entity     string   `json:"entity" identity:"" alias:"team" doc:"a team, or a project or an org with the teams below it; the nearest counts"`
+	Entity     string   `json:"entity" entity:"team" below:"under" identity:"" alias:"team" doc:"a team, or a project or an org with the teams below it; the nearest counts"`
 	Capability string   `json:"capability" identity:"" alias:"metric" doc:"with cadence and models, it names one of the default's budgets"`
 	Limit      *int64   `json:"limit" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
 	Cadence    Cadence  `json:"cadence" identity:"" label:"period"`

@@ -26,7 +26,7 @@ type EntityTypes struct {
 type Entity struct {
 	ID        string            `json:"id" identity:""`
 	Type      string            `json:"type"`
-	Parent    *string           `json:"parent" unset:"=account" required:"false" doc:"default: the account's root; null for the root itself"`
+	Parent    *string           `json:"parent" entity:"parent" unset:"=account" required:"false" doc:"default: the account's root; null for the root itself"`
 	Name      string            `json:"name" required:"false"`
 	Metadata  map[string]string `json:"metadata" required:"false"`
 	Archived  bool              `json:"archived" required:"false" readOnly:"true"`

@@ -14,7 +14,7 @@ import (
 type Key struct {
 	ID         string     `json:"id,omitempty" file:"-" readOnly:"true"`
 	Name       string     `json:"name" omitted:"stays" required:"false"`
-	Entity     string     `json:"entity" omitted:"stays" required:"false" doc:"the entity that the key is charged to; it changes only when the key or its member is moved"`
+	Entity     string     `json:"entity" entity:"entity" omitted:"stays" required:"false" doc:"the entity that the key is charged to; it changes only when the key or its member is moved"`
 	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`
 	Policies   []string   `json:"policies" omitted:"stays" required:"false" nullable:"false" doc:"bound to the key itself"`
 	ExpiresAt  *time.Time `json:"expires_at" omitted:"stays" label:"expiry" required:"false" doc:"null: never"`

@@ -47,7 +47,7 @@ type Policy struct {
 
 	Providers *ProviderLists `json:"providers,omitempty" since:"7" doc:"ids of the providers that calls may be sent to, or patterns (*-eu). Gateways skip the others"`
 
-	ModelsExcept []string `json:"models_except,omitempty" since:"8" label:"exempt teams" nullable:"false" maxItems:"1000" doc:"ids of the teams or projects to which models does not apply: their members' own keys, and their shared keys. With models.block, only they may call those models"`
+	ModelsExcept []string `json:"models_except,omitempty" entity:"team" since:"8" label:"exempt teams" nullable:"false" maxItems:"1000" doc:"ids of the teams or projects to which models does not apply: their members' own keys, and their shared keys. With models.block, only they may call those models"`
 
 	ForbidPremiumTiers *bool `json:"forbid_premium_tiers,omitempty" since:"9" label:"ban on premium service tiers" doc:"calls that ask for the service tier priority or ultrafast, or for a speed such as fast, are refused with tier_blocked"`
 
@@ -107,11 +107,13 @@ type RateLimit struct {
 // Bindings are what a policy is bound to, by id. A binding to an entity covers all below it.
 type Bindings struct {
 	Keys     []string `json:"keys" merge:"add" required:"false" nullable:"false"`
-	Entities []string `json:"entities" merge:"add" required:"false" nullable:"false"`
+	Entities []string `json:"entities" entity:"entity" merge:"add" required:"false" nullable:"false"`
 
 	Locked []string `json:"locked,omitempty" readOnly:"true" doc:"those that were bound from above, and that the caller may not unbind"`
 
 	Warnings []string `json:"warnings,omitempty" readOnly:"true"`
+
+	Customers []string `json:"customers,omitempty" readOnly:"true" doc:"those of entities whose plan the policy is; a write keeps them"`
 }
 
 // Effective lists, for each part, what every policy contributes that a key's or an entity's calls
@@ -272,7 +274,7 @@ type RoleSaid struct {
 // HeldRole is a role at an entity.
 type HeldRole struct {
 	Role   string `json:"role"`
-	Entity string `json:"entity"`
+	Entity string `json:"entity" entity:"entity"`
 	Source string `json:"source,omitempty" readOnly:"true" doc:"what manages the role: oidc:<provider> or scim; absent: granted manually"`
 
 	EndsAt *time.Time `json:"ends_at,omitempty" readOnly:"true" doc:"when this role ends, as its invitation has said; absent: never"`

@@ -62,7 +62,7 @@ type Sink struct {
 	URL         string            `json:"url"`
 	Headers     map[string]string `json:"headers,omitempty" shownBy:"header_names" writeOnly:"true" doc:"encrypted at rest and never returned; omit it to keep the stored ones"`
 	HeaderNames []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`
-	Entity      *string           `json:"entity" cleared:"The sink now gets the calls of the whole account." required:"false" doc:"only calls of this entity and its descendants; null: all"`
+	Entity      *string           `json:"entity" entity:"entity" cleared:"The sink now gets the calls of the whole account." required:"false" doc:"only calls of this entity and its descendants; null: all"`
 	Sample      *float64          `json:"sample" unset:"1" label:"sample rate" required:"false" minimum:"0" maximum:"1" doc:"sample rate, from 0 to 1; null: all calls"`
 	Privacy     *bool             `json:"privacy" unset:"true" required:"false" doc:"true, the default: prompts and responses are not exported"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`

@@ -170,7 +170,7 @@ type FinalizeStatement struct {
 // Markup adds a percentage to the cost of some calls. The rules of a call's nearest entity go first,
 // and among these, a rule with a model goes before the one without. Only one rule applies to a call.
 type Markup struct {
-	Entity  string `json:"entity,omitempty" doc:"it and all below it; if omitted: the whole account"`
+	Entity  string `json:"entity,omitempty" entity:"entity" doc:"it and all below it; if omitted: the whole account"`
 	Model   string `json:"model,omitempty" doc:"a name or a pattern, as claude-*; if omitted: all models"`
 	Percent string `json:"percent" doc:"a decimal as text, with at most four decimal places, from -100 to 10000; negative: a discount"`
 }

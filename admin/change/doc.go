@@ -20,6 +20,7 @@
 //	item:"per-member"      a word before the name of each budget in the list
 //	rule:"block"           the list blocks or allows what it names; matches:"ranges" on its object says that they are addresses
 //	cleared:"…"            a sentence that says what follows if a write clears it
+//	entity:"team"           it names an entity, which errors call so. below:"under": only one below the resource's field under counts
 //	file:"rates"           its key in a file of apply, which also takes its name and an alias:"metric". "-": none
 //
 // By its Shape alone, an edit replaces a value and a plain list, adds to a map, and changes the items of a list by
@@ -28,6 +29,7 @@
 //	setting.go    reading the declarations
 //	object.go     documents
 //	identity.go   the names of budgets and other items, and which stored one a write means
+//	entity.go    the entities that a resource names, and what remains of it without one
 //	diff.go       the differences of two documents, and the losses among them
 //	merge.go      edits: by the names of fields, from an earlier form, and by an older program
 //	words.go      values for commands, and for people

@@ -100,3 +100,22 @@ func PossiblyUnknown[T any](ctx context.Context, before T) (warnings []string) {
 	}
 	return warnings
 }
+
+// DropMoved removes from the body of a PUT the stored items that have no effect, because their entity has moved away. A
+// write that only repeats them must not fail. The PUT of each resource with the tag below must call it.
+func DropMoved[T any](v *fsm.View, account string, body *T, stored T) error {
+	setting, moved := change.Of[T](), map[string]bool{}
+	isOutside := func(r change.Reference) bool { return r.Below != "" && !v.Within(account, r.ID, r.Below) }
+	for _, r := range setting.References(change.ObjectOf(stored)) {
+		if isOutside(r) {
+			moved[string(change.Encode(r.Owner))] = true
+		}
+	}
+	if len(moved) == 0 {
+		return nil
+	}
+	sent := change.ObjectOf(*body)
+	setting.DropReferences(sent, func(r change.Reference) bool { return isOutside(r) && moved[string(change.Encode(r.Owner))] })
+	*body = *new(T)
+	return json.Unmarshal(change.Encode(sent), body)
+}

@@ -87,7 +87,11 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 		if old = v.Default(in.Account, in.ID); old == nil {
 			return nil
 		}
-		return api.KeepUnknown(ctx, x, wireDefault(v, old))
+		stored := wireDefault(v, old)
+		if err := api.KeepUnknown(ctx, x, stored); err != nil {
+			return err
+		}
+		return api.DropMoved(v, in.Account, x, stored)
 	})
 	if err != nil {
 		return nil, err

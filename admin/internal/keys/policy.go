@@ -254,6 +254,9 @@ func (h *Handlers) readBindings(ctx context.Context, in *policyInput) (*api.Resp
 				if who.Token() == nil && isLocked(v, who.In(in.Account), bindingChange{policy: in.ID, entity: id}) {
 					out.Body.Locked = append(out.Body.Locked, id)
 				}
+				if access.IsPlanOf(v, in.Account, in.ID, id) {
+					out.Body.Customers = append(out.Body.Customers, id)
+				}
 				if access.Of(v).Key(in.Account, id) != nil {
 					out.Body.Keys = append(out.Body.Keys, id)
 				} else {
