@@ -24,6 +24,8 @@ const (
 	exportAudit         = "audit.ndjson"
 	exportConfiguration = "account.yaml"
 	exportServices      = "services.yaml"
+	exportMembers       = "members.yaml"
+	exportCluster       = "cluster.yaml"
 	exportTree          = "tree.ndjson"
 	exportManifest      = "manifest.json"
 )
@@ -32,6 +34,7 @@ const (
 type accountExportCmd struct {
 	Account   string `arg:"" help:"ID of the account."`
 	Directory string `arg:"" help:"Directory to write; it must be new or empty." placeholder:"DIR"`
+	Cluster   bool   `env:"-" help:"Also write cluster.yaml, with what all accounts share: types, metrics, providers, prices and discounts. For operators."`
 	AdminFlags
 }
 
@@ -49,8 +52,9 @@ type accountExport struct {
 	Files       []string `json:"files"`
 	NotApplied  []string `json:"not_applied"` // what bursar apply does not bring back
 
-	s   *Conn
-	dir string
+	s           *Conn
+	dir         string
+	withCluster bool
 }
 
 func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -68,7 +72,7 @@ func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if !account.Frozen {
 			fmt.Fprintf(k.Stderr, "Account %s is not frozen, so calls may go on after this export.\n", visible(c.Account))
 		}
-		e := &accountExport{Account: c.Account, NotApplied: []string{}, s: s, dir: c.Directory}
+		e := &accountExport{Account: c.Account, NotApplied: []string{}, s: s, dir: c.Directory, withCluster: c.Cluster}
 		if err := e.writeAll(ctx, account, NewProgress(k.Stderr)); err != nil {
 			return fmt.Errorf("the export in %s is incomplete: %w", c.Directory, err)
 		}
@@ -142,10 +146,14 @@ func recordList[T any](e *accountExport, name string, list iter.Seq2[T, error]) 
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	return all, writeRecords(e, name, all)
+}
+
+func writeRecords[T any](e *accountExport, name string, all []T) error {
 	if len(all) == 0 {
-		return nil, nil
+		return nil
 	}
-	return all, e.write("records/"+name+".ndjson", func(w io.Writer) error { return writeJSONLines(w, "", all) })
+	return e.write("records/"+name+".ndjson", func(w io.Writer) error { return writeJSONLines(w, "", all) })
 }
 
 // writeJSONLines writes one object a line. With a name, each is that member of an object.

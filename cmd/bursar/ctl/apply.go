@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
-	"strings"
 
 	"github.com/alecthomas/kong"
 	"gopkg.in/yaml.v3"
@@ -24,18 +21,21 @@ const (
 )
 
 // applyCmd creates or changes what a file lists. To apply it again changes nothing. What the file
-// does not list stays as it is.
+// does not list stays as it is, unless --prune is given.
 type applyCmd struct {
-	File     string `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
-	Lines    bool   `help:"Read the file as NDJSON, whatever its name."`
-	DryRun   bool   `help:"Print what would be created or changed, and write nothing."`
-	FromLine int    `help:"Resume an NDJSON file at this line, as an interrupted run printed it." default:"1" placeholder:"N"`
+	File     string    `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
+	Lines    bool      `help:"Read the file as NDJSON, whatever its name."`
+	DryRun   bool      `help:"Print what would be created or changed, and write nothing."`
+	Prune    pruneFlag `env:"-" help:"Also remove the budgets, shared keys, defaults and bindings that the file's entities have and its lists lack. --prune=channels,sinks adds those kinds."`
+	Yes      bool      `short:"y" env:"-" help:"Do not ask for confirmation."`
+	ExitCode bool      `env:"-" help:"With --dry-run: exit with 4 if there is anything to create, change or prune."`
+	FromLine int       `help:"Resume an NDJSON file at this line, as an interrupted run printed it." default:"1" placeholder:"N"`
 	AdminFlags
 }
 
 // Help is shown below the flags' summary.
 func (*applyCmd) Help() string {
-	return `Creates or updates what the file lists, and leaves everything else unchanged. An entry has the fields of the API,
+	return `Creates or updates what the file lists, and names what else exists. An entry has the fields of the API,
 and amounts are decimals:
 
   entity_types:
@@ -67,35 +67,15 @@ hundred lines after; entities and budgets belong to the account named last. Appl
 `
 }
 
-// configuration is the file. Its entries are wire types, and some have further keys; see fileReader.
-type configuration struct {
-	EntityTypes  []client.EntityType `json:"entity_types"`
-	Capabilities []client.Capability `json:"capabilities" alias:"metrics"`
-	serviceEntries
-	Accounts []accountEntry `json:"accounts"`
-}
-
-type accountEntry struct {
-	client.Account
-	Entities    []client.Entity     `json:"entities"`
-	Assignments []client.Assignment `json:"assignments" alias:"budgets"`
-	Defaults    []defaultEntry      `json:"defaults"`
-	Guardrails  []client.Guardrail  `json:"guardrails"`
-	Policies    []policyEntry       `json:"policies"`
-	Keys        []client.Key        `json:"keys"` // each is known by its entity and its name
-	Members     []client.MemberRow  `json:"members"`
-	Trusts      []trustEntry        `json:"trusts"`
-	serviceEntries
-
-	Invoice *client.InvoiceSettings `json:"invoice"`
-	Buyers  map[string]client.Party `json:"buyers"` // by entity
-}
-
 // Validate implements kong's hook.
 func (c *applyCmd) Validate() error {
 	switch c.Lines = c.Lines || isLines(c.File); {
 	case c.FromLine < 1:
 		return fmt.Errorf("--from-line %d: lines are counted from 1", c.FromLine)
+	case c.ExitCode && !c.DryRun:
+		return errors.New("--exit-code needs --dry-run")
+	case c.Prune.on && c.Lines:
+		return errors.New("--prune needs a YAML or JSON file: an NDJSON file has no lists to compare")
 	case c.FromLine > 1 && !c.Lines:
 		return errors.New("--from-line needs an NDJSON file (.ndjson, .jsonl or --lines)")
 	}
@@ -118,7 +98,10 @@ func (c *applyCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := file.check(ctx, s); err != nil {
 			return err
 		}
-		return c.applyOrCompare(ctx, s, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
+		if c.Prune.on && !c.DryRun {
+			return c.prune(ctx, k, s, file)
+		}
+		return c.applyOrCompare(ctx, s, file, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
 	})
 }
 
@@ -134,7 +117,7 @@ func (c *applyCmd) runLines(ctx context.Context, k *kong.Context) error {
 				return err
 			}
 		}
-		return c.applyOrCompare(ctx, s, func(s *Conn, done *applied) error {
+		return c.applyOrCompare(ctx, s, new(configuration), func(s *Conn, done *applied) error {
 			live := NewProgress(k.Stderr)
 			defer live.Done()
 			if err := applyLines(ctx, s, in, c.FromLine, live, done); err != nil {
@@ -143,6 +126,53 @@ func (c *applyCmd) runLines(ctx context.Context, k *kong.Context) error {
 			return nil
 		})
 	})
+}
+
+// applyOrCompare calls write with a connection, or for a dry run with one that sends no writes. It then names what the
+// file's lists lack.
+func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, file *configuration, write func(*Conn, *applied) error) error {
+	if !c.DryRun {
+		done := &applied{}
+		if err := write(s, done); err != nil {
+			return done.report(s, err)
+		}
+		others, err := c.others(ctx, s, file)
+		done.Others = groupOthers(others)
+		return done.report(s, err)
+	}
+	d, err := compareWrites(ctx, s, write)
+	if err != nil {
+		return err
+	}
+	others, err := c.others(ctx, s, file)
+	if err != nil {
+		return err
+	}
+	removals, kept := splitOthers(others)
+	if c.Prune.on {
+		d.removals, others = removals, kept
+	}
+	if err := d.report(s, groupOthers(others)); err != nil {
+		return err
+	}
+	if c.ExitCode && len(d.changes)+len(removals) > 0 {
+		return exitDrift
+	}
+	return nil
+}
+
+// others fails only if a flag depends on its result: a token may be allowed to write what it cannot list.
+func (c *applyCmd) others(ctx context.Context, s *Conn, file *configuration) ([]unlisted, error) {
+	needsAll := c.Prune.on || c.ExitCode
+	all, err := file.others(ctx, s, c.Prune.kinds, needsAll)
+	switch {
+	case err == nil:
+	case needsAll:
+		return nil, fmt.Errorf("reading what the file lacks: %w", err)
+	default:
+		fmt.Fprintln(s.warnings, "note: more may exist than the file lists:", visible(err.Error()))
+	}
+	return all, nil
 }
 
 func readConfiguration(path string) (*yaml.Node, error) {
@@ -161,148 +191,6 @@ func readConfiguration(path string) (*yaml.Node, error) {
 func decodeConfiguration(ctx context.Context, s *Conn, doc *yaml.Node) (*configuration, error) {
 	file := new(configuration)
 	return file, (&fileReader{Conn: s}).readFile(ctx, doc, change.Of[configuration](), file)
-}
-
-// applied counts what has been written.
-type applied struct {
-	EntityTypes  int `json:"entity_types"`
-	Capabilities int `json:"capabilities"`
-	Accounts     int `json:"accounts"`
-	Entities     int `json:"entities"`
-	Assignments  int `json:"assignments"`
-	Policies     int `json:"policies"`
-	Keys         int `json:"keys"`
-	Providers    int `json:"providers,omitempty"`
-	MCPServers   int `json:"mcp_servers,omitempty"`
-	Guardrails   int `json:"guardrails,omitempty"`
-	Defaults     int `json:"defaults,omitempty"`
-	Trusts       int `json:"trusts,omitempty"`
-	CostReports  int `json:"cost_reports,omitempty"`
-	Invoices     int `json:"invoice_settings,omitempty"`
-	Members      int `json:"members,omitempty"`
-
-	Invitations []newInvitation `json:"invitations,omitempty"`
-	Secrets     []newSecret     `json:"secrets,omitempty"` // of keys that were made
-}
-
-// report prints what has been written, or adds it to the error.
-func (a *applied) report(s *Conn, err error) error {
-	if err != nil {
-		return fmt.Errorf("%w\n%s", err, a)
-	}
-	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, a)
-	}
-	_, err = fmt.Fprintln(s.Out, a)
-	return err
-}
-
-func (a *applied) String() string {
-	text := fmt.Sprintf("Applied: entity types %d, capabilities %d, accounts %d, entities %d, budgets %d.",
-		a.EntityTypes, a.Capabilities, a.Accounts, a.Entities, a.Assignments)
-	if a.Policies+a.Keys > 0 {
-		text = fmt.Sprintf("%s, policies %d, keys %d.", strings.TrimSuffix(text, "."), a.Policies, a.Keys)
-	}
-	if a.Defaults > 0 {
-		text = fmt.Sprintf("%s, defaults %d.", strings.TrimSuffix(text, "."), a.Defaults)
-	}
-	if a.Trusts > 0 {
-		text = fmt.Sprintf("%s, trusts %d.", strings.TrimSuffix(text, "."), a.Trusts)
-	}
-	if a.Invoices > 0 {
-		text = fmt.Sprintf("%s, invoice settings %d.", strings.TrimSuffix(text, "."), a.Invoices)
-	}
-	if a.Providers > 0 {
-		text = fmt.Sprintf("%s, providers %d.", strings.TrimSuffix(text, "."), a.Providers)
-	}
-	if a.MCPServers > 0 {
-		text = fmt.Sprintf("%s, MCP servers %d.", strings.TrimSuffix(text, "."), a.MCPServers)
-	}
-	if a.Guardrails > 0 {
-		text = fmt.Sprintf("%s, guardrails %d.", strings.TrimSuffix(text, "."), a.Guardrails)
-	}
-	if a.CostReports > 0 {
-		text = fmt.Sprintf("%s, cost reports %d.", strings.TrimSuffix(text, "."), a.CostReports)
-	}
-	if a.Members > 0 {
-		text = fmt.Sprintf("%s, members %d.", strings.TrimSuffix(text, "."), a.Members)
-	}
-	for _, i := range a.Invitations {
-		text += fmt.Sprintf("\nInvitation of %s to %s: %s", i.Email, i.Account, i.Link)
-	}
-	for _, k := range a.Secrets {
-		text += fmt.Sprintf("\nNew key %s of %s in %s: %s", k.Name, k.Entity, k.Account, k.Secret)
-	}
-	return text
-}
-
-// apply writes first what others refer to. Each bulk write is all or none. The file as a whole is
-// not, and can be applied again.
-func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error {
-	for batch := range slices.Chunk(f.EntityTypes, maxBulk) {
-		if _, err := s.PutEntityTypes(ctx, batch); err != nil {
-			return fmt.Errorf("entity types: %w", err)
-		}
-		done.EntityTypes += len(batch)
-	}
-	for batch := range slices.Chunk(f.Capabilities, maxBulk) {
-		if _, err := s.PutCapabilities(ctx, batch); err != nil {
-			return fmt.Errorf("capabilities: %w", err)
-		}
-		done.Capabilities += len(batch)
-	}
-	for _, a := range f.Accounts {
-		if err := a.apply(ctx, s, done); err != nil {
-			return fmt.Errorf("account %s: %w", a.ID, err)
-		}
-	}
-	return f.serviceEntries.apply(ctx, s, "", done)
-}
-
-func (a *accountEntry) apply(ctx context.Context, s *Conn, done *applied) error {
-	if a.Account != (client.Account{ID: a.ID}) {
-		if err := putAccount(ctx, s, a.Account); err != nil {
-			return err
-		}
-		done.Accounts++
-	}
-	for batch := range slices.Chunk(a.Entities, maxBulk) {
-		if _, err := s.PutEntities(ctx, a.ID, batch); err != nil {
-			return fmt.Errorf("entities: %w", err)
-		}
-		done.Entities += len(batch)
-	}
-	for batch := range slices.Chunk(a.Assignments, maxBulk) {
-		if _, err := s.putBudgets(ctx, a.ID, batch); err != nil {
-			return fmt.Errorf("assignments: %w", err)
-		}
-		done.Assignments += len(batch)
-	}
-	for i := range a.Defaults {
-		if _, err := a.Defaults[i].apply(ctx, s, a.ID); err != nil {
-			return fmt.Errorf("default %s: %w", a.Defaults[i].ID, err)
-		}
-		done.Defaults++
-	}
-	if a.Invoice != nil {
-		if _, err := s.PutInvoiceSettings(ctx, a.ID, *a.Invoice); err != nil {
-			return fmt.Errorf("invoice: %w", err)
-		}
-		done.Invoices++
-	}
-	for _, entity := range slices.Sorted(maps.Keys(a.Buyers)) {
-		if _, err := s.PutBuyer(ctx, a.ID, entity, a.Buyers[entity]); err != nil {
-			return fmt.Errorf("buyer of %s: %w", entity, err)
-		}
-		done.Invoices++
-	}
-	if err := a.access(ctx, s, done); err != nil {
-		return err
-	}
-	if err := a.applyMembers(ctx, s, done); err != nil {
-		return fmt.Errorf("members: %w", err)
-	}
-	return a.serviceEntries.apply(ctx, s, a.ID, done)
 }
 
 // putAccount writes an account. Without a name it must exist, and keeps the name that it has.

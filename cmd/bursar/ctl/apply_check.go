@@ -3,15 +3,18 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"maps"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -23,39 +26,105 @@ import (
 // references to what neither the file nor the cluster has. It only reads from the cluster.
 type fileCheck struct {
 	*Conn
+	part     section                   // that is being checked
+	ids      map[[2]string]*references // by account and kind; an account may be listed twice
+	accounts map[string]bool           // that have been checked
 	problems []string
 }
 
 // check returns everything that is wrong with the file, as one UsageError.
 func (f *configuration) check(ctx context.Context, s *Conn) error {
-	c := &fileCheck{Conn: s.quiet()}
-	c.fields("capabilities", func(faults *fsm.Faults) {
-		for _, x := range f.Capabilities {
-			faults.ID("id", x.ID)
-		}
-	})
-	types := newReferences(c.EntityTypes(ctx), func(t client.EntityType) string { return t.ID })
-	for _, t := range f.EntityTypes {
-		c.fields("entity type "+t.ID, func(faults *fsm.Faults) { faults.ID("id", t.ID); faults.Name("name", t.Name) })
-		types.declared[t.ID] = true
-	}
-	accounts := map[string]*accountReferences{} // an account may be listed twice
-	for i := range f.Accounts {
-		a := &f.Accounts[i]
-		if a.ID == "" {
-			c.add("accounts", errors.New("an account needs an id"))
-			continue
-		}
-		if accounts[a.ID] == nil {
-			accounts[a.ID] = c.referencesOf(ctx, a, types)
-		}
-		c.account(ctx, a, accounts[a.ID])
-	}
-	c.services("", &f.serviceEntries)
+	c := &fileCheck{Conn: s.quiet(), ids: map[[2]string]*references{}, accounts: map[string]bool{}}
+	c.section(ctx, sectionOf(f))
 	if len(c.problems) == 0 {
 		return nil
 	}
 	return nothingApplied(c.problems)
+}
+
+func (c *fileCheck) section(ctx context.Context, part section) {
+	outer := c.part
+	c.part = part
+	for _, k := range kinds() {
+		if entries := part.entries(k); len(entries) > 0 {
+			c.list(ctx, k, entries)
+		}
+	}
+	if part.entry != nil {
+		c.members(ctx, "account "+part.account, part.entry)
+	}
+	c.part = outer
+}
+
+// in begins the place of a mistake.
+func (c *fileCheck) in() string {
+	if c.part.entry == nil {
+		return ""
+	}
+	return "account " + c.part.account + ": "
+}
+
+func (c *fileCheck) list(ctx context.Context, k *kind, entries []any) {
+	known, setting := c.references(ctx, k.key), change.OfType(reflect.TypeOf(entries[0]))
+	for _, entry := range entries { // a parent may come after its child
+		if id := idOf(entry); id != "" {
+			known.declared[id] = true
+		}
+	}
+	for _, entry := range entries {
+		where := c.in() + k.noun + " " + k.nameOf(c.part.account, entry)
+		if a, ok := entry.(*client.Assignment); ok {
+			where = fmt.Sprintf("%s%s budget of %s", c.in(), a.Capability, a.Entity)
+		}
+		if k.name == nil && !k.isSingle {
+			if idOf(entry) == "" {
+				c.add(c.in()+change.Noun(k.key), fmt.Errorf("each %s needs an id", k.noun))
+				continue
+			}
+			c.fields(where, func(f *fsm.Faults) { f.ID("id", idOf(entry)) })
+		}
+		if c.part.entry != nil {
+			for _, r := range setting.References(change.ObjectOf(entry)) {
+				if r.Field != "scope" && r.Field != "markups" { // their write refuses them, with the status that releases have
+					c.refers(ctx, where, "the "+r.Noun, r.ID, "entities")
+				}
+			}
+		}
+		var err error
+		if k.put != nil {
+			entry, err = k.withSecrets(entry)
+		}
+		c.add(where, err)
+		if err == nil && k.put != nil && !k.previewed {
+			c.bounds(where, setting, change.ObjectOf(entry))
+		}
+		if err == nil && k.check != nil {
+			k.check(c, ctx, where, entry)
+		}
+	}
+}
+
+// bounds checks the choices and the ranges that an entry's fields declare.
+func (c *fileCheck) bounds(where string, setting *change.Setting, o change.Object) {
+	for _, f := range setting.Fields {
+		if f.ReadOnly {
+			continue
+		}
+		switch value := o[f.Name].(type) {
+		case string:
+			if choices := f.Tag("enum"); choices != "" && !slices.Contains(strings.Split(choices, ","), value) {
+				c.add(where, fmt.Errorf("%s is %q; use one of %s", f.Name, value, strings.ReplaceAll(strings.Trim(choices, ","), ",", ", ")))
+			}
+		case json.Number:
+			n, _ := value.Float64() // no amount has a range
+			least, errLeast := strconv.ParseFloat(f.Tag("minimum"), 64)
+			most, errMost := strconv.ParseFloat(f.Tag("maximum"), 64)
+			isOutside := n < least || n > most
+			if errLeast == nil && errMost == nil && isOutside {
+				c.add(where, fmt.Errorf("%s is %s; use %v to %v", f.Name, value, least, most))
+			}
+		}
+	}
 }
 
 func nothingApplied(problems []string) error {
@@ -106,17 +175,30 @@ type references struct {
 // maxAsked is how many ids are asked for one by one. After that, listing all of them is likely to be faster.
 const maxAsked = 50
 
-func newReferences[T any](list iter.Seq2[T, error], id func(T) string) *references {
+// references returns the ids of the kind with a key, in the account that is being checked.
+func (c *fileCheck) references(ctx context.Context, key string) *references {
+	account := c.part.account
+	if !c.part.lists[key].IsValid() {
+		account = ""
+	}
+	if r := c.ids[[2]string{account, key}]; r != nil {
+		return r
+	}
 	r := &references{declared: map[string]bool{}}
+	c.ids[[2]string{account, key}] = r
 	r.stored = sync.OnceValue(func() bool {
-		for item, err := range list {
-			if err != nil { // a token may be allowed to write what it cannot list
-				return errors.Is(err, client.ErrNotFound)
-			}
-			r.declared[id(item)] = true
+		table := kinds()
+		k := table[slices.IndexFunc(table, func(k *kind) bool { return k.key == key })]
+		all, err := k.list(c.Conn, ctx, account)
+		for _, x := range all {
+			r.declared[idOf(x)] = true
 		}
-		return true
+		return err == nil || errors.Is(err, client.ErrNotFound) // a token may be allowed to write what it cannot list
 	})
+	if key == "entities" {
+		r.declared[account] = true
+		r.get = func(id string) error { _, err := c.Entity(ctx, account, id); return err }
+	}
 	return r
 }
 
@@ -129,98 +211,70 @@ func (r *references) lacks(id string) bool {
 	return !r.declared[id] && r.stored() && !r.declared[id]
 }
 
-type accountReferences struct{ types, entities, policies, guardrails *references }
-
-func (c *fileCheck) referencesOf(ctx context.Context, a *accountEntry, types *references) *accountReferences {
-	if a.Name == "" {
-		if _, err := c.Account(ctx, a.ID); errors.Is(err, client.ErrNotFound) {
-			c.add("account "+a.ID, errors.New("does not exist; give it a name to create it"))
-		}
-	}
-	r := &accountReferences{
-		types:    types,
-		entities: newReferences(c.Entities(ctx, a.ID), func(e client.Entity) string { return e.ID }),
-		policies: newReferences(c.Policies(ctx, a.ID), func(p client.Policy) string { return p.ID }),
-
-		guardrails: newReferences(c.Guardrails(ctx, a.ID), func(g client.Guardrail) string { return g.ID }),
-	}
-	r.entities.declared[a.ID] = true
-	r.entities.get = func(id string) error { _, err := c.Entity(ctx, a.ID, id); return err }
-	return r
-}
-
-func (c *fileCheck) refers(where, what, id string, known *references) {
-	if !strings.HasPrefix(id, "key_") && known.lacks(id) { // a budget may be a key's
+func (c *fileCheck) refers(ctx context.Context, where, what, id, key string) {
+	if !strings.HasPrefix(id, access.IDPrefix) && c.references(ctx, key).lacks(id) { // a budget may be a key's
 		c.add(where, fmt.Errorf("%s %q is neither in the file nor in the cluster", what, id))
 	}
 }
 
-func (c *fileCheck) account(ctx context.Context, a *accountEntry, known *accountReferences) {
-	in := "account " + a.ID
-	c.fields(in, func(f *fsm.Faults) {
-		f.ID("id", a.ID)
+func (c *fileCheck) entityType(_ context.Context, where string, t *client.EntityType) {
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", t.Name) })
+}
+
+func (c *fileCheck) accountEntry(ctx context.Context, where string, a *accountEntry) {
+	if isFirst := !c.accounts[a.ID]; isFirst && a.Name == "" {
+		if _, err := c.Account(ctx, a.ID); errors.Is(err, client.ErrNotFound) {
+			c.add(where, errors.New("does not exist; give it a name to create it"))
+		}
+	}
+	c.accounts[a.ID] = true
+	c.fields(where, func(f *fsm.Faults) {
 		f.Name("name", a.Name)
 		fsm.Cadence{Every: period.EveryDay, Timezone: a.Timezone}.Check(f.Add)
 	})
-	for _, e := range a.Entities {
-		known.entities.declared[e.ID] = true
-	}
-	for _, e := range a.Entities {
-		where := in + ": entity " + e.ID
-		c.fields(where, func(f *fsm.Faults) { f.ID("id", e.ID); f.Name("name", e.Name) })
-		c.refers(where, "the type", e.Type, known.types)
-		c.refers(where, "the parent", cmp.Or(text(e.Parent), a.ID), known.entities)
-	}
-	for i := range a.Assignments {
-		c.assignment(in, &a.Assignments[i], known)
-	}
-	for _, d := range a.Defaults {
-		where := in + ": default " + d.ID
-		c.fields(where, func(f *fsm.Faults) { f.ID("id", d.ID); f.Thresholds("alert_thresholds", d.AlertThresholds) })
-		_, err := d.budgets(ctx, c.Conn)
-		c.addUsage(where, err)
-		c.budgets(where, d.Budgets, d.Timezone)
-		c.refers(where, "the entity", cmp.Or(d.Under, a.ID), known.entities)
-		for _, l := range d.TeamLimits {
-			c.refers(where, "the team", l.Entity, known.entities)
-		}
-	}
-	c.members(ctx, in, a)
-	c.guardrails(in+": ", a.Guardrails, known.guardrails)
-	for i := range a.Policies {
-		c.policy(in+": policy "+a.Policies[i].ID, &a.Policies[i], known)
-		for _, team := range a.Policies[i].ModelsExcept {
-			c.refers(in+": policy "+a.Policies[i].ID, "the team", team, known.entities)
-		}
-	}
-	for _, k := range a.Keys {
-		where := fmt.Sprintf("%s: key %s of %s", in, k.Name, k.Entity)
-		if k.Name == "" || k.Entity == "" {
-			c.add(where, errors.New("a key needs a name and an entity, which identify it"))
-		}
-		c.budgets(where, k.Budgets, "")
-		c.refers(where, "the entity", cmp.Or(k.Entity, a.ID), known.entities)
-		for _, id := range k.Policies {
-			c.refers(where, "the policy", id, known.policies)
-		}
-	}
-	for i := range a.Trusts {
-		c.trust(ctx, in+": trust "+a.Trusts[i].ID, a, &a.Trusts[i])
-		c.refers(in+": trust "+a.Trusts[i].ID, "the entity", cmp.Or(a.Trusts[i].Entity, a.ID), known.entities)
-	}
-	c.services(in+": ", &a.serviceEntries)
+	c.section(ctx, sectionOf(a))
 }
 
-func (c *fileCheck) assignment(in string, a *client.Assignment, known *accountReferences) {
-	where := fmt.Sprintf("%s: %s budget of %s", in, a.Capability, a.Entity)
+func (c *fileCheck) entity(ctx context.Context, where string, e *client.Entity) {
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", e.Name) })
+	c.refers(ctx, where, "the type", e.Type, "entity_types")
+}
+
+func (c *fileCheck) defaultEntry(ctx context.Context, where string, d *defaultEntry) {
+	c.fields(where, func(f *fsm.Faults) { f.Thresholds("alert_thresholds", d.AlertThresholds) })
+	_, err := d.budgets(ctx, c.Conn)
+	c.addUsage(where, err)
+	c.budgets(where, d.Budgets, d.Timezone)
+}
+
+func (c *fileCheck) retention(_ context.Context, where string, r *client.Retention) {
+	if r.Days == nil {
+		return
+	}
+	if days := *r.Days; days < fsm.MinRetentionDays || days > fsm.MaxRetentionDays {
+		c.add(where, fmt.Errorf("days is %d; use %d to %d, or leave it out", days, fsm.MinRetentionDays, fsm.MaxRetentionDays))
+	}
+}
+
+func (c *fileCheck) key(ctx context.Context, where string, k *client.Key) {
+	if k.Name == "" || k.Entity == "" {
+		c.add(where, errors.New("a key needs a name and an entity, which identify it"))
+	}
+	c.budgets(where, k.Budgets, "")
+	for _, id := range k.Policies {
+		c.refers(ctx, where, "the policy", id, "policies")
+	}
+}
+
+func (c *fileCheck) assignment(_ context.Context, where string, a *client.Assignment) {
 	c.fields(where, func(f *fsm.Faults) {
 		checkTerms(f, client.Budget{Cadence: a.Cadence, AlertThresholds: a.AlertThresholds, Models: a.Models, Enforcement: a.Enforcement})
 		if m := fsm.Mode(a.Mode); m != "" && m != fsm.Cap && m != fsm.Allocated {
 			f.Add("mode", "is %q; use cap or allocated", m)
 		}
 	})
-	if a.Subject == "" || a.Entity != "" {
-		c.refers(where, "the entity", a.Entity, known.entities)
+	if a.Subject == "" && a.Entity == "" {
+		c.add(where, errors.New("a budget needs an entity"))
 	}
 }
 
@@ -241,13 +295,12 @@ func (c *fileCheck) budgets(where string, budgets []client.Budget, timezone stri
 	}
 }
 
-func (c *fileCheck) policy(where string, p *policyEntry, known *accountReferences) {
+func (c *fileCheck) policy(ctx context.Context, where string, p *policyEntry) {
 	tools := cmp.Or(p.Tools, new(client.ToolLists))
-	known.policies.declared[p.ID] = true
-	c.fields(where, func(f *fsm.Faults) { f.ID("id", p.ID); f.Name("name", p.Name) })
+	c.fields(where, func(f *fsm.Faults) { f.Name("name", p.Name) })
 	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(*tools)) })
 	for _, id := range p.Guardrails {
-		c.refers(where, "the guardrail", id, known.guardrails)
+		c.refers(ctx, where, "the guardrail", id, "guardrails")
 	}
 	c.budgets(where, p.Budgets, "")
 	for _, limit := range p.RateLimits {
@@ -264,9 +317,6 @@ func (c *fileCheck) policy(where string, p *policyEntry, known *accountReference
 	for _, text := range slices.Concat(p.IPs.Allow, p.IPs.Block) {
 		_, err := policy.ParseRange(text)
 		c.add(where, err)
-	}
-	for _, id := range p.Bind {
-		c.refers(where, "the entity", id, known.entities)
 	}
 }
 

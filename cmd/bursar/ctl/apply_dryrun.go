@@ -29,17 +29,20 @@ const (
 //
 // Invariant: only GET requests, previews and dry runs of imports reach the cluster.
 type dryRun struct {
+	sender   *Conn // whose requests are sent
 	over     http.RoundTripper
 	decimals func(capability string) int
 	declared func(client.Capability) // that the file would write
 	previews *changeTransport        // nil: the command only reads, as an export does
 
-	mu      sync.Mutex
-	stored  map[string]map[string]change.Object // the items of a list by name, by the list's path
-	assumed []assumedWrite
-	changes []plannedChange
-	same    int
-	secrets int // objects with a secret, which cannot be compared
+	mu       sync.Mutex
+	stored   map[string]map[string]change.Object // the items of a list by name, by the list's path
+	assumed  []assumedWrite
+	changes  []plannedChange
+	members  map[string]int // see noteMember
+	removals []unlisted     // of --prune
+	same     int
+	secrets  int // objects with a secret, which cannot be compared
 }
 
 // plannedChange is an object that a file would create or change.
@@ -64,35 +67,8 @@ type assumedWrite struct {
 	account string
 }
 
-// resource is what apply writes at a path.
-type resource struct {
-	kind    string
-	declare func() *change.Setting
-	bulk    string // the field of the body that lists them; empty: the body is one
-}
-
-// resources are by the last segment of their path that is no id.
-var resources = map[string]resource{
-	"entity-types": {"entity type", change.Of[client.EntityType], "entity_types"},
-	"capabilities": {"capability", change.Of[client.Capability], "capabilities"},
-	"accounts":     {"account", change.Of[client.Account], ""},
-	"entities":     {"entity", change.Of[client.Entity], "entities"},
-	"assignments":  {"budget", change.Of[client.Assignment], "assignments"},
-	"defaults":     {"default", change.Of[client.Default], ""},
-	"policies":     {"policy", change.Of[client.Policy], ""},
-	"bindings":     {"bindings of policy", change.Of[client.Bindings], ""},
-	"keys":         {"key", change.Of[client.Key], ""},
-	"trusts":       {"trust", change.Of[client.Trust], ""},
-	"providers":    {"provider", change.Of[client.Provider], ""},
-	"mcp-servers":  {"MCP server", change.Of[client.MCPServer], ""},
-	"guardrails":   {"guardrail", change.Of[client.Guardrail], ""},
-	"cost-reports": {"cost report", change.Of[client.CostReport], ""},
-	"buyers":       {"buyer of", change.Of[client.Party], ""},
-	"invoice":      {"invoice settings of", change.Of[client.InvoiceSettings], ""},
-}
-
-// resourceAt returns the resource at a path, in which collections and ids alternate, with its account and last id.
-func resourceAt(path string) (r resource, account, id string) {
+// resourceAt returns the kind at a path, in which collections and ids alternate, with its account and last id.
+func resourceAt(path string) (k *kind, account, id string) {
 	_, rest, _ := strings.Cut(path, "/v1/")
 	segments := strings.Split(rest, "/")
 	for i := 1; i < len(segments); i += 2 {
@@ -100,7 +76,16 @@ func resourceAt(path string) (r resource, account, id string) {
 			account = id
 		}
 	}
-	return resources[segments[(len(segments)-1)/2*2]], account, id
+	route := segments[(len(segments)-1)/2*2]
+	if segments[0] == "prices" && len(segments) > 1 { // a model's name may have slashes
+		route = segments[1]
+	}
+	for _, k := range kinds() {
+		if k.route == route {
+			return k, account, id
+		}
+	}
+	return new(kind), account, id
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -135,7 +120,7 @@ func (d *dryRun) isBelowNew(path string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.ContainsFunc(d.changes, func(c plannedChange) bool {
-		isItsPolicy := c.Kind == "policy" && c.Name == id && r.kind == resources["bindings"].kind
+		isItsPolicy := c.Kind == "policy" && c.Name == id && r.key == "bindings"
 		return c.Action == "create" && c.Account == account && (c.Kind == "account" || isItsPolicy)
 	})
 }
@@ -169,9 +154,13 @@ func (d *dryRun) read(write *http.Request, query url.Values) (change.Object, err
 // rules out what differs only in spelling, and spares reading what is new or unchanged.
 func (d *dryRun) compare(write *http.Request, body []byte) error {
 	r, account, id := resourceAt(write.URL.EscapedPath())
+	if !r.previewed { // fileWriter.differs has compared it, so this is for the warnings
+		d.preview(write, body, account)
+		return nil
+	}
 	setting, items := r.declare(), []change.Object{change.Decode(body)}
-	if r.bulk != "" {
-		items = change.Objects(items[0][r.bulk])
+	if isBulk(write, r) {
+		items = change.Objects(items[0][r.key])
 	}
 	preview := d.preview(write, body, account)
 	isWhole := !preview.Sample && len(preview.Resources) >= len(items)
@@ -179,10 +168,10 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	scope := change.Scope{Account: account, Decimals: d.decimals, Numbered: true}
 	creates := false
 	for i, item := range items {
-		c := plannedChange{Action: "change", Kind: r.kind, Account: account, Name: cmp.Or(setting.NameOf(item), id)}
-		switch r.kind {
+		c := plannedChange{Action: "change", Kind: r.noun, Account: account, Name: cmp.Or(setting.NameOf(item), id)}
+		switch r.noun {
 		case "key":
-			c.Name = fmt.Sprint(item["name"], " of ", item["entity"])
+			c.Name = keyName(item)
 		case "capability":
 			var x client.Capability
 			_ = json.Unmarshal(change.Encode(item), &x) // it was written from one
@@ -208,12 +197,19 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 		if stored == nil && previewed != "none" {
 			c.Action, creates = "create", true
 		}
-		d.note(c, slices.ContainsFunc(setting.Fields, func(f *change.Setting) bool { return f.Secret && f.Says(item[f.Name]) }))
+		d.note(c, hasSecret(setting, item))
 	}
 	if creates {
 		d.assume(writeOf(write, body), account)
 	}
 	return nil
+}
+
+// isBulk reports whether a write's body lists objects under their kind's key.
+func isBulk(write *http.Request, k *kind) bool {
+	_, rest, _ := strings.Cut(write.URL.EscapedPath(), "/v1/")
+	endsWithCollection := strings.Count(rest, "/")%2 == 0
+	return k.putAll != nil && endsWithCollection
 }
 
 // hasChange reports whether a preview has a change of a resource in the field with which a path begins.
@@ -253,11 +249,11 @@ func fieldChanges(scope change.Scope, setting *change.Setting, stored, body chan
 }
 
 // storedAt returns the object that a write would replace, or nil.
-func (d *dryRun) storedAt(write *http.Request, r resource, setting *change.Setting, name string) (change.Object, error) {
+func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting, name string) (change.Object, error) {
 	if write.Method != http.MethodPut {
 		return nil, nil
 	}
-	if r.bulk == "" {
+	if !isBulk(write, r) {
 		return d.read(write, nil)
 	}
 	d.mu.Lock()
@@ -329,9 +325,12 @@ func (d *dryRun) note(c plannedChange, hasSecret bool) {
 }
 
 // report prints the changes, as a diff or as JSON.
-func (d *dryRun) report(s *Conn) error {
+func (d *dryRun) report(s *Conn, others []*otherGroup) error {
 	if s.Format == OutputJSON {
-		return WriteJSON(s.Out, map[string]any{"changes": append([]plannedChange{}, d.changes...), "unchanged": d.same, "secrets_not_compared": d.secrets})
+		return WriteJSON(s.Out, map[string]any{
+			"changes": append([]plannedChange{}, d.changes...), "unchanged": d.same, "secrets_not_compared": d.secrets,
+			"removals": append([]unlisted{}, d.removals...), "not_in_file": others,
+		})
 	}
 	created := 0
 	for _, c := range d.changes {
@@ -351,33 +350,34 @@ func (d *dryRun) report(s *Conn) error {
 			}
 		}
 	}
+	printRemovals(s.Out, d.removals)
+	printOthers(s.warnings, others)
 	if d.secrets > 0 {
 		fmt.Fprintf(s.Out, "Stored secrets cannot be read, so those in the file were not compared (%d).\n", d.secrets)
 	}
-	_, err := fmt.Fprintf(s.Out, "Dry run: %d to create, %d to change, %d unchanged. Nothing was written.\n", created, len(d.changes)-created, d.same)
+	counts := fmt.Sprintf("%d to create, %d to change", created, len(d.changes)-created)
+	if len(d.removals) > 0 {
+		counts += fmt.Sprintf(", %d to remove", len(d.removals))
+	}
+	_, err := fmt.Fprintf(s.Out, "Dry run: %s, %d unchanged. Nothing was written.\n", counts, d.same)
 	return err
 }
 
-// applyOrCompare calls write with a connection, or for a dry run with one that sends no writes.
-func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, write func(s *Conn, done *applied) error) error {
-	done := &applied{}
-	if !c.DryRun {
-		return done.report(s, write(s, done))
+// compareWrites calls write with a connection that sends no writes, and returns what they would change.
+func compareWrites(ctx context.Context, s *Conn, write func(*Conn, *applied) error) (*dryRun, error) {
+	d := &dryRun{
+		sender: s, over: http.DefaultTransport, previews: s.changes,
+		stored: map[string]map[string]change.Object{}, members: map[string]int{},
 	}
-	d := &dryRun{over: http.DefaultTransport, previews: s.changes, stored: map[string]map[string]change.Object{}}
 	a, err := s.reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer a.Close()
 	dry := *s
-	dry.Admin, dry.dryRun = a, true
-	dry.compareMembers = func(a *accountEntry) error { return d.compareMembers(ctx, s, a) }
+	dry.Admin, dry.dryRun, dry.comparison = a, true, d
 	units := s.quiet() // a file of lines is read while its writes are compared
 	d.decimals = func(capability string) int { return units.decimals(ctx, capability).Decimals }
 	d.declared = func(c client.Capability) { units.known()[c.ID] = c }
-	if err := write(&dry, done); err != nil {
-		return err
-	}
-	return d.report(s)
+	return d, write(&dry, &applied{})
 }

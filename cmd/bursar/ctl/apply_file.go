@@ -106,6 +106,10 @@ func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, 
 		r.fail(n, at, usage(readTime(n, v.Addr().Interface().(*time.Time))))
 	case v.Type() == reflect.TypeFor[json.Number]() && n.Kind == yaml.ScalarNode:
 		r.fail(n, at, usage((*priceFlag)(v.Addr().Interface().(*json.Number)).UnmarshalText([]byte(n.Value))))
+	case v.Type() == reflect.TypeFor[priceValues]() && n.ShortTag() == "!!map":
+		prices, err := readPrices(n)
+		r.fail(n, at, usage(err))
+		v.Set(reflect.ValueOf(prices))
 	case v.Kind() == reflect.Struct && n.Kind == yaml.ScalarNode:
 		r.fail(n, at, r.shortForm(ctx, n, v.Addr().Interface()))
 	case v.Kind() == reflect.Struct:
@@ -302,6 +306,9 @@ func (form fileForm) value(s *change.Setting, value any, capability string) any 
 		}
 		return entries
 	case json.Number: // which YAML would write as a text
+		if s.Type == reflect.TypeFor[priceValues]() {
+			return &yaml.Node{Kind: yaml.ScalarNode, Value: string(value)}
+		}
 		n, err := value.Int64()
 		if err != nil && s.Type == reflect.TypeFor[json.Number]() { // a price must not pass through a float
 			return string(value)

@@ -73,6 +73,7 @@ func TestAFileIsRefusedWithTheLineOfEachMistake(t *testing.T) {
 // FuzzFile reads any text as a file, and exports what it accepts.
 func FuzzFile(f *testing.F) {
 	f.Add(everyOption)
+	f.Add("prices: [{model: m, prices: {a: 2e-7, b: [{c: true}, ~, x]}}, {prices: !!map x}]")
 	f.Add(`{"accounts":[{"id":"a","buyers":{"x":{"name":"N"}},"invoice":{"numbers":{"next":5}},"guardrails":[{"id":"g","params":{"a":[1]}}]}]}`)
 	f.Add("base: &b {id: x}\naccounts: [{<<: *b, entities: [~, 7]}]")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -19,19 +19,19 @@ type newInvitation struct {
 	Link    string `json:"link"`
 }
 
-// applyMembers imports the account's members. Like all of apply, it leaves alone those whom the file does not list.
-func (a *accountEntry) applyMembers(ctx context.Context, s *Conn, done *applied) error {
-	if len(a.Members) == 0 {
+// importMembers imports the account's members. Like all of apply, it leaves alone those whom the file does not list.
+func (a *accountEntry) importMembers(ctx context.Context, s *Conn, done *applied) error {
+	if len(a.rows()) == 0 {
 		return nil
 	}
-	if s.compareMembers != nil {
-		return s.compareMembers(a)
+	if d := s.comparison; d != nil {
+		return d.compareMembers(ctx, d.sender, a)
 	}
-	result, err := s.ImportMembers(ctx, a.ID, client.MemberImport{Members: a.Members})
+	result, err := s.ImportMembers(ctx, a.ID, client.MemberImport{Members: a.rows()})
 	if err != nil {
 		return err
 	}
-	done.Members += len(a.Members)
+	done.Members += len(a.rows())
 	for _, m := range result.Items {
 		s.absolute(m.Invitation)
 		if m.Invitation != nil && m.Invitation.Link != "" {
@@ -47,11 +47,15 @@ func (a *accountEntry) applyMembers(ctx context.Context, s *Conn, done *applied)
 	return failedRows(result)
 }
 
-// splitMembers returns the members whose rows the cluster can judge before the file is applied, and those whose team the
-// file is still to create.
+// splitMembers returns the members whose rows the cluster can judge before the file is applied, and those whose team or
+// role the file is still to create.
 func (a *accountEntry) splitMembers(ctx context.Context, s *Conn) (ready, waiting []client.MemberRow) {
+	var stored accountEntry
+	if len(a.Roles) > 0 {
+		stored.Roles, _ = client.Collect(s.Roles(ctx, a.ID)) // without them, each counts as new
+	}
 	isNew := map[string]bool{"": false}
-	for _, m := range a.Members {
+	for _, m := range a.rows() {
 		if _, known := isNew[m.Team]; !known {
 			isNew[m.Team] = slices.ContainsFunc(a.Entities, func(e client.Entity) bool {
 				if !strings.EqualFold(e.ID, m.Team) && !strings.EqualFold(e.Name, m.Team) {
@@ -61,7 +65,8 @@ func (a *accountEntry) splitMembers(ctx context.Context, s *Conn) (ready, waitin
 				return err != nil
 			})
 		}
-		if isNew[m.Team] {
+		hasNewRole := a.hasRole(m.Role) && !stored.hasRole(m.Role)
+		if isNew[m.Team] || hasNewRole {
 			waiting = append(waiting, m)
 		} else {
 			ready = append(ready, m)
@@ -72,7 +77,7 @@ func (a *accountEntry) splitMembers(ctx context.Context, s *Conn) (ready, waitin
 
 // members finds the rows that the import would refuse.
 func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
-	if len(a.Members) == 0 {
+	if len(a.rows()) == 0 {
 		return
 	}
 	ready, waiting := a.splitMembers(ctx, c.Conn)
@@ -83,14 +88,12 @@ func (c *fileCheck) members(ctx context.Context, in string, a *accountEntry) {
 				c.add(in+": members", errors.New(row.Message))
 			}
 		} else if err != nil { // such as of an account that is new
-			waiting = a.Members
+			waiting = a.rows()
 		}
 	}
-	roles := newReferences(c.Roles(ctx, a.ID), func(r client.Role) string { return r.ID })
 	for _, m := range waiting {
-		isBuiltIn := slices.ContainsFunc(people.Builtin, func(r *people.Role) bool { return strings.EqualFold(r.ID, m.Role) || strings.EqualFold(r.Name, m.Role) })
-		if m.Role != "" && !isBuiltIn {
-			c.refers(in+": member "+m.Email, "the role", m.Role, roles)
+		if m.Role != "" {
+			c.role(ctx, in+": member "+m.Email, m.Role)
 		}
 		if !people.IsAddress(m.Email) {
 			c.add(in+": members", fmt.Errorf("%q is no address; write it as ada@example.com", m.Email))
@@ -106,7 +109,7 @@ func (d *dryRun) compareMembers(ctx context.Context, s *Conn, a *accountEntry) e
 		var err error
 		result, err = s.ImportMembers(ctx, a.ID, client.MemberImport{Members: ready, DryRun: true})
 		if isHidden(err) { // the account is new, or the caller may only read
-			waiting = a.Members
+			waiting = a.rows()
 		} else if err != nil {
 			return err
 		}
@@ -132,9 +135,43 @@ func (d *dryRun) compareMembers(ctx context.Context, s *Conn, a *accountEntry) e
 		if m.Role != "" {
 			c.Fields = append(c.Fields, fieldChange{Field: "role", To: m.Role})
 		}
-		d.note(c, false)
+		d.noteMember(a.ID, m.Email, c.Action == "create", c.Fields)
 	}
 	return nil
+}
+
+// noteMember notes a member once, although their row and their roles are compared one after the other.
+func (d *dryRun) noteMember(account, email string, isNew bool, fields []fieldChange) {
+	const unchanged = -1
+	key := account + " " + strings.ToLower(email)
+	i, isNoted := d.members[key]
+	if isNoted && i != unchanged {
+		d.changes[i].Fields = append(d.changes[i].Fields, fields...)
+		return
+	}
+	if isNoted {
+		d.same--
+	}
+	c := plannedChange{Action: "change", Kind: "member", Account: account, Name: email, Fields: fields}
+	d.members[key] = len(d.changes)
+	if isNew {
+		c.Action = "create"
+	} else if len(fields) == 0 {
+		d.members[key] = unchanged
+	}
+	d.note(c, false)
+}
+
+// membersByAddress has each member under their present address, and under their first.
+func (s *Conn) membersByAddress(ctx context.Context, account string) (map[string]client.Member, error) {
+	members := map[string]client.Member{}
+	for m, err := range s.Members(ctx, account) {
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return nil, err
+		}
+		members[m.Email], members[cmp.Or(m.LedgerEmail, m.Email)] = m, m
+	}
+	return members, nil
 }
 
 // compareWithList compares rows that the cluster cannot judge with its list of members.
@@ -142,12 +179,9 @@ func (s *Conn) compareWithList(ctx context.Context, account string, rows []clien
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	members := map[string]client.Member{}
-	for m, err := range s.Members(ctx, account) {
-		if err != nil && !errors.Is(err, client.ErrNotFound) {
-			return nil, err
-		}
-		members[m.Email], members[cmp.Or(m.LedgerEmail, m.Email)] = m, m
+	members, err := s.membersByAddress(ctx, account)
+	if err != nil {
+		return nil, err
 	}
 	for _, row := range rows {
 		m, exists := members[strings.ToLower(row.Email)]

@@ -171,7 +171,8 @@ func (t *trustEntry) wire() (x client.Trust, err error) {
 }
 
 // trust checks a trust of an account in a file.
-func (c *fileCheck) trust(ctx context.Context, where string, a *accountEntry, t *trustEntry) {
+func (c *fileCheck) trust(ctx context.Context, where string, t *trustEntry) {
+	a := c.part.entry
 	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
 	c.fields(where, func(f *fsm.Faults) { x.CheckForm(f) })
 	if x.Unsafe() != "" && !c.mayBeStored(ctx, a.ID, t) {
@@ -211,7 +212,8 @@ func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error
 	return "", UsageError{errors.New("its key is neither in the file nor in the cluster; give ENTITY/NAME or an id (key_…)")}
 }
 
-func (t *trustEntry) apply(ctx context.Context, s *Conn, account string) error {
+func (w *fileWriter) trust(ctx context.Context, t *trustEntry) error {
+	s, account := w.s, w.account
 	x, err := t.wire()
 	if err == nil {
 		x.Key, err = keyNamed(ctx, s, account, t.Key)

@@ -61,9 +61,10 @@ type Conn struct {
 
 	warnings  io.Writer
 	reconnect func(...client.AdminOption) (*client.Admin, error)
-	dryRun    bool // writes are not sent; see applyOrCompare
+	dryRun    bool // writes are not sent; see compareWrites
 
-	compareMembers func(*accountEntry) error // in place of their import, in a dry run
+	maxListed  int     // see collect; 0: no bound
+	comparison *dryRun // takes the changes that a dry run finds
 
 	account string                       // that the command names; may be empty
 	zones   map[string]period.Zone       // by account; see zoneOf

@@ -17,7 +17,7 @@
 //	provider*.go   providers and prices
 //	gateway_*.go   the MCP servers, guardrails and sinks that gateways use
 //	alert*.go      alerts and their channels
-//	apply*.go      configuration from a file
+//	apply*.go      configuration from a file; apply_kinds.go has the table of kinds, which exports use too
 //	import*.go     configuration from a LiteLLM installation
 //	check.go       checks and reservations
 //	run*.go        a command that runs with a budget of its own

@@ -83,7 +83,13 @@ func (c *entityGetCmd) Run(ctx context.Context, k *kong.Context) error {
 type entityArchiveCmd struct{ entityArg }
 
 func (c *entityArchiveCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.do(ctx, k, (*client.Admin).ArchiveEntity)
+	return c.With(k, func(s *Conn) error {
+		archived, err := s.ArchiveEntity(ctx, c.Account, c.Entity)
+		if err == nil {
+			s.warnOfReferences(ctx, c.Account, c.Entity)
+		}
+		return table(s, entityColumns).one(archived, err)
+	})
 }
 
 type entityUnarchiveCmd struct{ entityArg }
@@ -101,7 +107,11 @@ type entityMoveCmd struct {
 
 func (c *entityMoveCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, entityColumns).one(s.MoveEntity(ctx, c.Account, c.Entity, c.Parent))
+		moved, err := s.MoveEntity(ctx, c.Account, c.Entity, c.Parent)
+		if err == nil {
+			s.warnOfReferences(ctx, c.Account, c.Entity)
+		}
+		return table(s, entityColumns).one(moved, err)
 	})
 }
 

@@ -1,0 +1,242 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// These kinds are not exported just as the API has them.
+
+// entities returns those that are neither archived nor keys, parents first.
+func (b *specBuilder) entities(_ context.Context, stored []any) any {
+	var out []fileObject
+	all := valuesOf[client.Entity](stored)
+	b.tree.setAll(all)
+	children, archived := map[string][]client.Entity{}, 0
+	for _, x := range all {
+		switch {
+		case x.Parent == nil || x.Type == fsm.TypeKey:
+		case x.Archived:
+			archived++
+		default:
+			children[*x.Parent] = append(children[*x.Parent], x)
+		}
+	}
+	if archived > 0 {
+		b.notApplied("archived entities (%d), with their budgets and keys", archived)
+	}
+	b.depth[b.Account] = 0
+	for queue := []client.Entity{{ID: b.Account, Type: fsm.TypeAccount}}; len(queue) > 0; queue = queue[1:] {
+		parent := queue[0]
+		for _, x := range children[parent.ID] {
+			b.depth[x.ID], b.types[x.Type] = b.depth[parent.ID]+1, true
+			if !slices.Contains(b.parentTypes[x.Type], parent.Type) {
+				b.parentTypes[x.Type] = append(b.parentTypes[x.Type], parent.Type)
+			}
+			out, queue = append(out, objectIn(b.form, x)), append(queue, x)
+		}
+	}
+	return out
+}
+
+func (b *specBuilder) has(entity string) bool {
+	_, ok := b.depth[entity]
+	return ok
+}
+
+// budgets returns those that no policy, default or key brings along. A pool comes before its allocations.
+func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
+	setting, aligned := change.Of[client.Assignment](), b.s.alignedZone(ctx, b.Account) != ""
+	members, err := b.s.membersByAddress(ctx, b.Account)
+	b.fail(err)
+	type budget struct {
+		depth int
+		name  string
+		entry fileObject
+	}
+	var all []budget
+	for _, a := range valuesOf[client.Assignment](stored) {
+		address, isMembers := strings.CutPrefix(a.Subject, fsm.SubjectMember+":")
+		if m, found := members[address]; isMembers && found { // another cluster does not know their first address
+			a.Subject = fsm.SubjectMember + ":" + m.Email
+		}
+		if a.Policy != "" || a.Default != "" {
+			continue
+		}
+		o := change.ObjectOf(a)
+		if !b.dropReferences(ctx, setting, o) {
+			continue
+		}
+		entry := b.form.object(setting, o, "")
+		if aligned {
+			entry["backfill"] = a.Backfill // left out, it would be on
+		}
+		all = append(all, budget{b.depth[a.Entity], a.Entity + " " + budgetName(o), entry})
+	}
+	slices.SortFunc(all, func(x, y budget) int { return cmp.Or(cmp.Compare(x.depth, y.depth), cmp.Compare(x.name, y.name)) })
+	return mapped(all, func(x budget) fileObject { return x.entry })
+}
+
+func (b *specBuilder) defaultEntry(_ context.Context, d *client.Default) fileObject {
+	if len(d.Budgets) == 0 {
+		return nil
+	}
+	b.types[d.Type] = true
+	return objectIn(b.form, b.withSharedOptions(*d))
+}
+
+// withSharedOptions states the options of a default's budgets once, if all have the same.
+func (b *specBuilder) withSharedOptions(d client.Default) defaultEntry {
+	first := d.Budgets[0]
+	differs := func(x client.Budget) bool {
+		sameAlerts := slices.Equal(x.AlertThresholds, first.AlertThresholds)
+		return x.Cadence.Timezone != first.Cadence.Timezone || x.Enforcement != first.Enforcement || !sameAlerts
+	}
+	entry := defaultEntry{Default: d}
+	if slices.ContainsFunc(d.Budgets, differs) {
+		return entry
+	}
+	entry.Timezone, entry.Soft, entry.AlertThresholds = first.Cadence.Timezone, first.Enforcement == string(fsm.Soft), first.AlertThresholds
+	for i := range d.Budgets {
+		x := &d.Budgets[i]
+		x.Cadence.Timezone, x.Enforcement, x.AlertThresholds = "", "", nil
+	}
+	if len(d.Budgets) == 1 && first.LowBalance != 0 {
+		entry.LowBalance, d.Budgets[0].LowBalance = formatAmount(first.LowBalance, b.decimals(first.Capability)), 0
+	}
+	return entry
+}
+
+func (b *specBuilder) policy(ctx context.Context, p *client.Policy) fileObject {
+	bound, err := b.s.Bindings(ctx, b.Account, p.ID)
+	b.fail(err)
+	entry := policyEntry{Policy: *p, Observe: p.Mode == "observe", FullHolds: p.Holds == client.HoldsFull}
+	entry.Bind = withoutCustomers(bound)
+	entry.Mode, entry.Holds = "", ""
+	setting, o := change.Of[policyEntry](), change.ObjectOf(entry)
+	b.dropReferences(ctx, setting, o)
+	return b.form.object(setting, o, "")
+}
+
+// keys returns the active keys that belong to no person. apply knows a key by its entity and name.
+func (b *specBuilder) keys(_ context.Context, stored []any) any {
+	var out []fileObject
+	taken, others := map[string]bool{}, 0
+	for _, k := range valuesOf[client.Key](stored) {
+		name := k.Entity + "/" + k.Name
+		switch {
+		case !isFoundByName(&k) || !b.has(k.Entity):
+		case k.Status != string(access.Active) || !isSharedKey(&k):
+			others++
+		case taken[name]:
+			b.notApplied("key %s, because another has its name %s", k.ID, name)
+		default:
+			taken[name], b.keyNames[k.ID] = true, name
+			k.Budgets = slices.DeleteFunc(k.Budgets, func(x client.Budget) bool { return x.Default != "" })
+			slices.SortFunc(k.Budgets, func(x, y client.Budget) int {
+				return cmp.Compare(budgetName(change.ObjectOf(x)), budgetName(change.ObjectOf(y)))
+			})
+			if k.RotationRenews { // the policy gives the new secret its own
+				k.ExpiresAt = nil
+			}
+			o := objectIn(b.form, k)
+			o["policies"] = append([]string{}, k.Policies...)
+			out = append(out, o)
+		}
+	}
+	slices.SortFunc(out, func(x, y fileObject) int { return cmp.Compare(keyName(x), keyName(y)) })
+	if others > 0 {
+		b.notApplied("personal, disabled and expired keys (%d)", others)
+	}
+	return out
+}
+
+func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
+	lacksKey := t.Key != "" && b.keyNames[t.Key] == ""
+	if lacksKey || t.Unsafe != "" {
+		b.notApplied("trust %s, which is unsafe or refers to what is left out", t.ID)
+		return nil
+	}
+	o := objectIn(b.form, *t)
+	o.set("key", b.keyNames[t.Key])
+	return o
+}
+
+// buyers returns those of the entities that the file has. The API has no list of them, so the audit trail says where to ask.
+func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
+	out, asked := map[string]fileObject{}, map[string]bool{}
+	for entry, err := range b.s.AccountAudit(ctx, b.Account, client.AuditFilter{Action: "buyer.put", Outcome: fsm.OutcomeOK}) {
+		if b.fail(err); err != nil || asked[entry.Target] || !b.has(entry.Target) {
+			continue
+		}
+		asked[entry.Target] = true
+		party, err := b.s.Buyer(ctx, b.Account, entry.Target)
+		b.fail(err)
+		if o := objectIn(b.form, party); len(o) > 0 { // or it was cleared
+			out[entry.Target] = o
+		}
+	}
+	return out
+}
+
+// takeGuardrails removes some guardrails from the policies, and returns those policies as they were.
+func takeGuardrails(policies, guardrails []fileObject) (whole []fileObject) {
+	for _, p := range policies {
+		used, _ := p["guardrails"].([]any)
+		kept := slices.DeleteFunc(slices.Clone(used), func(id any) bool {
+			return slices.ContainsFunc(guardrails, func(g fileObject) bool { return g["id"] == id })
+		})
+		if len(kept) < len(used) {
+			whole = append(whole, maps.Clone(p))
+			p.set("guardrails", kept)
+		}
+	}
+	return whole
+}
+
+// usedTypes returns the entity types that the file refers to, and those that they allow as parents.
+func (b *specBuilder) usedTypes(_ context.Context, stored []any) any {
+	var out []fileObject
+	all := valuesOf[client.EntityType](stored)
+	for known := -1; known < len(b.types); {
+		known = len(b.types)
+		for _, t := range all {
+			for _, parent := range t.Parents {
+				if b.types[t.ID] {
+					b.types[parent] = true
+				}
+			}
+		}
+	}
+	for _, t := range all {
+		for _, parent := range b.parentTypes[t.ID] { // an entity has stayed in its place when the rule of its type changed
+			if len(t.Parents) > 0 && !slices.Contains(t.Parents, parent) {
+				t.Parents = append(t.Parents, parent)
+			}
+		}
+		isWanted := b.types[t.ID] || b.isOfCluster
+		if isWanted && !isBuiltInType(&t) {
+			out = append(out, objectIn(b.form, t))
+		}
+	}
+	return out
+}
+
+func (b *specBuilder) usedCapabilities(_ context.Context, stored []any) any {
+	var out []fileObject
+	for _, c := range valuesOf[client.Capability](stored) {
+		isWanted := b.capabilities[c.ID] || b.isOfCluster
+		if isWanted && !c.Builtin {
+			out = append(out, objectIn(b.form, c))
+		}
+	}
+	return out
+}

@@ -1,0 +1,195 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// memberEntry is a member in a file: a row of a spreadsheet, with what no row can say. Roles are only added.
+type memberEntry struct {
+	client.MemberRow
+	Roles  []roleEntry `json:"roles,omitempty"`
+	EndsAt *time.Time  `json:"ends_at,omitempty"`
+}
+
+type roleEntry struct {
+	Role   string     `json:"role"`
+	Entity string     `json:"entity" entity:"entity"` // default: the account
+	EndsAt *time.Time `json:"ends_at,omitempty"`
+}
+
+// rows returns the members whom an import writes. One with roles and no team has nothing for it.
+func (a *accountEntry) rows() (all []client.MemberRow) {
+	for _, m := range a.Members {
+		if len(m.Roles) == 0 || m.Team+m.Role != "" {
+			all = append(all, m.MemberRow)
+		}
+	}
+	return all
+}
+
+// members invites those with a list of roles first, because an import would give them the role member.
+func (w *fileWriter) members(ctx context.Context, k *kind) error {
+	err := w.addRoles(ctx, func(m memberEntry) bool { return len(m.Roles) > 0 })
+	if err == nil {
+		err = w.entry.importMembers(ctx, w.s, w.done)
+	}
+	if err == nil {
+		err = w.addRoles(ctx, func(m memberEntry) bool { return len(m.Roles) == 0 && m.EndsAt != nil })
+	}
+	if err != nil {
+		return fmt.Errorf("members: %w", err)
+	}
+	w.done.count(k, len(w.entry.Members)-len(w.entry.rows()))
+	return nil
+}
+
+// addRoles gives some members the roles and the end dates that they lack.
+func (w *fileWriter) addRoles(ctx context.Context, isChosen func(memberEntry) bool) error {
+	if !slices.ContainsFunc(w.entry.Members, isChosen) {
+		return nil
+	}
+	stored, err := w.s.membersByAddress(ctx, w.account)
+	if err != nil {
+		return err
+	}
+	for _, m := range w.entry.Members {
+		if !isChosen(m) {
+			continue
+		}
+		if err := w.member(ctx, m, stored[strings.ToLower(m.Email)]); err != nil {
+			return fmt.Errorf("%s: %w", m.Email, err)
+		}
+	}
+	return nil
+}
+
+// member writes what a stored member, who may be empty, lacks of an entry.
+func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Member) error {
+	zone, err := w.s.zoneOf(ctx, w.account)
+	if err != nil {
+		return err
+	}
+	var inTeam, lasting []client.HeldRole
+	var invitations []client.Member
+	var fields []fieldChange
+	for _, r := range m.Roles {
+		want := client.HeldRole{Role: r.Role, Entity: cmp.Or(r.Entity, w.account)}
+		if r.EndsAt != nil {
+			r.EndsAt = new(inLocation(*r.EndsAt, zone))
+		}
+		isHeld := slices.ContainsFunc(stored.Roles, func(h client.HeldRole) bool {
+			endFits := h.EndsAt == nil || at(h.EndsAt) == at(r.EndsAt)
+			return h.Role == want.Role && h.Entity == want.Entity && endFits
+		})
+		words := want.Role + " at " + want.Entity
+		switch {
+		case isHeld || hasPassed(r.EndsAt):
+			continue
+		case r.EndsAt == nil && want.Entity == m.Team:
+			inTeam = append(inTeam, want)
+		case r.EndsAt == nil:
+			lasting = append(lasting, want)
+		default: // an invitation has one date
+			invitations = append(invitations, client.Member{Roles: []client.HeldRole{want}, EndsAt: r.EndsAt})
+			words += " until " + at(r.EndsAt)
+		}
+		fields = append(fields, fieldChange{Field: "roles", To: words})
+	}
+	// A new member's first invitation decides their team.
+	invitations = slices.Insert(invitations, 0, client.Member{Roles: inTeam}, client.Member{Roles: lasting})
+	invitations = slices.DeleteFunc(invitations, func(x client.Member) bool { return len(x.Roles) == 0 })
+	if m.EndsAt != nil {
+		m.EndsAt = new(inLocation(*m.EndsAt, zone))
+	}
+	setsEnd := m.EndsAt != nil && at(m.EndsAt) != at(stored.EndsAt)
+	if setsEnd {
+		fields = append(fields, fieldChange{"ends_at", at(stored.EndsAt), at(m.EndsAt)})
+	}
+	if w.s.comparison != nil {
+		w.s.comparison.noteMember(w.account, m.Email, stored.ID == "", fields)
+		return nil
+	}
+
+	var link string // each invitation replaces the one before
+	for _, x := range invitations {
+		x.Email, x.Name = cmp.Or(stored.Email, m.Email), m.Name
+		if stored, err = w.s.InviteMember(ctx, w.account, x); err != nil {
+			return err
+		}
+		w.s.absolute(stored.Invitation)
+		link = cmp.Or(stored.Invitation, new(client.Invitation)).Link
+	}
+	if link != "" {
+		w.done.Invitations = append(w.done.Invitations, newInvitation{w.account, m.Email, link})
+	}
+	if setsEnd {
+		_, err = w.s.SetMemberEndDate(ctx, w.account, stored.ID, m.EndsAt)
+	}
+	return err
+}
+
+func hasPassed(t *time.Time) bool { return t != nil && t.Before(time.Now()) }
+
+// member exports the roles that were given by hand. An invitation would undo a suspension, so those members are left out.
+func (b *specBuilder) member(_ context.Context, m *client.Member) fileObject {
+	entry := memberEntry{MemberRow: client.MemberRow{Email: m.Email, Name: m.Name}, EndsAt: m.EndsAt}
+	for _, r := range m.Roles {
+		if r.Source == "" {
+			entry.Roles = append(entry.Roles, roleEntry{r.Role, r.Entity, r.EndsAt})
+		}
+	}
+	if m.Status == string(people.Suspended) || !slices.ContainsFunc(entry.Roles, roleEntry.lasts) {
+		b.leftMembers++
+		return nil
+	}
+	slices.SortFunc(entry.Roles, func(x, y roleEntry) int { return cmp.Compare(x.Entity+" "+x.Role, y.Entity+" "+y.Role) })
+	for _, r := range entry.Roles { // only a role can place them, so it is their own team, or else the first that they are in
+		isFirst := entry.Team == "" && slices.Contains([]string{people.TypeTeam, people.TierProject}, b.tree.known[r.Entity].Type)
+		isTheirs := r.Entity == m.Team || isFirst
+		if isTheirs && r.lasts() && r.Entity != b.Account {
+			entry.Team = r.Entity
+		}
+	}
+	if was := cmp.Or(m.Team, b.Account); was != cmp.Or(entry.Team, b.Account) {
+		b.notApplied("the place of %s in %s, where they have no lasting role in %s", m.Email, was, exportMembers)
+	}
+	return objectIn(b.form, entry)
+}
+
+func (r roleEntry) lasts() bool { return r.EndsAt == nil }
+
+func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
+	if len(m.Roles) == 0 {
+		return
+	}
+	if !people.IsAddress(m.Email) {
+		c.add(where, errors.New("is no address; write it as ada@example.com"))
+	}
+	if !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // the cluster would end the membership
+		c.add(where, errors.New("all roles have ends_at; list one without, or give ends_at to the member"))
+	}
+	for _, r := range m.Roles {
+		c.role(ctx, where, r.Role)
+	}
+}
+
+func (c *fileCheck) role(ctx context.Context, where, name string) {
+	isMeant := func(r *people.Role) bool { return strings.EqualFold(r.ID, name) || strings.EqualFold(r.Name, name) }
+	if !slices.ContainsFunc(people.Builtin, isMeant) && !c.part.entry.hasRole(name) {
+		c.refers(ctx, where, "the role", name, "roles")
+	}
+}
+
+func (a *accountEntry) hasRole(name string) bool {
+	isMeant := func(r client.Role) bool { return strings.EqualFold(r.ID, name) || strings.EqualFold(r.Name, name) }
+	return name != "" && slices.ContainsFunc(a.Roles, isMeant)
+}

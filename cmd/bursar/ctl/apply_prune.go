@@ -1,0 +1,171 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+)
+
+// exitDrift is the status of --exit-code if the cluster differs from the file.
+const exitDrift ExitStatus = 4
+
+// pruneFlag is --prune, or --prune=KIND,….
+type pruneFlag struct {
+	on    bool
+	kinds []string
+}
+
+// IsBool implements kong.BoolMapperValue: the value is optional.
+func (*pruneFlag) IsBool() bool { return true }
+
+// Decode implements kong.MapperValue.
+func (p *pruneFlag) Decode(ctx *kong.DecodeContext) error {
+	p.on = true
+	next := ctx.Scan.Peek()
+	if next.IsEOL() || !next.IsValue() {
+		return nil
+	}
+	var allowed []string
+	for _, k := range kinds() {
+		if k.remove != nil {
+			allowed = append(allowed, k.plural())
+		}
+	}
+	for name := range strings.SplitSeq(ctx.Scan.Pop().String(), ",") {
+		plural := (&kind{key: strings.ReplaceAll(name, "-", "_")}).plural()
+		if !slices.Contains(allowed, plural) {
+			return fmt.Errorf("%q cannot be pruned; name some of %s", name, strings.Join(allowed, ", "))
+		}
+		p.kinds = append(p.kinds, plural)
+	}
+	return nil
+}
+
+// pruning is a run with --prune. A nil one stands for a run without.
+//
+// Invariant: nothing is removed before the whole file is written, and nothing that its preview did not show.
+type pruning struct {
+	confirmed map[string]bool         // by unlisted.identity
+	written   map[string]bool         // the kinds and ids of what bulk writes have returned
+	unbinds   map[string]func() error // of the entities that a bind no longer has, by account and policy
+}
+
+func (u unlisted) identity() string { return u.Account + " " + u.Kind + " " + u.ID }
+
+// noteWritten protects an object of the file, even if the cluster spells its name otherwise.
+func (p *pruning) noteWritten(k *kind, id string) {
+	if p != nil {
+		p.written[k.key+" "+id] = true
+	}
+}
+
+// splitOthers returns what --prune removes, and the rest.
+func splitOthers(all []unlisted) (removed, kept []unlisted) {
+	for _, u := range all {
+		if u.Kept == "" {
+			removed = append(removed, u)
+		} else {
+			kept = append(kept, u)
+		}
+	}
+	return removed, kept
+}
+
+func printRemovals(w io.Writer, all []unlisted) {
+	for _, u := range all {
+		fmt.Fprintf(w, "- %s %s in %s\n", change.Singular(change.Noun(u.Kind)), visible(u.Name), cmp.Or(u.Account, "the cluster"))
+	}
+}
+
+// prune shows what would be removed, asks, applies the file, and then removes that.
+func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *configuration) error {
+	others, err := c.others(ctx, s, file)
+	if err != nil {
+		return fmt.Errorf("%w\nNothing was applied", err)
+	}
+	p := &pruning{confirmed: map[string]bool{}, written: map[string]bool{}, unbinds: map[string]func() error{}}
+	removals, _ := splitOthers(others)
+	for _, u := range removals {
+		p.confirmed[u.identity()] = true
+	}
+	printRemovals(k.Stderr, removals)
+	question := fmt.Sprintf("Apply the file, and remove what is listed above (%d)?", len(removals))
+	if err := confirm(k, c.Yes || len(removals) == 0, question); err != nil {
+		return err
+	}
+
+	done := &applied{pruning: p}
+	if err := file.apply(ctx, s, done); err != nil {
+		return done.report(s, fmt.Errorf("%w\nNothing was pruned", err))
+	}
+	for _, unbind := range p.unbinds {
+		if err := unbind(); err != nil {
+			return done.report(s, err)
+		}
+	}
+	// While the question was open, a budget may have got credits.
+	if others, err = c.others(ctx, s, file); err != nil {
+		return done.report(s, err)
+	}
+	var due, left []unlisted
+	for _, u := range others {
+		switch {
+		case p.written[u.kind.key+" "+u.ID]:
+		case u.Kept == "" && p.confirmed[u.identity()]:
+			due = append(due, u)
+		default:
+			left = append(left, u)
+		}
+	}
+	done.Others = groupOthers(left)
+	return done.report(s, removeAll(ctx, s, due, done))
+}
+
+// removeAll removes keys before the limits that are over them. It stops after a kind of which something remains.
+func removeAll(ctx context.Context, s *Conn, all []unlisted, done *applied) error {
+	for _, k := range slices.Backward(kinds()) {
+		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
+		for len(due) > 0 { // a pool can go only after its allocations
+			var refused []unlisted
+			var first error
+			for _, u := range due {
+				err := k.remove(s, ctx, u.Account, u.ID)
+				if err == nil || errors.Is(err, client.ErrNotFound) {
+					done.Removed = append(done.Removed, u)
+					continue
+				}
+				err = fmt.Errorf("removing %s %s: %w", k.noun, u.Name, err)
+				if !errors.Is(err, client.ErrConflict) {
+					return err
+				}
+				refused, first = append(refused, u), cmp.Or(first, err)
+			}
+			if len(refused) == len(due) {
+				return first
+			}
+			due = refused
+		}
+	}
+	return nil
+}
+
+// unbind removes the binding "POLICY ENTITY", and undoes no other write.
+func (s *Conn) unbind(ctx context.Context, account, binding string) error {
+	policy, entity, _ := strings.Cut(binding, " ")
+	_, err := s.Edit(ctx, client.Write{
+		Method: http.MethodPut, Path: accountPath(account, "policies", policy, "bindings"),
+		From: change.Encode(change.Object{"entities": []string{entity}}),
+		Body: change.Encode(change.Object{"entities": []string{}}),
+	})
+	return err
+}

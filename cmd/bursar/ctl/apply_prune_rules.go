@@ -1,0 +1,155 @@
+package ctl
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// The hazard: a file knows only what its author wrote. The setup, customers and members write to the same account, and
+// some budgets hold what was paid for. Each function here says why something stays, or returns "".
+
+const (
+	keptAlways    = "never pruned"
+	keptElsewhere = "the file does not list their entity"
+	keptPrepaid   = "prepaid, so never pruned"
+	keptCustomers = "managed by customers, so never pruned"
+	keptSetup     = "made by the setup, so never pruned"
+	keptInUse     = "in use, so not pruned"
+)
+
+// keeps decides about a stored object that the file lacks. isListed: the file lists its entity.
+func (v *survey) keeps(ctx context.Context, k *kind, stored any, isListed bool) string {
+	if k.remove == nil {
+		return keptAlways
+	}
+	if k.place != "" && !isListed {
+		return keptElsewhere
+	}
+	if k.keeps != nil {
+		if reason := k.keeps(v, ctx, stored); reason != "" {
+			return reason
+		}
+	}
+	if k.place == "" && !slices.Contains(v.named, k.plural()) {
+		return "only --prune=" + k.plural() + " removes them"
+	}
+	return ""
+}
+
+func keptIf(condition bool, reason string) string {
+	if condition {
+		return reason
+	}
+	return ""
+}
+
+// awaitsCredits reports whether a budget refuses every call until it gets a grant. Without it, calls would be free.
+func awaitsCredits(limit *int64, c client.Cadence) bool {
+	return limit != nil && *limit == 0 && c.Every == string(fsm.EveryNever)
+}
+
+// hasCredits reports whether a prepaid budget would go with something: a noun, and its ids.
+func (v *survey) hasCredits(ctx context.Context, owner ...string) bool {
+	if v.prepaid == nil {
+		v.prepaid = map[string]bool{}
+		all, err := collect(v.s, v.s.Balances(ctx, v.account, client.AssignmentFilter{}))
+		v.fail(err)
+		for _, b := range all {
+			if b.CreditRemaining == nil && !awaitsCredits(b.Limit, b.Cadence) {
+				continue
+			}
+			v.prepaid["budget "+b.Assignment] = true
+			v.prepaid["entity "+b.Entity] = true
+			v.prepaid["default "+b.Default] = true
+			v.prepaid["policy "+b.Policy] = true
+			v.prepaid["binding "+b.Policy+" "+b.Entity] = true
+		}
+	}
+	return v.prepaid[strings.Join(owner, " ")]
+}
+
+func (v *survey) keepsBudget(ctx context.Context, a *client.Assignment) string {
+	if a.CustomerManaged {
+		return keptCustomers
+	}
+	return keptIf(awaitsCredits(a.Limit, a.Cadence) || v.hasCredits(ctx, "budget", a.ID), keptPrepaid)
+}
+
+func (v *survey) keepsDefault(ctx context.Context, d *client.Default) string {
+	if d.CustomerManaged {
+		return keptCustomers
+	}
+	isForCredits := slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return awaitsCredits(b.Limit, b.Cadence) })
+	return keptIf(isForCredits || v.hasCredits(ctx, "default", d.ID), keptPrepaid)
+}
+
+func (v *survey) keepsKey(ctx context.Context, k *client.Key) string {
+	isTrusted := func(t trustEntry) bool { return t.Key == k.ID || t.Key == k.Entity+"/"+k.Name }
+	switch {
+	case k.Status != string(access.Active): // no export has it
+		return "disabled or expired, so not pruned"
+	case slices.ContainsFunc(v.file.Trusts, isTrusted):
+		return keptInUse
+	}
+	return keptIf(v.hasCredits(ctx, "entity", k.ID), keptPrepaid)
+}
+
+// isOfSetup reports whether the setup makes a policy with this id.
+func (v *survey) isOfSetup(policy string) bool {
+	return slices.Contains([]string{"priced-models", "own-entities", "private-objects", "strict-" + v.account}, policy)
+}
+
+func (v *survey) keepsPolicy(ctx context.Context, p *client.Policy) string {
+	switch {
+	case v.isOfSetup(p.ID):
+		return keptSetup
+	case p.Allowance != nil:
+		return "plans, so never pruned"
+	case slices.ContainsFunc(v.file.Keys, func(k client.Key) bool { return slices.Contains(k.Policies, p.ID) }):
+		return keptInUse
+	}
+	bound := v.bindingsOf(ctx, p.ID)
+	if slices.ContainsFunc(bound.Entities, func(id string) bool { return !v.listed[id] }) {
+		return "bound to entities that the file does not list"
+	}
+	return keptIf(len(p.Budgets) > 0 && v.hasCredits(ctx, "policy", p.ID), keptPrepaid)
+}
+
+func (v *survey) keepsBinding(ctx context.Context, policy, entity string, bound client.Bindings) string {
+	switch {
+	case v.isOfSetup(policy):
+		return keptSetup
+	case slices.Contains(bound.Locked, entity):
+		return "bound from above, so not yours to prune"
+	}
+	return keptIf(v.hasCredits(ctx, "binding", policy, entity), keptPrepaid)
+}
+
+func (v *survey) keepsGuardrail(_ context.Context, g *client.Guardrail) string {
+	isUser := func(p policyEntry) bool { return slices.Contains(p.Guardrails, g.ID) }
+	return keptIf(slices.ContainsFunc(v.file.Policies, isUser), keptInUse)
+}
+
+// keepsRole keeps a role that somebody holds, perhaps through SCIM.
+func (v *survey) keepsRole(ctx context.Context, r *client.Role) string {
+	if v.heldRoles == nil {
+		v.heldRoles = map[string]bool{}
+		for m, err := range v.s.Members(ctx, v.account) {
+			v.fail(err)
+			for _, held := range m.Roles {
+				v.heldRoles[held.Role] = true
+			}
+		}
+	}
+	return keptIf(v.heldRoles[r.ID], keptInUse)
+}
+
+// keepsChannel keeps the setup's mail to members, and the leader's mail to operators.
+func (v *survey) keepsChannel(_ context.Context, c *client.Channel) string {
+	return keptIf(c.ID == "members" || c.ID == "cluster", keptSetup)
+}

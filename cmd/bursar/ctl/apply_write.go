@@ -1,0 +1,140 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/client"
+)
+
+// fileWriter writes one section of a file.
+type fileWriter struct {
+	section
+	s    *Conn
+	done *applied
+}
+
+// apply writes first what others refer to. The file as a whole is not all or none, and can be applied again.
+func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error {
+	return (&fileWriter{sectionOf(f), s, done}).write(ctx)
+}
+
+func (w *fileWriter) write(ctx context.Context) error {
+	for _, k := range kinds() {
+		if !w.hasList(k) {
+			continue
+		}
+		putAll := k.putAll
+		if putAll == nil {
+			putAll = (*fileWriter).putEach
+		}
+		if err := putAll(w, ctx, k); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
+	stored, err := w.storedByName(ctx, k)
+	if err != nil {
+		return fmt.Errorf("%s: %w", change.Noun(k.key), err)
+	}
+	for _, entry := range w.entries(k) {
+		name := k.nameOf(w.account, entry)
+		complete, err := k.withSecrets(entry)
+		if err != nil {
+			return fmt.Errorf("%s %s: %w", k.noun, name, err)
+		}
+		if k.previewed || w.differs(k, stored[name], entry, complete) {
+			if err := k.put(w, ctx, complete); err != nil {
+				return fmt.Errorf("%s %s: %w", k.noun, name, err)
+			}
+			stored[name] = complete // the file may list it again
+		}
+		w.done.count(k, 1)
+	}
+	return nil
+}
+
+func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any, error) {
+	byName := map[string]any{}
+	if k.previewed {
+		return byName, nil
+	}
+	if w.s.comparison != nil && w.s.comparison.isBelowNew(accountPath(w.account)) {
+		return byName, nil
+	}
+	all, err := k.list(w.s, ctx, w.account)
+	for _, x := range all {
+		byName[k.nameOf(w.account, x)] = x
+	}
+	if isHidden(err) && !w.s.dryRun { // a token may be allowed to write what it cannot list
+		err = nil
+	}
+	return byName, err
+}
+
+// differs reports whether an entry may change a stored object, which can be nil, and tells a dry run how. To repeat a
+// write is not always harmless: that of a retention ends the pause which a restore has begun.
+func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
+	normal := func(x any) change.Object {
+		o := change.ObjectOf(x)
+		if o != nil && k.normal != nil {
+			k.normal(o)
+		}
+		return o
+	}
+	c := plannedChange{Action: "create", Kind: k.noun, Account: w.account, Name: k.nameOf(w.account, entry)}
+	var before change.Object
+	if stored != nil {
+		c.Action, before = "change", normal(stored)
+	}
+	setting, given := k.declare(), change.ObjectOf(entry)
+	c.Fields = fieldChanges(change.Scope{Account: w.account, Numbered: true}, setting, before, normal(complete))
+	hidesURL := k.hasSecretURL(given) || k.hasSecretURL(before)
+	for i, f := range c.Fields {
+		if f.Field == "url" && hidesURL {
+			c.Fields[i] = fieldChange{"url", "(secret)", "(new secret)"}
+		}
+	}
+	isUnknown := hidesURL || hasSecret(setting, given)
+	if w.s.comparison != nil {
+		w.s.comparison.note(c, isUnknown)
+	}
+	return stored == nil || len(c.Fields) > 0 || isUnknown
+}
+
+func (w *fileWriter) accounts(ctx context.Context, k *kind) error {
+	for _, entry := range w.entries(k) {
+		inner := &fileWriter{sectionOf(entry), w.s, w.done}
+		if a := inner.entry.Account; a != (client.Account{ID: a.ID}) {
+			if err := putAccount(ctx, w.s, a); err != nil {
+				return fmt.Errorf("account %s: %w", a.ID, err)
+			}
+			w.done.count(k, 1)
+		}
+		if err := inner.write(ctx); err != nil {
+			return fmt.Errorf("account %s: %w", inner.account, err)
+		}
+	}
+	return nil
+}
+
+func (w *fileWriter) defaultEntry(ctx context.Context, d *defaultEntry) error {
+	_, err := d.apply(ctx, w.s, w.account)
+	return err
+}
+
+func (w *fileWriter) buyers(ctx context.Context, k *kind) error {
+	for _, entity := range slices.Sorted(maps.Keys(w.entry.Buyers)) {
+		if _, err := w.s.PutBuyer(ctx, w.account, entity, w.entry.Buyers[entity]); err != nil {
+			return fmt.Errorf("buyer of %s: %w", entity, err)
+		}
+		w.done.count(k, 1)
+	}
+	return nil
+}
