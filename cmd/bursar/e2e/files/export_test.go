@@ -1,0 +1,175 @@
+package files
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
+)
+
+// writes are requests in which <a|b> is a choice, with the text by which an export shows each. Secrets have "hush".
+var writes = [][2]string{
+	{"help_text", `PUT / {"help_text":"Ask <Ada|Bo>","align_budgets":<true|false>}`},
+	{"assignments:", `PUT /assignments {"assignments":[{"entity":"<web|data>",TERMS<|,"scope":["ops"]|,"subject":"member:ada@example.com">}]}`},
+	{"team_limits:", `PUT /defaults/people {"subject":"member","under":"shop","budgets":[{DAILY}],"team_limits":[{"entity":"TEAM",DAILY}]}`},
+	{"approval_limits:", `PUT /defaults/<d1|d2> {"type":"key","under":"TEAM","budgets":[{DAILY}],"approval_limits":{"usd":5}}`},
+	{"customer_managed:", `PUT /defaults/own {"subject":"end_user","under":"TEAM","budgets":[{TERMS}],"customer_managed":true}`},
+	{"models_except:", `PUT /policies/p1 {"models":{"block":["o1*"]},"models_except":["TEAM"],"budgets":[{TERMS}]}`},
+	{"max_key_days:", `PUT /policies/p2 {"max_key_days":<30|90>,"forbid_premium_tiers":<true|false>,"default":<true|false>}`},
+	{"bind:", `PUT /policies/<p1|p2>/bindings {"keys":[],"entities":["TEAM"]}`},
+	{"allowance:", `PUT /policies/pro {"allowance":{"capability":"credits","amount":<100|2500>,"cadence":{"every":"month"},"price":24.99}}`},
+	{"every: never", `PUT /entities/TEAM/plan {"plan":"pro"<|,"overage_limit":50>}`},
+	{"leads_may_rotate:", `POST /keys {"name":"<ci|bot|cron>","entity":"TEAM","leads_may_rotate":<true|false>,"budgets":[{DAILY}]}`},
+	{"trusts:", `PUT /trusts/t {"issuer":"ISSUER","audience":"a","member_claim":"email","entity":"TEAM","jwks":JWKS}`},
+	{"guardrails:", `PUT /guardrails/<g1|g2> {"type":"http","url":"LOCAL/scan"<|,"credential":"hush">}`},
+	{"markups:", `PUT /invoice {"seller":{"name":"S"},"buyer":{"name":"B"},"markups":[{"entity":"TEAM","percent":"<5|12.5>"}]}`},
+	{"buyers:", `PUT /buyers/TEAM {"name":"<Globex|Initech>"}`},
+	{"permissions:", `PUT /roles/viewer {"name":"Viewer","tier":"project","permissions":["key:read"<|,"entity:read">]}`},
+	{"members:", `POST /members {"email":"<ada|bo>@example.com","roles":[{"role":"member","entity":"TEAM"}]}`},
+	{"ends_at:", `POST /members {"email":"<ada|bo>@example.com","roles":[{"role":"viewer","entity":"shop"}],"ends_at":"LATER"}`},
+	{"$PROVIDER_", `PUT <|/v1>/providers/<a-b|a_b> {"kind":"openai","base_url":"LOCAL/v1","credential":"hush","models":["m"]}`},
+	{"$MCP_", `PUT <|/v1>/mcp-servers/m {"url":"LOCAL/mcp","headers":{"X-Key":"hush"},"prices":{"search":5000}}`},
+	{"$COST_REPORT_", `PUT <|/v1>/cost-reports/r {"kind":"openai","base_url":"LOCAL/v1","admin_key":"hush","models":["m"]}`},
+	{"input_cost_per_token:", `PUT /v1/prices/overrides/own/Llama {"input_cost_per_token":<2e-7|0.123456789012345678>,"output_cost_per_token":0}`},
+	{"alias_of:", `PUT /v1/prices/overrides/a-llama {"alias_of":"own/Llama"}`},
+	{"discounts:", `PUT /v1/prices/discounts/<anthropic|openai/gpt-*> {"percent":"<10|12.50>"}`},
+	{"price_refresh:", `PUT /v1/prices/refresh {"url":"LOCAL/prices.json"}`},
+	{"retention:", `PUT /retention {"days":<90|400>,"require_export":<true|false>}`},
+	{"type: email", `PUT /channels/mail {"type":"email","to":["ops@example.com"],"entity":"TEAM"<|,"events":["budget.*"]>}`},
+	{"type: webhook", `PUT /channels/hook {"type":"webhook","url":"LOCAL/hook<|?token=hush>"<|,"status":"disabled">}`},
+	{"$CHANNEL_CHAT_URL", `PUT /channels/chat {"type":"slack","url":"LOCAL/services/T/B/hush"}`},
+	{"sinks:", `PUT /sinks/<s1|s2> {"type":"http","url":"LOCAL/s","entity":"TEAM","sample":<0|0.25|1>,"privacy":<true|false><|,"headers":{"K":"hush"}>}`},
+	{"identity_providers:", `PUT /identity-providers/sso {"issuer":"ISSUER","client_id":"c","client_secret":"hush","domains":["Example.com"],GROUPS}`},
+	{"scim:", `PUT /scim {GROUPS}`},
+	{"sign_in:", `PUT / {"sign_in":{"require":"<second_factor|oidc>"}}`},
+}
+
+// upheavals leave references behind.
+var upheavals = []string{
+	`POST /entities/TEAM/<archive|archive|unarchive>`,
+	`POST /entities/TEAM/move {"parent":"<acme|shop>"}`,
+	`DELETE /<policies/p1|defaults/d1|channels/mail|scim|sinks/s1>`,
+}
+
+var choice = regexp.MustCompile(`<[^<>]*>`)
+
+func TestAnExportGivesAnEmptyClusterTheSameConfiguration(t *testing.T) {
+	seeds := 3
+	if e2e.Long() {
+		seeds = 20
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			exportAndApply(t, rand.New(rand.NewPCG(uint64(seed), 0)))
+		})
+	}
+}
+
+func exportAndApply(t *testing.T, random *rand.Rand) {
+	old, local := start(t), httptest.NewServer(http.NotFoundHandler())
+	defer local.Close()
+	words := strings.NewReplacer(
+		"TEAM", "<web|data|ops>", "LOCAL", local.URL, "ISSUER", e2e.Issuer(t), "JWKS", string(testissuer.New(t).JWKS()),
+		"LATER", time.Now().AddDate(0, 1, 0).Format(time.RFC3339),
+		"DAILY", `"capability":"usd","limit":<1|20000000000>,"cadence":{"every":"day"}`,
+		"TERMS", `"capability":"<usd|tokens>","limit":<0|1500|null>,"enforcement":"<hard|soft>",`+
+			`"cadence":{"every":"<day|month>"<|,"timezone":"UTC"|,"timezone":"Asia/Tokyo"|,"anchor":"2026-01-15T00:00:00Z">}`,
+		"GROUPS", `"roles":[{"group":"g","role":"member","entity":"<web|data|ops>"}]`,
+	)
+	fill := func(request string) string {
+		return choice.ReplaceAllStringFunc(words.Replace(request), func(all string) string {
+			options := strings.Split(strings.Trim(all, "<>"), "|")
+			return options[random.IntN(len(options))]
+		})
+	}
+	old.apply(0, fill(`
+entity_types: [{id: project}, {id: team}]
+metrics: [{id: credits, unit: credit}]
+accounts:
+- id: acme
+  name: Acme
+  timezone: <UTC|America/Los_Angeles>
+  entities: [{id: shop, type: project}, {id: web, type: team, parent: shop}, {id: data, type: team, parent: shop}, {id: ops, type: team, parent: shop}]
+  keys: [{name: first, entity: web, leads_may_rotate: true}]
+`))
+	for _, w := range writes {
+		if _, err := old.try(fill(w[1])); err != nil {
+			t.Error(err)
+		}
+	}
+	whole := fmt.Sprint(old.export())
+	for _, w := range writes {
+		if !strings.Contains(whole, w[0]) {
+			t.Errorf("the export lacks %q", w[0])
+		}
+	}
+	for range 80 { // some are refused, such as those for an archived team
+		request := writes[random.IntN(len(writes))][1]
+		if random.IntN(12) == 0 {
+			request = upheavals[random.IntN(len(upheavals))]
+		}
+		old.try(fill(request))
+	}
+
+	first, fresh := old.export(), start(t)
+	if strings.Contains(whole+fmt.Sprint(first), "hush") {
+		t.Errorf("an export has a secret:\n%s\n%s", whole, first)
+	}
+	for _, name := range []string{"cluster.yaml", "account.yaml", "services.yaml", "members.yaml"} {
+		if first[name] == "" {
+			continue
+		}
+		file := os.Expand(first[name], func(string) string { return local.URL + "/services/T/B/x?hush" })
+		said := fresh.apply(4, file, "--dry-run", "--exit-code") + fresh.apply(0, file)
+		if strings.Contains(said, "hush") {
+			t.Errorf("applying %s prints a secret:\n%s", name, said)
+		}
+		fresh.apply(0, file, "--dry-run", "--exit-code")
+	}
+	if diff := cmp.Diff(first, fresh.export()); diff != "" {
+		t.Errorf("(-first +second):\n%s", diff)
+	}
+	if said := old.apply(0, first["account.yaml"], "--prune", "--dry-run"); strings.Contains(said, "to remove") {
+		t.Errorf("an account's own export would prune it:\n%s", said)
+	}
+	for _, path := range []string{
+		"/defaults/people", "/defaults/own", "/policies/p1", "/policies/p2/bindings", "/invoice", "/channels/mail",
+		"/sinks/s1", "/trusts/t", "/identity-providers/sso", "/scim",
+	} {
+		_, missing := old.try("GET " + path)
+		_, err := old.try(`POST /v1/edit {"method":"PUT","path":"/v1/accounts/acme` + path + `","from":{},"body":{}}`)
+		if missing == nil && err != nil {
+			t.Errorf("an edit fails on what it does not name: %v", err)
+		}
+	}
+}
+
+func TestAMoveAndAnArchivingNameTheSettingsThatLoseTheirEffect(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.apply(0, `
+entity_types: [{id: project}, {id: team}]
+accounts:
+- id: acme
+  name: Acme
+  entities: [{id: shop, type: project}, {id: web, type: team, parent: shop}]
+  defaults: [{id: all, subject: member, under: shop, budgets: [usd=5/day], team_limits: [{team: web, metric: usd, limit: 9, cadence: day}]}]
+  channels: [{id: mail, type: email, to: [web@example.com], entity: web}]
+`)
+	_, said, _ := s.run("entity", "move", "acme", "web", "acme")
+	contains(t, said, "team_limits of default all (web is no longer below shop)")
+	s.MustBursar(0, "default", "set", "acme", "all", "--subject", "member", "--under", "shop", "--budget", "usd=4/day")
+	_, said, _ = s.run("entity", "archive", "acme", "web")
+	contains(t, said, "entity of channel mail (web is archived)")
+}
