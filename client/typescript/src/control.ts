@@ -137,6 +137,7 @@ export type Assignment = {
   "capability": string;
   "carry_over"?: CarryOver;
   "created_at"?: string;
+  "customer_managed"?: boolean;
   "default"?: string;
   "enforcement"?: "hard" | "soft";
   "entity": string;
@@ -306,6 +307,7 @@ export type BillRows = {
 };
 
 export type Bindings = {
+  "customers"?: Array<string> | null;
   "entities"?: Array<string>;
   "keys"?: Array<string>;
   "locked"?: Array<string> | null;

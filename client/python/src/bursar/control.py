@@ -394,6 +394,7 @@ Assignment = TypedDict("Assignment", {
     "capability": str,
     "carry_over": NotRequired[CarryOver],
     "created_at": NotRequired[str],
+    "customer_managed": NotRequired[bool],
     "default": NotRequired[str],
     "enforcement": NotRequired[Literal["hard", "soft"]],
     "entity": str,
@@ -569,6 +570,7 @@ BillRows = TypedDict("BillRows", {
 })
 
 Bindings = TypedDict("Bindings", {
+    "customers": NotRequired[list[str] | None],
     "entities": NotRequired[list[str]],
     "keys": NotRequired[list[str]],
     "locked": NotRequired[list[str] | None],
