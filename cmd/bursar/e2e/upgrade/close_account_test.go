@@ -135,6 +135,9 @@ func TestAnExportLoadsIntoAnEmptyClusterAndHasNoSecrets(t *testing.T) {
 	}
 
 	fresh.MustBursar(0, "apply", "-f", filepath.Join(first, "account.yaml"))
+	// The recording's identity provider is gone, and only one that responds can be saved.
+	exported := string(readFile(t, filepath.Join(first, "services.yaml")))
+	writeFile(t, filepath.Join(first, "services.yaml"), regexp.MustCompile(`issuer: .*`).ReplaceAllString(exported, "issuer: "+e2e.Issuer(t)))
 	services := os.Expand(string(readFile(t, filepath.Join(first, "services.yaml"))), func(string) string { return "another-secret" })
 	fresh.MustBursar(0, "apply", "-f", writeFile(t, filepath.Join(t.TempDir(), "services.yaml"), services))
 	fresh.MustBursar(0, "account", "export", "north", second)
