@@ -44,7 +44,9 @@ export function Refusals() {
       <div className={open ? "split open" : "split"}>
         <Grid label="Refusals" rows={refused} error={error} columns={columns} id={(r) => r.id} selected={(r) => r.id === open?.id} onSelect={(r) => set({ refusal: r?.id }, { replace: !!query.refusal })}
           phone={{ second: (r) => <>{moment(r.at, zone)}{r.times.length > 1 && ` · ${r.times.length} times`} · <Reason of={r} /></>, height: 72 }}
-          empty={<div className="empty"><IconShieldCheck size={30} stroke={1.4} /><b>{query.entity || query.code || query.request ? "No refusals match" : "No refusals"}</b><span>Nodes keep recent refusals in memory, so a restart clears this list.</span>
+          empty={<div className="empty"><IconShieldCheck size={30} stroke={1.4} />
+            <b>{query.entity || query.code || query.request ? "No refusals match" : "No refusals"}</b>
+            <span>Nodes keep recent refusals in memory, so a restart clears this list.</span>
             {query.request && <To page="ledger" q={{ event: query.request }}>If the call was served, find it in the ledger</To>}</div>} />
         {open && <RefusalPanel key={open.id} of={open} close={() => set({ refusal: undefined })} />}
       </div>

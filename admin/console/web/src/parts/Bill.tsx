@@ -70,7 +70,11 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const [only, setOnly] = useState<string[]>([]);
   const [typed, setTyped] = useState("0.01");
   const [tolerance] = useDebouncedValue(typed, 400);
-  const how = { map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])), delimiter, date_format: dates ?? undefined, decimal: mark ?? undefined, exchange_rates: rates, timezone, aliases, only, tolerance, providers };
+  const how = {
+    map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])),
+    delimiter, date_format: dates ?? undefined, decimal: mark ?? undefined,
+    exchange_rates: rates, timezone, aliases, only, tolerance, providers,
+  };
   const ready = known || !!(map.date && map.cost);
   const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });

@@ -64,7 +64,10 @@ export function Invite({ close }: { close: () => void }) {
         <Stack gap="sm">
           {link ? (
             <>
-              <Alert color="teal" variant="light" p="sm">Send this link yourself: {made.invitation!.not_mailed ? "the mail has failed" : "the cluster sends no mail"}. It is shown only now, works once, and expires {fromNow(made.invitation!.expires_at)}.</Alert>
+              <Alert color="teal" variant="light" p="sm">
+                Send this link yourself: {made.invitation!.not_mailed ? "the mail has failed" : "the cluster sends no mail"}.
+                It is shown only now, works once, and expires {fromNow(made.invitation!.expires_at)}.
+              </Alert>
               <Copyable text={new URL(link, `${node}/`).href} label="Secret" />
             </>
           ) : <Text size="sm">{made.invitation ? <>An email with a link is on its way. The link works once, and expires {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and may act as {grant.role} at {grant.entity} from now on.</>}</Text>}

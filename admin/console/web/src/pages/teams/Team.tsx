@@ -134,8 +134,11 @@ function Members({ team, all, cut }: { team: string; all?: TeamMember[]; cut: bo
   const leadsFirst = (a: TeamMember, b: TeamMember) =>
     Number(isLead(b, team)) - Number(isLead(a, team)) || nameOfMember(a.member).localeCompare(nameOfMember(b.member));
   const paged = usePaged("members", all?.toSorted(leadsFirst));
-  const spentBy = ({ email }: Schemas["Member"]) => spend?.items.find((i) => i.id === email?.toLowerCase())?.usage.usd ?? (spend && spend.groups <= allGroups ? 0 : undefined);
-  const others = spend && all && less(spend.total, spend.items.filter((i) => all.some((m) => (m.member.ledger_email ?? m.member.email)?.toLowerCase() === i.id))).usage.usd;
+  const bookedAs = (m: Schemas["Member"]) => (m.ledger_email ?? m.email)?.toLowerCase();
+  const hasEverybody = spend && spend.groups <= allGroups;
+  const spentBy = (m: Schemas["Member"]) => spend?.items.find((i) => i.id === bookedAs(m))?.usage.usd ?? (hasEverybody ? 0 : undefined);
+  const addresses = new Set(all?.map((m) => bookedAs(m.member)));
+  const others = spend && all && less(spend.total, spend.items.filter((i) => i.id && addresses.has(i.id))).usage.usd;
   return (
     <Card title="Members" places={placesFor([spend?.total.usage.usd])} note={reads && "with their spend in the team this month"}>
       {!all && <Waiting rows={2} />}
