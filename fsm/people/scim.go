@@ -126,7 +126,10 @@ func (s *State) Listed(account, member string) *Listed {
 		return l
 	}
 	p := s.Person(m.Person)
-	return &Listed{Account: account, Member: member, UserName: s.Address(m), Email: s.Address(m), Display: p.Name, Active: m.Status != Suspended, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt}
+	return &Listed{
+		Account: account, Member: member, UserName: s.Address(m), Email: s.Address(m), Display: p.Name,
+		Active: m.Status != Suspended, CreatedAt: m.CreatedAt, UpdatedAt: m.UpdatedAt,
+	}
 }
 
 // MemberNamed returns the id of the member with a user name, or "".

@@ -30,7 +30,11 @@ func MailExposed(m *fsm.Machine, o api.Outside, log *slog.Logger) func(account, 
 			}
 			for _, id := range []string{k.Member, k.By} {
 				if member := people.Of(v).Member(account, id); member != nil && !member.Removed {
-					message = mail.Message{To: people.Of(v).Address(member), Subject: "Your API key was exposed: rotate it", Text: fmt.Sprintf(exposedMail, k.Name, k.Hint, api.EntityName(v, account, account))}
+					message = mail.Message{
+						To:      people.Of(v).Address(member),
+						Subject: "Your API key was exposed: rotate it",
+						Text:    fmt.Sprintf(exposedMail, k.Name, k.Hint, api.EntityName(v, account, account)),
+					}
 					if o.PublicURL != "" {
 						message.Text += "\nRotate the key:\n" + mail.Link(o.PublicURL, account, "keys", "key", k.ID) + "\n"
 					}

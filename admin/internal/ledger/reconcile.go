@@ -88,7 +88,10 @@ func wireComparison(c *bill.Comparison, read *bill.Summary) client.Reconciliatio
 		return client.BillAmounts{Capability: capability, Ours: ours.Text(0), Theirs: theirs.Text(0), Difference: difference.Text(0)}
 	}
 	lines, totals := c.Sheet.Lines(&c.Allowed)
-	out := client.Reconciliation{Format: read.Format, Notes: read.Notes, Compared: len(lines), LeftOut: c.Sheet.LeftOut().Rows, Items: []client.BillDifference{}}
+	out := client.Reconciliation{
+		Format: read.Format, Notes: read.Notes,
+		Compared: len(lines), LeftOut: c.Sheet.LeftOut().Rows, Items: []client.BillDifference{},
+	}
 	for i := range totals {
 		t := &totals[i]
 		out.Beyond += t.Beyond

@@ -119,7 +119,8 @@ func (h *Handlers) sealLink(ctx context.Context, prefix, field string, t any) (s
 	if err != nil {
 		return "", err
 	}
-	sealed, err := h.Seal(api.AsActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}), string(text), "", field)
+	node := fsm.Actor{Type: fsm.ActorNode, ID: h.NodeName(), Name: h.NodeName()}
+	sealed, err := h.Seal(api.AsActor(ctx, node), string(text), "", field)
 	return prefix + base64.RawURLEncoding.EncodeToString(sealed), err
 }
 
