@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 
@@ -74,7 +75,7 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 		s.Entity = *x.Entity
 	}
 	if x.Sample != nil {
-		s.Sample = int64(*x.Sample * million)
+		s.Sample = int64(math.Round(*x.Sample * million))
 	}
 	check := gateway.Sink{ID: in.ID, Type: x.Type, URL: x.URL}
 	if err := check.Validate(); err != nil {
