@@ -39,6 +39,8 @@ type Key struct {
 
 	DisabledByLead bool `json:"disabled_by_lead,omitempty" readOnly:"true" doc:"a lead has disabled it, so a lead may enable it"`
 
+	CustomerManaged bool `json:"customer_managed,omitempty" readOnly:"true" doc:"an embedded view has made it"`
+
 	LeadsMayRotate *bool    `json:"leads_may_rotate,omitempty" omitted:"stays" label:"rotation by leads" doc:"of a shared key: the leads of its team may rotate it, and so get its secret. A move ends that"`
 	LeadsMayRaise  []string `json:"leads_may_raise,omitempty" readOnly:"true" doc:"ids of its budgets whose approval limit has something left"`
 

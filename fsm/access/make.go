@@ -129,7 +129,7 @@ func (s Seed) assignment(now int64, n int) string {
 
 // Needs implements fsm.Versioned.
 func (c MakeKey) Needs() fsm.Version {
-	if c.Key.LeadsRotate {
+	if c.Key.LeadsRotate || c.Key.OfView {
 		return fsm.Version9
 	}
 	if c.Author != nil {

@@ -64,6 +64,7 @@ func (h *Handlers) createKey(ctx context.Context, in *createKeyInput) (*api.Resp
 		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: api.Caller(ctx).Actor().ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}}, LeadsRotate: isOn(x.LeadsMayRotate),
 	}}
+	h.Machine().View(func(v *fsm.View) { make.Key.OfView = api.Caller(ctx).IsView() && v.Version() >= fsm.Version9 })
 	var err error
 	if make.Key.Member, err = h.ownerOfNew(ctx, in.Account, x); err != nil {
 		return nil, err
@@ -277,7 +278,7 @@ func (h *Handlers) wireKey(k *access.Key) client.Key {
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: api.OrNull(k.Member), ExpiresAt: api.MomentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
 		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, DisabledByLead: k.ByLead, RotatedAt: api.MomentOrNull(k.RotatedAt),
 		CreatedAt: api.MomentOrNull(k.CreatedAt), UpdatedAt: api.MomentOrNull(k.UpdatedAt),
-		RotationRenews: k.Renews, OldUsedAt: api.MomentOrNull(k.OldUsedAt),
+		RotationRenews: k.Renews, OldUsedAt: api.MomentOrNull(k.OldUsedAt), CustomerManaged: k.OfView,
 	}
 	if k.LeadsRotate {
 		x.LeadsMayRotate = new(true)

@@ -1122,6 +1122,7 @@ export type InvoiceSettings = {
 export type Key = {
   "budgets"?: Array<Budget>;
   "created_at"?: string;
+  "customer_managed"?: boolean;
   "disabled_by_lead"?: boolean;
   "entity"?: string;
   "expires_at"?: string | null;

@@ -131,6 +131,7 @@ Owner = TypedDict("Owner", {
 Key = TypedDict("Key", {
     "budgets": NotRequired[list[Budget]],
     "created_at": NotRequired[str],
+    "customer_managed": NotRequired[bool],
     "disabled_by_lead": NotRequired[bool],
     "entity": NotRequired[str],
     "expires_at": NotRequired[str | None],
