@@ -104,7 +104,8 @@ func (b *specBuilder) withSharedOptions(d client.Default) defaultEntry {
 	if slices.ContainsFunc(d.Budgets, differs) {
 		return entry
 	}
-	entry.Timezone, entry.Soft, entry.AlertThresholds = first.Cadence.Timezone, first.Enforcement == string(fsm.Soft), first.AlertThresholds
+	entry.Timezone, entry.AlertThresholds = first.Cadence.Timezone, first.AlertThresholds
+	entry.Soft = first.Enforcement == string(fsm.Soft)
 	for i := range d.Budgets {
 		x := &d.Budgets[i]
 		x.Cadence.Timezone, x.Enforcement, x.AlertThresholds = "", "", nil

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"gopkg.in/yaml.v3"
 
@@ -122,7 +123,8 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 		}))
 		e.notApplied("entities and budgets, which are too many: apply %s first", exportTree)
 	}
-	b.writePart(exportServices, services, "providers, the sign-in rule, and all that has a secret: set the variables that %s names, and apply it too")
+	apart := strings.Join(slices.Sorted(maps.Keys(services)), ", ")
+	b.writePart(exportServices, services, "what %s has ("+apart+"): set its variables, and apply it too")
 	b.writePart(exportMembers, parts[exportMembers], "members and their roles: %s invites them")
 	if b.leftMembers > 0 {
 		e.notApplied("members who are suspended, or have their roles only from groups or in archived teams (%d)", b.leftMembers)

@@ -187,9 +187,7 @@ func (c *fileCheck) references(ctx context.Context, key string) *references {
 	r := &references{declared: map[string]bool{}}
 	c.ids[[2]string{account, key}] = r
 	r.stored = sync.OnceValue(func() bool {
-		table := kinds()
-		k := table[slices.IndexFunc(table, func(k *kind) bool { return k.key == key })]
-		all, err := k.list(c.Conn, ctx, account)
+		all, err := kindOf(key).list(c.Conn, ctx, account)
 		for _, x := range all {
 			r.declared[idOf(x)] = true
 		}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -38,6 +37,8 @@ type dryRun struct {
 	mu       sync.Mutex
 	stored   map[string]map[string]change.Object // the items of a list by name, by the list's path
 	assumed  []assumedWrite
+	isCut    bool            // assumed lacks a write, because of its bounds
+	refusals map[string]bool // that have been printed
 	changes  []plannedChange
 	members  map[string]int // see noteMember
 	removals []unlisted     // of --prune
@@ -52,13 +53,6 @@ type plannedChange struct {
 	Account string        `json:"account,omitempty"`
 	Name    string        `json:"name"`
 	Fields  []fieldChange `json:"fields"`
-}
-
-// fieldChange is a field that a file would change. An empty value is the field's default.
-type fieldChange struct {
-	Field string `json:"field"`
-	From  string `json:"from,omitempty"`
-	To    string `json:"to,omitempty"`
 }
 
 // assumedWrite is a write of the file that would create something, which later ones may need.
@@ -156,6 +150,9 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	r, account, id := resourceAt(write.URL.EscapedPath())
 	if !r.previewed { // fileWriter.differs has compared it, so this is for the warnings
 		d.preview(write, body, account)
+		if d.previews.previewed() {
+			d.assume(writeOf(write, body), account)
+		}
 		return nil
 	}
 	setting, items := r.declare(), []change.Object{change.Decode(body)}
@@ -218,36 +215,6 @@ func hasChange(p *client.Preview, of client.WriteResult, path string) bool {
 	return slices.ContainsFunc(p.Changes, func(c client.FieldChange) bool { return c.ID == of.ID && top(c.Field) == top(path) })
 }
 
-// fieldChanges returns what a body changes of a stored object, which may be nil, as a file spells it.
-func fieldChanges(scope change.Scope, setting *change.Setting, stored, body change.Object) []fieldChange {
-	after := setting.Writable(maps.Clone(body))
-	if stored != nil {
-		stored = setting.Writable(stored)
-		after = setting.Replace(stored, after)
-	}
-	text := func(f change.Field) string {
-		list, isList := f.Value.([]any)
-		switch {
-		case f.IsDefault:
-			return ""
-		case isList: // whole, and in any order
-			return "[" + strings.Join(slices.Compact(slices.Sorted(slices.Values(mapped(list, func(x any) string { return fmt.Sprint(x) })))), ", ") + "]"
-		case f.Setting.Tag("unit") == "usd":
-			return "$" + scope.Text(f)
-		case f.Setting.Name == "base_url":
-			return strings.TrimRight(scope.Text(f), "/")
-		}
-		return scope.Text(f)
-	}
-	changes := []fieldChange{}
-	for _, d := range scope.Diff(setting, stored, after) {
-		if from, to := text(d.From), text(d.To); from != to {
-			changes = append(changes, fieldChange{d.Path, from, to})
-		}
-	}
-	return changes
-}
-
 // storedAt returns the object that a write would replace, or nil.
 func (d *dryRun) storedAt(write *http.Request, r *kind, setting *change.Setting, name string) (change.Object, error) {
 	if write.Method != http.MethodPut {
@@ -289,6 +256,8 @@ func (d *dryRun) assume(w client.Write, account string) {
 	}
 	if len(d.assumed) < maxAssumed && size <= maxAssumedBytes {
 		d.assumed = append(d.assumed, assumedWrite{w, account})
+	} else {
+		d.isCut = true
 	}
 }
 
@@ -308,7 +277,22 @@ func (d *dryRun) preview(write *http.Request, body []byte, account string) clien
 	d.mu.Unlock()
 	p := d.previews.preview(write, ask)
 	d.previews.print(p.Warnings)
+	d.warnOfRefusal(write, d.previews.refusal)
 	return p
+}
+
+// warnOfRefusal prints why a write's preview was refused. It is no error, because a preview assumes only what the file
+// creates, and not what it changes.
+func (d *dryRun) warnOfRefusal(write *http.Request, refusal client.Problem) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	hasNoPreview := slices.ContainsFunc(refusal.Errors, func(e client.FieldError) bool { return e.Field == "path" })
+	if refusal.Detail == "" || hasNoPreview || d.isCut || d.refusals[refusal.Detail] {
+		return
+	}
+	d.refusals[refusal.Detail] = true // each write that assumes this one fails alike
+	_, path, _ := strings.Cut(write.URL.Path, "/v1/")
+	d.previews.print([]client.WriteWarning{{Detail: "apply may fail at " + path + ": " + refusal.Error()}})
 }
 
 func (d *dryRun) note(c plannedChange, hasSecret bool) {
@@ -367,7 +351,7 @@ func (d *dryRun) report(s *Conn, others []*otherGroup) error {
 func compareWrites(ctx context.Context, s *Conn, write func(*Conn, *applied) error) (*dryRun, error) {
 	d := &dryRun{
 		sender: s, over: http.DefaultTransport, previews: s.changes,
-		stored: map[string]map[string]change.Object{}, members: map[string]int{},
+		stored: map[string]map[string]change.Object{}, members: map[string]int{}, refusals: map[string]bool{},
 	}
 	a, err := s.reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
 	if err != nil {

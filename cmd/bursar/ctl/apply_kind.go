@@ -30,7 +30,7 @@ type kind struct {
 
 	check  func(c *fileCheck, ctx context.Context, where string, entry any) // besides its id, variables and entities
 	put    func(w *fileWriter, ctx context.Context, entry any) error
-	putAll func(w *fileWriter, ctx context.Context, k *kind) error // in place of put
+	putAll listWriter // in place of put
 
 	// previewed entries are always written, and a dry run compares their requests; see dryRun. Others are compared
 	// with source first, and written if they differ. normal then spells an object as the cluster does.
@@ -48,12 +48,21 @@ type kind struct {
 	others func(v *survey, ctx context.Context, k *kind)                // in place of survey.byName
 }
 
+// listWriter writes all of a section's entries of a kind.
+type listWriter func(w *fileWriter, ctx context.Context, k *kind) error
+
 // source reads a kind's stored objects. The account "" stands for the cluster.
 type source struct {
 	declare  func() *change.Setting
 	list     func(s *Conn, ctx context.Context, account string) ([]any, error)
 	at       func(entity string) source // of one entity; may be nil
 	isSingle bool                       // an account has at most one
+}
+
+// kindOf returns the row with a key, which the table must have.
+func kindOf(key string) *kind {
+	table := kinds()
+	return table[slices.IndexFunc(table, func(k *kind) bool { return k.key == key })]
 }
 
 // nameOf returns what identifies an entry or a stored object in its account.
@@ -73,6 +82,14 @@ func idOf(object any) string {
 		return id.String()
 	}
 	return ""
+}
+
+// normalized changes an object, which may be nil, and returns it.
+func (k *kind) normalized(o change.Object) change.Object {
+	if o != nil && k.normal != nil {
+		k.normal(o)
+	}
+	return o
 }
 
 func (k *kind) isOmitted(stored any) bool { return k.omits != nil && k.omits(stored) }
@@ -196,7 +213,7 @@ func putBy[T any](put func(*Conn, context.Context, string, T) (T, error)) func(*
 }
 
 // batchesOf writes a list in bulk. Each batch is all or none.
-func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)) func(*fileWriter, context.Context, *kind) error {
+func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)) listWriter {
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
 		for batch := range slices.Chunk(w.entries(k), maxBulk) {
 			stored, err := put(w.s, ctx, w.account, valuesOf[T](batch))
@@ -212,7 +229,7 @@ func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)
 	}
 }
 
-func batchesOfCluster[T any](put func(*Conn, context.Context, []T) ([]T, error)) func(*fileWriter, context.Context, *kind) error {
+func batchesOfCluster[T any](put func(*Conn, context.Context, []T) ([]T, error)) listWriter {
 	return batchesOf(func(s *Conn, ctx context.Context, _ string, all []T) ([]T, error) { return put(s, ctx, all) })
 }
 

@@ -219,11 +219,13 @@ func kinds() []*kind {
 	}, {
 		key: "identity_providers", noun: "identity provider", route: "identity-providers",
 		source: listOf((*Conn).IdentityProviders),
+		check:  checkBy((*fileCheck).identityProvider),
 		put:    putBy((*Conn).PutIdentityProvider),
 		normal: normalIdentityProvider,
 	}, {
 		key: "scim", noun: "SCIM directory of", route: "scim",
 		source: oneOf((*Conn).Directory),
+		check:  checkBy((*fileCheck).directory),
 		put:    typed((*fileWriter).directory),
 	}, {
 		key: "sign_in", noun: "sign-in rule of", file: exportServices, // it may need an identity provider

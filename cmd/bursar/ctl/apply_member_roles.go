@@ -26,29 +26,80 @@ type roleEntry struct {
 	EndsAt *time.Time `json:"ends_at,omitempty"`
 }
 
-// rows returns the members whom an import writes. One with roles and no team has nothing for it.
+// hasRow reports whether an import writes the member. One with roles and no team has nothing for it.
+func (m memberEntry) hasRow() bool { return len(m.Roles) == 0 || m.Team+m.Role != "" }
+
+// joinsByRoles reports whether the list of roles gives the member their place. Otherwise their row does.
+func (m memberEntry) joinsByRoles() bool {
+	isInTeam := func(r roleEntry) bool { return r.lasts() && m.Team != "" && r.Entity == m.Team }
+	return !m.hasRow() || slices.ContainsFunc(m.Roles, isInTeam)
+}
+
+// addsToRow reports whether the entry has more to write after the import.
+func (m memberEntry) addsToRow() bool {
+	return !m.joinsByRoles() && (len(m.Roles) > 0 || m.EndsAt != nil)
+}
+
+// rows returns the members whom an import writes.
 func (a *accountEntry) rows() (all []client.MemberRow) {
 	for _, m := range a.Members {
-		if len(m.Roles) == 0 || m.Team+m.Role != "" {
+		if m.hasRow() {
 			all = append(all, m.MemberRow)
 		}
 	}
 	return all
 }
 
-// members invites those with a list of roles first, because an import would give them the role member.
+// members invites those who join by their roles first, because an import would give them the role member.
 func (w *fileWriter) members(ctx context.Context, k *kind) error {
-	err := w.addRoles(ctx, func(m memberEntry) bool { return len(m.Roles) > 0 })
+	err := w.endMembers(ctx)
+	if err == nil {
+		err = w.addRoles(ctx, memberEntry.joinsByRoles)
+	}
 	if err == nil {
 		err = w.entry.importMembers(ctx, w.s, w.done)
 	}
 	if err == nil {
-		err = w.addRoles(ctx, func(m memberEntry) bool { return len(m.Roles) == 0 && m.EndsAt != nil })
+		err = w.addRoles(ctx, memberEntry.addsToRow)
 	}
 	if err != nil {
 		return fmt.Errorf("members: %w", err)
 	}
 	w.done.count(k, len(w.entry.Members)-len(w.entry.rows()))
+	return nil
+}
+
+// endMembers takes those whose end date has passed out of the file, so that it invites nobody who has left. The cluster
+// has suspended them, unless it never had the date.
+func (w *fileWriter) endMembers(ctx context.Context) error {
+	if !slices.ContainsFunc(w.entry.Members, func(m memberEntry) bool { return m.EndsAt != nil }) {
+		return nil
+	}
+	zone, err := w.s.zoneOf(ctx, w.account)
+	if err != nil {
+		return err
+	}
+	stored, err := w.s.membersByAddress(ctx, w.account)
+	if err != nil {
+		return err
+	}
+	hasEnded := func(m memberEntry) bool { return m.EndsAt != nil && hasPassed(new(inLocation(*m.EndsAt, zone))) }
+	for _, m := range w.entry.Members {
+		present, exists := stored[strings.ToLower(m.Email)]
+		if !hasEnded(m) || !exists || present.Status == string(people.Suspended) {
+			continue
+		}
+		if d := w.s.comparison; d != nil {
+			d.noteMember(w.account, m.Email, false, []fieldChange{{"status", present.Status, string(people.Suspended)}})
+			continue
+		}
+		if _, err := w.s.SuspendMember(ctx, w.account, present.ID); err != nil {
+			return fmt.Errorf("%s: %w", m.Email, err)
+		}
+		fmt.Fprintf(w.s.warnings, "warning: %s is now suspended, because their ends_at has passed\n", visible(m.Email))
+	}
+	w.entry = new(*w.entry) // the file itself still lists them
+	w.entry.Members = slices.DeleteFunc(slices.Clone(w.entry.Members), hasEnded)
 	return nil
 }
 
@@ -129,6 +180,8 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 		link = cmp.Or(stored.Invitation, new(client.Invitation)).Link
 	}
 	if link != "" {
+		isReplaced := func(i newInvitation) bool { return i.Account == w.account && strings.EqualFold(i.Email, m.Email) }
+		w.done.Invitations = slices.DeleteFunc(w.done.Invitations, isReplaced)
 		w.done.Invitations = append(w.done.Invitations, newInvitation{w.account, m.Email, link})
 	}
 	if setsEnd {
@@ -174,8 +227,8 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 	if !people.IsAddress(m.Email) {
 		c.add(where, errors.New("is no address; write it as ada@example.com"))
 	}
-	if !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // the cluster would end the membership
-		c.add(where, errors.New("all roles have ends_at; list one without, or give ends_at to the member"))
+	if !m.hasRow() && !slices.ContainsFunc(m.Roles, roleEntry.lasts) { // the cluster would end the membership
+		c.add(where, errors.New("all roles have ends_at; list one without, or give the member a team"))
 	}
 	for _, r := range m.Roles {
 		c.role(ctx, where, r.Role)
@@ -183,13 +236,23 @@ func (c *fileCheck) member(ctx context.Context, where string, m *memberEntry) {
 }
 
 func (c *fileCheck) role(ctx context.Context, where, name string) {
-	isMeant := func(r *people.Role) bool { return strings.EqualFold(r.ID, name) || strings.EqualFold(r.Name, name) }
+	isMeant := func(r *people.Role) bool { return refersTo(name, r.ID, r.Name) }
 	if !slices.ContainsFunc(people.Builtin, isMeant) && !c.part.entry.hasRole(name) {
 		c.refers(ctx, where, "the role", name, "roles")
 	}
 }
 
+func (c *fileCheck) identityProvider(ctx context.Context, where string, p *client.IdentityProvider) {
+	c.directory(ctx, where, &client.Directory{Roles: p.Roles})
+}
+
+func (c *fileCheck) directory(ctx context.Context, where string, d *client.Directory) {
+	for _, r := range d.Roles {
+		c.role(ctx, where, r.Role)
+	}
+}
+
 func (a *accountEntry) hasRole(name string) bool {
-	isMeant := func(r client.Role) bool { return strings.EqualFold(r.ID, name) || strings.EqualFold(r.Name, name) }
+	isMeant := func(r client.Role) bool { return refersTo(name, r.ID, r.Name) }
 	return name != "" && slices.ContainsFunc(a.Roles, isMeant)
 }

@@ -58,7 +58,7 @@ func (a *accountEntry) splitMembers(ctx context.Context, s *Conn) (ready, waitin
 	for _, m := range a.rows() {
 		if _, known := isNew[m.Team]; !known {
 			isNew[m.Team] = slices.ContainsFunc(a.Entities, func(e client.Entity) bool {
-				if !strings.EqualFold(e.ID, m.Team) && !strings.EqualFold(e.Name, m.Team) {
+				if !refersTo(m.Team, e.ID, e.Name) {
 					return false
 				}
 				_, err := s.Entity(ctx, a.ID, e.ID)
@@ -175,7 +175,7 @@ func (s *Conn) membersByAddress(ctx context.Context, account string) (map[string
 }
 
 // compareWithList compares rows that the cluster cannot judge with its list of members.
-func (s *Conn) compareWithList(ctx context.Context, account string, rows []client.MemberRow) (all []client.ImportedMember, err error) {
+func (s *Conn) compareWithList(ctx context.Context, account string, rows []client.MemberRow) ([]client.ImportedMember, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
@@ -183,18 +183,29 @@ func (s *Conn) compareWithList(ctx context.Context, account string, rows []clien
 	if err != nil {
 		return nil, err
 	}
+	roleNames := map[string]string{}
+	for r := range s.Roles(ctx, account) { // without them, only ids match
+		roleNames[r.ID] = r.Name
+	}
+	var all []client.ImportedMember
+	tree := newEntityTree(s, account)
 	for _, row := range rows {
 		m, exists := members[strings.ToLower(row.Email)]
 		x := client.ImportedMember{Email: row.Email, From: m.Team, Team: row.Team}
-		if !slices.ContainsFunc(m.Roles, func(r client.HeldRole) bool { return r.Role == row.Role }) {
+		if !slices.ContainsFunc(m.Roles, func(r client.HeldRole) bool { return refersTo(row.Role, r.Role, roleNames[r.Role]) }) {
 			x.Role = row.Role
 		}
 		if !exists {
 			x.Action = "invited"
-		} else if row.Team != "" && !strings.EqualFold(row.Team, m.Team) {
+		} else if row.Team != "" && !refersTo(row.Team, m.Team, tree.get(ctx, cmp.Or(m.Team, account)).Name) {
 			x.Action = "moved"
 		}
 		all = append(all, x)
 	}
 	return all, nil
+}
+
+// refersTo reports whether a row's team or role is the one with an id and a name.
+func refersTo(cell, id, name string) bool {
+	return strings.EqualFold(cell, id) || strings.EqualFold(cell, name)
 }

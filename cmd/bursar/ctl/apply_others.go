@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
 
@@ -148,9 +149,14 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	}
 	setting := k.declare()
 	isDormant := func(r change.Reference) bool { return v.tree.fault(ctx, r) != "" }
+	matched := map[string]bool{} // an entry stands for one object, though two keys can have one name
 	for _, x := range v.stored(ctx, k, places) {
 		name := k.nameOf(v.account, x)
-		if names[name] || isIgnored(x) {
+		if isIgnored(x) {
+			continue
+		}
+		if names[name] && !matched[name] {
+			matched[name] = true
 			continue
 		}
 		o := change.ObjectOf(x)
@@ -158,12 +164,26 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 			continue
 		}
 		u := unlisted{Kind: k.plural(), Account: v.account, ID: cmp.Or(idOf(x), name), Name: name, kind: k}
-		if budget, ok := x.(*client.Assignment); ok && budget.Limit != nil {
-			u.Name += " (" + formatAmount(*budget.Limit, v.s.decimals(ctx, budget.Capability).Decimals) + ")"
+		if budget, ok := x.(*client.Assignment); ok {
+			u.Name = v.describeBudget(ctx, budget, name)
 		}
 		u.Kept = v.keeps(ctx, k, x, places[change.Text(o[k.place])])
+		if matched[name] {
+			u.Kept = keptNamesake
+		}
 		v.found = append(v.found, u)
 	}
+}
+
+// describeBudget adds the limit to a budget's name, and names its key as a file does.
+func (v *survey) describeBudget(ctx context.Context, budget *client.Assignment, name string) string {
+	if holder := v.tree.get(ctx, budget.Entity); holder.Type == fsm.TypeKey {
+		name = strings.Replace(name, holder.ID, "key "+holder.Name+" of "+text(holder.Parent), 1)
+	}
+	if budget.Limit != nil {
+		name += " (" + formatAmount(*budget.Limit, v.s.decimals(ctx, budget.Capability).Decimals) + ")"
+	}
+	return name
 }
 
 // budgets compares the file's own list, and those of its keys, which a write only adds to.
@@ -227,7 +247,7 @@ func (v *survey) bindings(ctx context.Context, k *kind) {
 		}
 		bound := v.bindingsOf(ctx, u.ID)
 		for _, entity := range withoutCustomers(bound) {
-			if v.listed[entity] {
+			if v.listed[entity] && v.tree.fault(ctx, change.Reference{ID: entity}) == "" {
 				v.found = append(v.found, unlisted{
 					Kind: k.plural(), Account: v.account, ID: u.ID + " " + entity, Name: u.ID + " to " + entity, kind: k,
 					Kept: v.keepsBinding(ctx, u.ID, entity, bound),

@@ -35,16 +35,19 @@ func (p *pruneFlag) Decode(ctx *kong.DecodeContext) error {
 	if next.IsEOL() || !next.IsValue() {
 		return nil
 	}
-	var allowed []string
+	var allowed, further []string
 	for _, k := range kinds() {
 		if k.remove != nil {
 			allowed = append(allowed, k.plural())
+		}
+		if k.remove != nil && k.place == "" {
+			further = append(further, k.plural())
 		}
 	}
 	for name := range strings.SplitSeq(ctx.Scan.Pop().String(), ",") {
 		plural := (&kind{key: strings.ReplaceAll(name, "-", "_")}).plural()
 		if !slices.Contains(allowed, plural) {
-			return fmt.Errorf("%q cannot be pruned; name some of %s", name, strings.Join(allowed, ", "))
+			return fmt.Errorf("%q cannot be pruned; --prune can also remove %s", name, strings.Join(further, ", "))
 		}
 		p.kinds = append(p.kinds, plural)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -20,6 +21,7 @@ const (
 	keptCustomers = "managed by customers, so never pruned"
 	keptSetup     = "made by the setup, so never pruned"
 	keptInUse     = "in use, so not pruned"
+	keptNamesake  = "an older one has the same name, so not pruned"
 )
 
 // keeps decides about a stored object that the file lacks. isListed: the file lists its entity.
@@ -91,6 +93,8 @@ func (v *survey) keepsDefault(ctx context.Context, d *client.Default) string {
 func (v *survey) keepsKey(ctx context.Context, k *client.Key) string {
 	isTrusted := func(t trustEntry) bool { return t.Key == k.ID || t.Key == k.Entity+"/"+k.Name }
 	switch {
+	case k.CustomerManaged:
+		return keptCustomers
 	case k.Status != string(access.Active): // no export has it
 		return "disabled or expired, so not pruned"
 	case slices.ContainsFunc(v.file.Trusts, isTrusted):
@@ -114,8 +118,14 @@ func (v *survey) keepsPolicy(ctx context.Context, p *client.Policy) string {
 		return keptInUse
 	}
 	bound := v.bindingsOf(ctx, p.ID)
-	if slices.ContainsFunc(bound.Entities, func(id string) bool { return !v.listed[id] }) {
+	governsOthers := p.Default && !v.listed[v.account]
+	if governsOthers || slices.ContainsFunc(bound.Entities, func(id string) bool { return !v.listed[id] }) {
 		return "bound to entities that the file does not list"
+	}
+	for _, key := range bound.Keys {
+		if holder := v.tree.get(ctx, key); !holder.Archived && !v.listed[text(holder.Parent)] {
+			return keptInUse
+		}
 	}
 	return keptIf(len(p.Budgets) > 0 && v.hasCredits(ctx, "policy", p.ID), keptPrepaid)
 }
@@ -130,19 +140,33 @@ func (v *survey) keepsBinding(ctx context.Context, policy, entity string, bound 
 	return keptIf(v.hasCredits(ctx, "binding", policy, entity), keptPrepaid)
 }
 
-func (v *survey) keepsGuardrail(_ context.Context, g *client.Guardrail) string {
+// keepsGuardrail keeps one that a policy of the file has, or a stored policy that stays.
+func (v *survey) keepsGuardrail(ctx context.Context, g *client.Guardrail) string {
 	isUser := func(p policyEntry) bool { return slices.Contains(p.Guardrails, g.ID) }
+	policies := kindOf("policies")
+	for p, err := range v.s.Policies(ctx, v.account) {
+		v.fail(err)
+		isReplaced := slices.ContainsFunc(v.file.Policies, func(entry policyEntry) bool { return entry.ID == p.ID })
+		if isReplaced || !slices.Contains(p.Guardrails, g.ID) {
+			continue
+		}
+		if !v.hasList(policies) || v.keeps(ctx, policies, &p, false) != "" {
+			return keptInUse
+		}
+	}
 	return keptIf(slices.ContainsFunc(v.file.Policies, isUser), keptInUse)
 }
 
-// keepsRole keeps a role that somebody holds, perhaps through SCIM.
+// keepsRole keeps a role that a member holds or a group gives, in the cluster or in the file.
 func (v *survey) keepsRole(ctx context.Context, r *client.Role) string {
 	if v.heldRoles == nil {
 		v.heldRoles = map[string]bool{}
-		for m, err := range v.s.Members(ctx, v.account) {
-			v.fail(err)
-			for _, held := range m.Roles {
-				v.heldRoles[held.Role] = true
+		for _, k := range mapped([]string{"members", "identity_providers", "scim"}, kindOf) {
+			for _, x := range append(v.stored(ctx, k, nil), v.entries(k)...) {
+				o := change.ObjectOf(x)
+				for _, held := range append(change.Objects(o["roles"]), o) {
+					v.heldRoles[change.Text(held["role"])] = true
+				}
 			}
 		}
 	}

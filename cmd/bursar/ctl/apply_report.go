@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -53,6 +54,9 @@ func (a *applied) count(k *kind, n int) {
 
 // report prints what has been written, or adds it to the error.
 func (a *applied) report(s *Conn, err error) error {
+	if err != nil && s.Format == OutputJSON { // a job stores the output, and logs the error, which thus gets no secret
+		return errors.Join(fmt.Errorf("%w\n%s", err, a.counts()), WriteJSON(s.Out, a))
+	}
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, a)
 	}
@@ -64,7 +68,7 @@ func (a *applied) report(s *Conn, err error) error {
 	return err
 }
 
-func (a *applied) String() string {
+func (a *applied) counts() string {
 	var counts []string
 	for _, f := range change.Of[applied]().Fields {
 		n, isCount := reflect.ValueOf(a).Elem().FieldByIndex(f.Index).Interface().(int)
@@ -83,6 +87,12 @@ func (a *applied) String() string {
 	if a.pruning != nil {
 		text += fmt.Sprintf("\nRemoved: %d.", len(a.Removed))
 	}
+	return text
+}
+
+// String has the secrets of what was made.
+func (a *applied) String() string {
+	text := a.counts()
 	for _, i := range a.Invitations {
 		text += fmt.Sprintf("\nInvitation of %s to %s: %s", i.Email, i.Account, i.Link)
 	}

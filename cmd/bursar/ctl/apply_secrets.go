@@ -23,8 +23,7 @@ func (k *kind) withSecrets(entry any) (_ any, err error) {
 	complete := reflect.New(reflect.TypeOf(entry).Elem()).Elem()
 	complete.Set(reflect.ValueOf(entry).Elem())
 	for _, f := range change.OfType(complete.Type()).Fields {
-		isAddress := k.secretURL && f.Name == "url"
-		if !f.Secret && !isAddress {
+		if !k.takesVariable(f) {
 			continue
 		}
 		switch value := complete.FieldByIndex(f.Index).Addr().Interface().(type) {
@@ -38,6 +37,24 @@ func (k *kind) withSecrets(entry any) (_ any, err error) {
 		}
 	}
 	return complete.Addr().Interface(), nil
+}
+
+func (k *kind) takesVariable(f *change.Setting) bool {
+	return f.Secret || k.secretURL && f.Name == "url"
+}
+
+// variableInText matches JSON such as "Bearer $TOKEN".
+var variableInText = regexp.MustCompile(`[^"]\$\{|[ =/]\$[A-Z]`)
+
+// literalVariables returns the fields of an entry that seem to have a variable inside a text, where none is replaced.
+func (k *kind) literalVariables(entry any) (fields []string) {
+	given := change.ObjectOf(entry)
+	for _, f := range k.declare().Fields {
+		if k.takesVariable(f) && variableInText.Match(change.Encode(given[f.Name])) {
+			fields = append(fields, f.Name)
+		}
+	}
+	return fields
 }
 
 // headersFromEnvironment replaces the values of headers in place.
@@ -54,8 +71,8 @@ func hasSecret(s *change.Setting, o change.Object) bool {
 	return slices.ContainsFunc(s.Fields, func(f *change.Setting) bool { return f.Secret && f.Says(o[f.Name]) })
 }
 
-// tokenInURL matches a variable, a query, a user, and a segment of a path that is too long to be a word.
-var tokenInURL = regexp.MustCompile(`^\$|[?@]|[^/]/[^/]{20}`)
+// tokenInURL matches a variable, a query, a user, and a segment of a path that is too long to be a word or has a long number.
+var tokenInURL = regexp.MustCompile(`^\$|[?@]|[^/]/([^/]{20}|[^/]*\d{5})`)
 
 // hasSecretURL reports whether anybody who knows an object's address may be able to write there.
 func (k *kind) hasSecretURL(o change.Object) bool {

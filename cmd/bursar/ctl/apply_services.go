@@ -8,7 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/enforcer/wire/togateway"
 	"github.com/bursar-dev/bursar/fsm"
 	fsmgateway "github.com/bursar-dev/bursar/fsm/gateway"
 )
@@ -26,18 +26,8 @@ func (c *fileCheck) provider(_ context.Context, where string, p *client.Provider
 		c.add(where+": preset", err)
 		return
 	}
-	c.add(c.in()+"providers", gatewayProvider(p, c.part.account != "").Validate())
-}
-
-// gatewayProvider returns a provider as a gateway validates it. own: it is an account's.
-func gatewayProvider(x *client.Provider, own bool) *gateway.Provider {
-	return &gateway.Provider{
-		ID: x.ID, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases,
-		AliasesOnly: x.AliasesOnly, OnHangup: x.OnHangup, Headers: x.Headers, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs,
-		PriceFactor: x.PriceFactor, Weight: x.Weight, Region: x.Region, Project: x.Project, FirstByteTimeoutMS: x.FirstByteTimeoutMS,
-		Translate: x.Translate, APIs: x.APIs, Quirks: x.Quirks, WebSockets: x.WebSockets, Own: own,
-		Preset: x.Preset, StandInPrices: x.StandInPrices,
-	}
+	converted := togateway.Provider(c.part.account, *p)
+	c.add(c.in()+"providers", converted.Validate())
 }
 
 func (c *fileCheck) mcpServer(_ context.Context, where string, m *client.MCPServer) {

@@ -49,6 +49,10 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", k.noun, name, err)
 		}
+		for _, field := range k.literalVariables(entry) {
+			const format = "warning: %s %s: %s is sent as written, with its $; put the whole value into one variable\n"
+			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), field)
+		}
 		if k.previewed || w.differs(k, stored[name], entry, complete) {
 			if err := k.put(w, ctx, complete); err != nil {
 				return fmt.Errorf("%s %s: %w", k.noun, name, err)
@@ -81,20 +85,13 @@ func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any,
 // differs reports whether an entry may change a stored object, which can be nil, and tells a dry run how. To repeat a
 // write is not always harmless: that of a retention ends the pause which a restore has begun.
 func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
-	normal := func(x any) change.Object {
-		o := change.ObjectOf(x)
-		if o != nil && k.normal != nil {
-			k.normal(o)
-		}
-		return o
-	}
 	c := plannedChange{Action: "create", Kind: k.noun, Account: w.account, Name: k.nameOf(w.account, entry)}
 	var before change.Object
 	if stored != nil {
-		c.Action, before = "change", normal(stored)
+		c.Action, before = "change", k.normalized(change.ObjectOf(stored))
 	}
 	setting, given := k.declare(), change.ObjectOf(entry)
-	c.Fields = fieldChanges(change.Scope{Account: w.account, Numbered: true}, setting, before, normal(complete))
+	c.Fields = fieldChanges(change.Scope{Account: w.account, Numbered: true}, setting, before, k.normalized(change.ObjectOf(complete)))
 	hidesURL := k.hasSecretURL(given) || k.hasSecretURL(before)
 	for i, f := range c.Fields {
 		if f.Field == "url" && hidesURL {

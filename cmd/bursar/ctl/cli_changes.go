@@ -71,7 +71,8 @@ type changeTransport struct {
 	keep     bool     // only those are written
 	mayAsk   bool     // before a write that clears something
 	asking   []client.WriteWarning
-	answered bool // the latest write has had a preview
+	answered bool           // the latest write has had a preview
+	refusal  client.Problem // of the latest preview; may be empty
 }
 
 func newChangeTransport(k *kong.Context) *changeTransport {
@@ -208,7 +209,7 @@ func post(write *http.Request, path string, w client.PreviewRequest) (*http.Requ
 
 // preview returns what a write would do, or nothing.
 func (t *changeTransport) preview(write *http.Request, w client.PreviewRequest) (p client.Preview) {
-	t.answered = false
+	t.answered, t.refusal = false, client.Problem{}
 	r, err := post(write, "/v1/preview", w)
 	if err != nil {
 		return p
@@ -219,6 +220,9 @@ func (t *changeTransport) preview(write *http.Request, w client.PreviewRequest) 
 	}
 	defer resp.Body.Close()
 	t.answered = resp.StatusCode == http.StatusOK && json.NewDecoder(resp.Body).Decode(&p) == nil
+	if resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusConflict {
+		_ = json.NewDecoder(resp.Body).Decode(&t.refusal) // a proxy's page says nothing about the write
+	}
 	if p.Sample && len(p.Warnings) > 0 {
 		p.Warnings = append(p.Warnings, client.WriteWarning{Detail: "This is from a sample, so more may be affected."})
 	}

@@ -46,9 +46,9 @@ var writes = [][2]string{
 	{"price_refresh:", `PUT /v1/prices/refresh {"url":"LOCAL/prices.json"}`},
 	{"retention:", `PUT /retention {"days":<90|400>,"require_export":<true|false>}`},
 	{"type: email", `PUT /channels/mail {"type":"email","to":["ops@example.com"],"entity":"TEAM"<|,"events":["budget.*"]>}`},
-	{"type: webhook", `PUT /channels/hook {"type":"webhook","url":"LOCAL/hook<|?token=hush>"<|,"status":"disabled">}`},
+	{"type: webhook", `PUT /channels/hook {"type":"webhook","url":"LOCAL/hook<|?token=hush|/123456/hush>"<|,"status":"disabled">}`},
 	{"$CHANNEL_CHAT_URL", `PUT /channels/chat {"type":"slack","url":"LOCAL/services/T/B/hush"}`},
-	{"sinks:", `PUT /sinks/<s1|s2> {"type":"http","url":"LOCAL/s","entity":"TEAM","sample":<0|0.25|1>,"privacy":<true|false><|,"headers":{"K":"hush"}>}`},
+	{"sinks:", `PUT /sinks/<s1|s2> {"type":"http","url":"LOCAL/s","entity":"TEAM","sample":<0|0.000251|0.0079|1>,"privacy":<true|false><|,"headers":{"K":"hush"}>}`},
 	{"identity_providers:", `PUT /identity-providers/sso {"issuer":"ISSUER","client_id":"c","client_secret":"hush","domains":["Example.com"],GROUPS}`},
 	{"scim:", `PUT /scim {GROUPS}`},
 	{"sign_in:", `PUT / {"sign_in":{"require":"<second_factor|oidc>"}}`},
@@ -135,7 +135,10 @@ accounts:
 		if strings.Contains(said, "hush") {
 			t.Errorf("applying %s prints a secret:\n%s", name, said)
 		}
-		fresh.apply(0, file, "--dry-run", "--exit-code")
+		if strings.Contains(said, "may fail") {
+			t.Errorf("the dry run of %s warns in vain:\n%s", name, said)
+		}
+		fresh.hasNoDrift(file)
 	}
 	if diff := cmp.Diff(first, fresh.export()); diff != "" {
 		t.Errorf("(-first +second):\n%s", diff)

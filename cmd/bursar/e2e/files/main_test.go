@@ -103,6 +103,15 @@ func (s site) apply(status int, file string, flags ...string) string {
 	return stderr + stdout
 }
 
+// hasNoDrift also asks as an auditor, who gets no previews.
+func (s site) hasNoDrift(file string) {
+	s.T.Helper()
+	s.apply(0, file, "--dry-run", "--exit-code")
+	defer func(root string) { s.Token = root }(s.Token)
+	s.Token = change.Text(s.must(`POST /v1/tokens {"name":"nightly","role":"auditor"}`)["token"])
+	s.apply(0, file, "--dry-run", "--exit-code")
+}
+
 // export returns the files for apply, by name.
 func (s site) export() map[string]string {
 	s.T.Helper()

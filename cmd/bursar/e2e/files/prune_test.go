@@ -3,7 +3,6 @@ package files
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -67,9 +66,11 @@ func startShared(t *testing.T) site {
 		`PUT /assignments {"assignments":[{"entity":"data","capability":"usd","limit":5,"cadence":{"every":"never"}}]}`)
 	s.MustBursar(0, "credit", "grant", "acme", change.Text(change.Objects(made["assignments"])[0]["id"]), "50", "--id", "paid")
 	root := s.Token
-	s.Token = change.Text(s.must(`POST /embeds {"entity":"data","permissions":["entity:read","assignment:read","assignment:write"]}`)["token"])
+	s.Token = change.Text(s.must(`POST /embeds {"entity":"data","permissions":["entity:read","assignment:read","assignment:write","key:read","key:write"]}`)["token"])
 	s.must(`PUT /assignments {"assignments":[{"entity":"etl","capability":"tokens","limit":7,"cadence":{"every":"hour"}}]}`)
+	s.must(`POST /keys {"name":"theirs","entity":"etl"}`)
 	s.Token = root
+	s.must(`POST /keys {"name":"ci","entity":"data"}`)
 	return s
 }
 
@@ -83,7 +84,7 @@ func (s site) prunes(file, flag string, want ...string) {
 	}
 	var got []string
 	for _, x := range result.Removed {
-		got = append(got, x.Kind+" "+regexp.MustCompile(`key_\w+`).ReplaceAllString(x.Name, "KEY"))
+		got = append(got, x.Kind+" "+x.Name)
 	}
 	slices.Sort(got)
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -94,14 +95,15 @@ func (s site) prunes(file, flag string, want ...string) {
 func TestPruneRemovesOnlyWhatIsTheFiles(t *testing.T) {
 	s := startShared(t)
 	s.prunes(`accounts: [{id: acme, name: Acme, entities: [{id: data, type: project}], keys: ~}]`, "--prune=channels,policies")
-	contains(t, s.apply(0, after), "of data (10.00)", "nightly of data", "ada@example.com", "only --prune=channels")
+	contains(t, s.apply(0, after), "of data (10.00)", "nightly of data", "ada@example.com", "only --prune=channels",
+		"the same name, so not pruned): ci of data")
 	s.apply(0, after, "--dry-run")
 	s.apply(4, after, "--dry-run", "--exit-code")
 	s.prunes(after, "--prune",
 		"bindings old to data",
-		"budgets usd/day (Asia/Tokyo) of KEY (1.00)",
 		"budgets usd/day (Asia/Tokyo) of data (10.00)",
 		"budgets usd/day (Asia/Tokyo) of etl (4.00)",
+		"budgets usd/day (Asia/Tokyo) of key ci of data (1.00)",
 		"defaults old",
 		"keys nightly of data")
 	s.apply(0, after, "--dry-run", "--exit-code")
@@ -130,4 +132,39 @@ func TestPruneAsksAndAddsBeforeItRemoves(t *testing.T) {
 	contains(t, fmt.Sprint(s.must("GET /policies/first/bindings")), "entities:[data]")
 	s.apply(0, after, "--prune", "--yes")
 	contains(t, fmt.Sprint(s.must("GET /policies/first/bindings")), "entities:[]")
+}
+
+func TestPruneLeavesNoMomentWithoutADefaultPolicy(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.apply(0, `accounts: [{id: acme, name: Acme, policies: [{id: old, default: true}]}]`)
+	const file = `accounts: [{id: acme, policies: [{id: old}, {id: new, default: true, max_key_days: %d}]}]`
+	contains(t, s.apply(1, fmt.Sprintf(file, 99999999), "--prune"), "Nothing was pruned")
+	contains(t, fmt.Sprint(s.must("GET /policies/old")), "default:true")
+	s.apply(0, fmt.Sprintf(file, 90), "--prune")
+	s.apply(0, fmt.Sprintf(file, 90), "--dry-run", "--exit-code")
+}
+
+func TestPruneKeepsWhatOthersDependOn(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.apply(0, `
+entity_types: [{id: team}]
+accounts:
+- id: acme
+  name: Acme
+  entities: [{id: data, type: team}, {id: web, type: team}]
+  guardrails: [{id: used, type: http, url: "http://127.0.0.1:1/a"}, {id: old, type: http, url: "http://127.0.0.1:1/b"}]
+  policies: [{id: all, default: true, guardrails: [used]}, {id: of-key}, {id: old, guardrails: [old]}]
+  keys: [{name: site, entity: web, policies: [of-key]}]
+  roles:
+  - {id: mapped, name: Mapped, tier: account, permissions: ["key:read"]}
+  - {id: old, name: Old, tier: account, permissions: ["key:read"]}
+`)
+	const file = `
+accounts:
+- {id: acme, entities: [{id: data, type: team}], guardrails: [], policies: [], roles: [], scim: {roles: [{group: g, role: %s, entity: acme}]}}
+`
+	s.prunes(fmt.Sprintf(file, "mapped"), "--prune=policies,guardrails,roles", "guardrails old", "policies old", "roles old")
+	contains(t, s.apply(2, fmt.Sprintf(file, "old")), `the role "old" is neither`)
 }

@@ -232,7 +232,7 @@ func TestEveryFieldOfAnAccountSurvivesAnExportOrIsNamed(t *testing.T) {
 		"end_user_header": "X-User", "member_header": "X-Member", "pseudonymize": []any{"end_user"}, "embed_origins": []any{"https://app.example"},
 		"help_text": "Ask in #ai-help.", "help_url": "https://wiki.example/ai", "align_budgets": true, "days": 400.0, "require_export": true,
 	}
-	named := []string{"sign_in", "days", "require_export"} // all others must come back
+	named := []string{"sign_in"} // all others must come back
 	old, fresh, dir := e2e.StartCluster(t, 1, nil), e2e.StartCluster(t, 1, nil), filepath.Join(t.TempDir(), "export")
 	paths, types := []string{accountPath, accountPath + "/retention"}, []reflect.Type{reflect.TypeFor[client.Account](), reflect.TypeFor[client.Retention]()}
 	settings := []map[string]any{{}, {}}
