@@ -15,7 +15,11 @@ type Refusal struct {
 
 // mayHold reports whether c may have reserved on p by t.
 func (j *judge) mayHold(c *Call, p budgetPeriod, t Time) bool {
-	return c.Admitted.Overlaps(p.period) && j.sometimes(Span{c.Admitted.From, min(t, c.chainSpan().To)}, c.concerns(p.Budget))
+	from := c.Admitted.From
+	if len(c.Holds) > 0 { // a strict call has a reservation before it waits, and so before its last check
+		from = min(from, c.Holds[0].From)
+	}
+	return c.Admitted.Overlaps(p.period) && j.sometimes(Span{from, min(t, c.chainSpan().To)}, c.concerns(p.Budget))
 }
 
 // mostTaken returns the most that calls, apart from one, can have used or reserved of p in s.
