@@ -30,7 +30,9 @@ func fieldChanges(scope change.Scope, setting *change.Setting, stored, body chan
 		case f.IsDefault:
 			return ""
 		case isList: // whole, and in any order
-			return "[" + strings.Join(slices.Compact(slices.Sorted(slices.Values(mapped(list, func(x any) string { return fmt.Sprint(x) })))), ", ") + "]"
+			items := mapped(list, func(x any) string { return fmt.Sprint(x) })
+			slices.Sort(items)
+			return "[" + strings.Join(slices.Compact(items), ", ") + "]"
 		case f.Setting.Tag("unit") == "usd":
 			return "$" + scope.Text(f)
 		case f.Setting.Name == "base_url":

@@ -37,7 +37,8 @@ func (m memberEntry) joinsByRoles() bool {
 
 // addsToRow reports whether the entry has more to write after the import.
 func (m memberEntry) addsToRow() bool {
-	return !m.joinsByRoles() && (len(m.Roles) > 0 || m.EndsAt != nil)
+	hasMore := len(m.Roles) > 0 || m.EndsAt != nil
+	return hasMore && !m.joinsByRoles()
 }
 
 // rows returns the members whom an import writes.

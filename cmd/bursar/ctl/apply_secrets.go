@@ -40,7 +40,8 @@ func (k *kind) withSecrets(entry any) (_ any, err error) {
 }
 
 func (k *kind) takesVariable(f *change.Setting) bool {
-	return f.Secret || k.secretURL && f.Name == "url"
+	isAddress := k.secretURL && f.Name == "url"
+	return f.Secret || isAddress
 }
 
 // variableInText matches JSON such as "Bearer $TOKEN".

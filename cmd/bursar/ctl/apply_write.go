@@ -91,7 +91,8 @@ func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 		c.Action, before = "change", k.normalized(change.ObjectOf(stored))
 	}
 	setting, given := k.declare(), change.ObjectOf(entry)
-	c.Fields = fieldChanges(change.Scope{Account: w.account, Numbered: true}, setting, before, k.normalized(change.ObjectOf(complete)))
+	scope := change.Scope{Account: w.account, Numbered: true}
+	c.Fields = fieldChanges(scope, setting, before, k.normalized(change.ObjectOf(complete)))
 	hidesURL := k.hasSecretURL(given) || k.hasSecretURL(before)
 	for i, f := range c.Fields {
 		if f.Field == "url" && hidesURL {
