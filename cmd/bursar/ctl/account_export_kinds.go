@@ -171,6 +171,30 @@ func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
 	return o
 }
 
+func (b *specBuilder) identityProvider(ctx context.Context, p *client.IdentityProvider) fileObject {
+	p.Roles = b.existingRoles(ctx, p.Roles)
+	return objectIn(b.form, *p)
+}
+
+func (b *specBuilder) directory(ctx context.Context, d *client.Directory) fileObject {
+	d.Roles = b.existingRoles(ctx, d.Roles)
+	return objectIn(b.form, *d)
+}
+
+// existingRoles leaves out the groups whose role was deleted, which apply refuses.
+func (b *specBuilder) existingRoles(ctx context.Context, groups []client.GroupRole) (kept []client.GroupRole) {
+	roles, err := client.Collect(b.s.Roles(ctx, b.Account))
+	b.fail(err)
+	for _, g := range groups {
+		if slices.ContainsFunc(roles, func(r client.Role) bool { return r.ID == g.Role }) {
+			kept = append(kept, g)
+		} else {
+			b.notApplied("the role %s of group %s, which does not exist", g.Role, g.Group)
+		}
+	}
+	return kept
+}
+
 // buyers returns those of the entities that the file has. The API has no list of them, so the audit trail says where to ask.
 func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	out, asked := map[string]fileObject{}, map[string]bool{}

@@ -222,11 +222,13 @@ func kinds() []*kind {
 		check:  checkBy((*fileCheck).identityProvider),
 		put:    putBy((*Conn).PutIdentityProvider),
 		normal: normalIdentityProvider,
+		export: typed((*specBuilder).identityProvider),
 	}, {
 		key: "scim", noun: "SCIM directory of", route: "scim",
 		source: oneOf((*Conn).Directory),
 		check:  checkBy((*fileCheck).directory),
 		put:    typed((*fileWriter).directory),
+		export: typed((*specBuilder).directory),
 	}, {
 		key: "sign_in", noun: "sign-in rule of", file: exportServices, // it may need an identity provider
 		source: oneOf((*Conn).signInRule),

@@ -176,3 +176,15 @@ accounts:
 	_, said, _ = s.run("entity", "archive", "acme", "web")
 	contains(t, said, "entity of channel mail (web is archived)")
 }
+
+func TestAnExportLeavesOutAGroupWhoseRoleWasDeleted(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.must(`PUT / {"name":"Acme"}`,
+		`PUT /roles/gone {"name":"Gone","tier":"account","permissions":["key:read"]}`,
+		`PUT /scim {"roles":[{"group":"a","role":"gone","entity":"acme"},{"group":"board","role":"owner","entity":"acme"}]}`,
+		`DELETE /roles/gone`)
+	file := s.export()["account.yaml"]
+	contains(t, file, "group: board")
+	s.apply(0, file)
+}
