@@ -46,7 +46,7 @@ const (
 	gcPercent = 800
 )
 
-// fixed returns the seeds that every run has: those that have failed once, and seven ranges. The
+// fixed returns the seeds that every run has: seven ranges, and at full length those that have failed once. The
 // last range has every kind of scenario.
 func fixed() (all []uint64) {
 	base := suite.Size(baseSmall, baseFull)
@@ -58,7 +58,7 @@ func fixed() (all []uint64) {
 		base = baseShort
 	case raceEnabled:
 		base = baseRace
-	default:
+	case suite.Full():
 		for _, k := range known {
 			all = append(all, k.seeds...)
 		}
