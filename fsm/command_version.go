@@ -9,17 +9,18 @@ type Version uint8
 
 // The cluster versions. docs/upgrading.md says which release has which.
 const (
-	Version1 Version = iota + 1
-	Version2         // parts of a call, layers of prices, providers' price settings
-	Version3         // default budgets, subjects, budgets for some models, child keys, cloud providers
-	Version4         // reservations as rows of the state, tight budgets, batches, imported keys
-	Version5         // rows that any node can manage; docs/upgrading.md lists the rest
-	Version6         // segments that are written off, strict policies; docs/upgrading.md lists the rest
-	Version7         // members that move, who has set a binding; docs/upgrading.md lists the rest
-	Version8         // presets, stand-in prices, small slices, nodes that are replaced; docs/upgrading.md lists the rest
-	Version9         // the time zones of 2026f; docs/upgrading.md lists the rest
+	Version1  Version = iota + 1
+	Version2          // parts of a call, layers of prices, providers' price settings
+	Version3          // default budgets, subjects, budgets for some models, child keys, cloud providers
+	Version4          // reservations as rows of the state, tight budgets, batches, imported keys
+	Version5          // rows that any node can manage; docs/upgrading.md lists the rest
+	Version6          // segments that are written off, strict policies; docs/upgrading.md lists the rest
+	Version7          // members that move, who has set a binding; docs/upgrading.md lists the rest
+	Version8          // presets, stand-in prices, small slices, nodes that are replaced; docs/upgrading.md lists the rest
+	Version9          // the time zones of 2026f; docs/upgrading.md lists the rest
+	Version10         // prices with dates, credits that follow an estimate; docs/upgrading.md lists the rest
 
-	LatestVersion = Version9
+	LatestVersion = Version10
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
@@ -28,15 +29,16 @@ var formats = [LatestVersion + 1]struct {
 	log   byte   // second byte of an entry
 	store uint32 // of a state directory and a backup
 }{
-	Version1: {log: 1, store: 1},
-	Version2: {log: 4, store: 2},
-	Version3: {log: 6, store: 3},
-	Version4: {log: 7, store: 4},
-	Version5: {log: 8, store: 5},
-	Version6: {log: 9, store: 6},
-	Version7: {log: 10, store: 7},
-	Version8: {log: 11, store: 8},
-	Version9: {log: 12, store: 9},
+	Version1:  {log: 1, store: 1},
+	Version2:  {log: 4, store: 2},
+	Version3:  {log: 6, store: 3},
+	Version4:  {log: 7, store: 4},
+	Version5:  {log: 8, store: 5},
+	Version6:  {log: 9, store: 6},
+	Version7:  {log: 10, store: 7},
+	Version8:  {log: 11, store: 8},
+	Version9:  {log: 12, store: 9},
+	Version10: {log: 13, store: 10},
 }
 
 // versionOfLog returns the version that has a log format, or 0.
