@@ -16,6 +16,7 @@
 //	own_gateway.go                     the control plane's way to the node's gateway
 //	clock.go metrics.go                a wrong clock decides nothing; metrics of clocks and build
 //	metrics_setup.go                   metrics of disk and keys
+//	duties.go                          the leader's background work
 //	catalog.go prices_url.go           the built-in prices, and the daily refresh of the imported ones
 //	node_gateway.go node_providers.go  a gateway inside the node
 //	gateway_server.go                  its HTTP server, which runs beside a node too

@@ -11,7 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/cluster"
-	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -37,21 +36,17 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		MetricsSink:     sink,
 		Sealing:         n.C.Sealing,
 		ScrubSteps:      n.scrubSteps(),
-		Duties: []cluster.Duty{
-			duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run,
-			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,
-			duty.StandIns{Machine: n.Machine, Log: n.log}.Run, duty.Members{Machine: n.Machine, Log: n.log}.Run,
-			duty.Capacity{Machine: n.Machine, Log: n.log}.Run,
-			duty.Leases{Machine: n.Machine, Log: n.log}.Run,
-			duty.Losses{Machine: n.Machine, Log: n.log}.Run,
-			duty.Tokens{Machine: n.Machine, Log: n.log}.Run,
-			admin.Spikes{Machine: n.Machine, Log: n.log}.Run,
-			admin.BrokenCaches{Machine: n.Machine, Cache: n.cache, Log: n.log}.Run,
-			admin.Summaries{Machine: n.Machine, Log: n.log}.Run,
-			admin.CostReports{Machine: n.Machine, Vault: n.Vault, Outside: n.C.Outside, Log: n.log}.Run,
-		},
+		Duties: Duties{
+			Machine:   n.Machine,
+			Vault:     n.Vault,
+			Cache:     n.cache,
+			Outside:   n.C.Outside,
+			Deliver:   deliverer.Run,
+			PricesURL: n.C.PricesURL,
+			Log:       n.log,
+			catalog:   n.catalog,
+		}.Except(),
 	}
-	c.Duties = append(c.Duties, priceRefresh{url: n.C.PricesURL, machine: n.Machine, log: n.log}.Run)
 	if n.C.PeerTLS != nil {
 		c.TLS = n.C.PeerTLS.forPeers
 	}

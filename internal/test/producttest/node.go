@@ -24,7 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/cluster"
-	"github.com/bursar-dev/bursar/cluster/duty"
+	program "github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
@@ -154,19 +154,12 @@ func startNode(name string, d disk, s settings, network *memnet.Network, log *sl
 }
 
 func (n *node) duties() []cluster.Duty {
-	m, log := n.machine, n.log
-	all := []cluster.Duty{
-		duty.Raises{Machine: m, Log: log}.Run, duty.Children{Machine: m, Log: log}.Run,
-		duty.Defaults{Machine: m, Log: log}.Run, duty.StandIns{Machine: m, Log: log}.Run,
-		duty.Leases{Machine: m, Log: log}.Run, duty.Losses{Machine: m, Log: log}.Run,
-	}
+	all := program.Duties{Machine: n.machine, Vault: admin.NewVault(n.machine, n.masterKey), Cache: n.cache, Outside: n.outside, Log: n.log}
+	left := []string{"alerts", "cost reports", "price refresh"} // they dial real addresses, which a test may have made up
 	if !n.ages {
-		return all
+		left = append(left, "retention", "members", "tokens", "capacity", "spikes", "summaries", "caches")
 	}
-	return append(all,
-		duty.Retention{Machine: m, Log: log}.Run, duty.Members{Machine: m, Log: log}.Run, duty.Tokens{Machine: m, Log: log}.Run,
-		duty.Capacity{Machine: m, Log: log}.Run,
-		admin.Spikes{Machine: m, Log: log}.Run, admin.Summaries{Machine: m, Log: log}.Run)
+	return all.Except(left...)
 }
 
 func (n *node) openEnforcer(num fsm.NodeNum) {
