@@ -72,6 +72,15 @@ type PriceLayers struct {
 
 	OwnImports     int `json:"own_imports,omitempty" doc:"imported models that the refresh leaves alone; only for operators"`
 	UnknownImports int `json:"unknown_imports,omitempty" doc:"those of them from before cluster version 8, which an earlier refresh may have written"`
+
+	LateChanges *[]LatePriceChange `json:"late_changes,omitempty" doc:"the latest 32; only for operators"` // nil: there are none
+}
+
+// LatePriceChange is an announced change whose date had passed when the present price list came. The ledger lines in between may need repricing.
+type LatePriceChange struct {
+	EffectiveAt time.Time `json:"effective_at"`
+	KnownAt     time.Time `json:"known_at" doc:"when the list came"`
+	Models      []string  `json:"models" nullable:"false" doc:"entries of the price book"`
 }
 
 // PriceDiscount is what one seller takes off its imported and built-in prices.

@@ -55,7 +55,7 @@ func (e *Enforcer) PriceBook() (*price.Book, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.book, nil
+	return p.book.At(e.now()), nil
 }
 
 // forgetPrices makes the next call look up the present prices again.
@@ -87,7 +87,7 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 	if err != nil {
 		return err
 	}
-	pricer := fsm.Pricer{Book: p.book, Version: p.Version, Revision: p.Revision, Decimals: func(id string) uint8 { return e.decimals([]byte(id)) }}
+	pricer := e.pricer(p)
 	pricer.MarksPlain = func() bool { return e.m.Version() >= fsm.Version7 }
 	if ev.Pricing == nil {
 		priced := *ev
@@ -104,6 +104,10 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 		sc.set(unitUSD, ev.Usage[i].Amount)
 	}
 	return nil
+}
+
+func (e *Enforcer) pricer(p *pricing) fsm.Pricer {
+	return fsm.Pricer{Book: p.book, Version: p.Version, Revision: p.Revision, Decimals: func(id string) uint8 { return e.decimals([]byte(id)) }}
 }
 
 // quantity adds one amount of a call, if its capability can have a price.

@@ -32,6 +32,9 @@ type PriceVersion struct {
 	// How many of the models are known to be from the operator, and from the refresh. From Version8 on.
 	Own       int `msgpack:"o,omitempty"`
 	Refreshed int `msgpack:"r,omitempty"`
+
+	// Announces says that it has a schedule that the version before lacks. From Version10 on.
+	Announces bool `msgpack:"a,omitempty"`
 }
 
 // PutPrices adds a version to the price book. It adds nothing if the map that is in force at that
@@ -44,6 +47,9 @@ type PutPrices struct {
 
 // Needs implements Versioned.
 func (c PutPrices) Needs() Version {
+	if price.HasSchedule(c.Entries...) {
+		return Version10
+	}
 	if price.CountOrigin(c.Entries, price.UnknownOrigin) < len(c.Entries) {
 		return Version8
 	}
@@ -188,6 +194,7 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 		return nil
 	}
 	v.Models = len(c.Entries)
+	v.Announces = price.Announces(old, c.Entries)
 	v.Own = price.CountOrigin(c.Entries, price.FromOperator)
 	v.Refreshed = price.CountOrigin(c.Entries, price.FromRefresh)
 	sameOrigins := slices.EqualFunc(old, c.Entries, func(a, b price.Entry) bool { return a.Origin == b.Origin })
@@ -272,6 +279,9 @@ func ParsePrices(data []byte) (*price.Map, error) {
 
 // Fit takes out of a price map what a cluster of version v cannot store.
 func (v Version) Fit(m *price.Map) {
+	if v < Version10 {
+		m.DropSchedules()
+	}
 	if v < Version7 {
 		m.DropOffPeak()
 	}

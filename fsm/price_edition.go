@@ -145,11 +145,12 @@ func (k *books) edition(get getter, version PriceVersion, revisions revisionList
 		top, err1 := price.NewLayer(price.Override, overrideEntries(overrides))
 		imported, err2 := k.imported(get, version)
 		builtin, err3 := k.catalog(get, catalog)
-		book := price.Stack(top, imported, builtin).Discounted(revisions.discounts(at))
+		newest, err4 := k.catalog(get, revisions.latestCatalog())
+		book := price.Stack(top, imported, builtin).Announced(newest).Discounted(revisions.discounts(at))
 		if n := len(revisions); n > 0 && revisions[n-1].ExactNames {
 			book = book.ExactNamesFirst()
 		}
-		return book, errors.Join(err1, err2, err3)
+		return book, errors.Join(err1, err2, err3, err4)
 	})
 }
 

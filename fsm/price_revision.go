@@ -41,6 +41,9 @@ func (PutPriceCatalog) kind() kind     { return kindPutPriceCatalog }
 
 // Needs implements Versioned.
 func (c PutPriceOverride) Needs() Version {
+	if price.HasSchedule(c.Entry) {
+		return Version10
+	}
 	if c.Entry.OffPeak != nil {
 		return Version7
 	}
@@ -58,6 +61,9 @@ func (DeletePriceOverride) Needs() Version { return Version2 }
 
 // Needs implements Versioned.
 func (c PutPriceCatalog) Needs() Version {
+	if price.CompactHasSchedule(c.Text) {
+		return Version10
+	}
 	if price.CompactHasOffPeak(c.Text) {
 		return Version7
 	}

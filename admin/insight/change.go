@@ -152,8 +152,8 @@ func LargestRise(drivers []client.SpendDriver) string {
 func referenceRates(m *fsm.Machine, at int64, rows []fsm.UsageRow) (all map[string]rates, failed error) {
 	var editions []fsm.PriceEdition
 	m.View(func(v *fsm.View) {
-		for ; at != fsm.Forever; at = editions[len(editions)-1].Until {
-			editions = append(editions, v.PriceEditionAt(at))
+		for from := at; from != fsm.Forever; from = editions[len(editions)-1].Until {
+			editions = append(editions, v.PriceEditionAt(from))
 		}
 	})
 	all = map[string]rates{}
@@ -164,7 +164,7 @@ func referenceRates(m *fsm.Machine, at int64, rows []fsm.UsageRow) (all map[stri
 		isPricedIn := func(i int) bool {
 			book, err := m.Book(editions[i])
 			failed = cmp.Or(failed, err)
-			r := standardRates(book, row.Model)
+			r := standardRates(book.At(at), row.Model)
 			all[row.Model] = cmp.Or(r, all[row.Model])
 			return r != rates{}
 		}

@@ -3,9 +3,11 @@ package main
 import (
 	"archive/zip"
 	"cmp"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,6 +25,9 @@ const toolFees = `{
 	"openai/file_search":  {"litellm_provider": "openai", "file_search_cost_per_1k_calls": 2.5},
 	"anthropic/web_fetch": {"litellm_provider": "anthropic", "web_fetch_cost_per_call": 0}
 }`
+
+//go:embed announced.txt
+var announced string
 
 func main() {
 	if len(os.Args) != 3 {
@@ -97,6 +102,11 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 	}
 	entries = price.Merge(former, entries) // the map drops models that are still called, which an upgrade must not refuse
 	price.DropFacts(entries)               // the catalog goes into the log, where older nodes read it
+	changes, err := price.ParseCompact(announced)
+	if err != nil {
+		return "", err
+	}
+	price.KeepChanges(changes, entries, math.MaxInt64)
 	body, err := price.AppendCompact(nil, entries)
 	if err != nil {
 		return "", err

@@ -31,6 +31,7 @@ type Model struct {
 	gaps   []usageSet // for each of the entry's gaps, the usages that it applies to
 
 	offPeak *Model // the model during its entry's off-peak hours; nil: it has none
+	next *Model // the model from its entry's first announced change on; nil: it has none
 }
 
 // Entry returns what the price map says about the model. The caller must not change it.
@@ -70,6 +71,10 @@ type Book struct {
 	discounts []Discount // the longest name first
 
 	exactFirst bool // see ExactNamesFirst
+
+	announced map[*Model]*Model // list prices with the changes of the newest catalog; see Announced
+	at int64 // see At; 0: before all changes
+	kept *datedBooks
 }
 
 // layer is one compiled price map.
@@ -79,6 +84,8 @@ type layer struct {
 	globs  []*Model            // the most specific first
 	sized  map[string][]sized  // by the name of the model
 	tools  map[string][]*Model // by provider
+
+	scheduled []*Model // that have announced changes
 
 	once   sync.Once // makes folded
 	folded folded
@@ -94,7 +101,7 @@ func Stack(books ...*Book) *Book {
 	if layers = slices.DeleteFunc(layers, func(l *layer) bool { return len(l.models) == 0 }); len(layers) == 0 {
 		return nil
 	}
-	return &Book{layers: layers}
+	return &Book{layers: layers, kept: new(datedBooks)}
 }
 
 func (b *Book) stack() []*layer {
@@ -108,7 +115,7 @@ func (b *Book) stack() []*layer {
 func (b *Book) Models(yield func(*Model) bool) {
 	for _, l := range b.stack() {
 		for i := range l.models {
-			if !yield(&l.models[i]) {
+			if !yield(b.dated(&l.models[i], 0)) {
 				return
 			}
 		}
@@ -136,6 +143,9 @@ func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 		*m = e.compile(kind)
 		b.indexSized(m)
 		b.indexTool(m)
+		if m.next != nil {
+			b.scheduled = append(b.scheduled, m)
+		}
 		if strings.Contains(e.Name, "*") {
 			b.globs = append(b.globs, m)
 		} else if b.names[e.Name] != nil {
@@ -165,7 +175,7 @@ func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 	if len(faults) > 0 {
 		return nil, faults
 	}
-	return &Book{layers: []*layer{b}}, nil
+	return &Book{layers: []*layer{b}, kept: new(datedBooks)}, nil
 }
 
 // Glob reports whether the entry's name has a star.
@@ -191,6 +201,9 @@ func (e *Entry) compile(kind Layer) Model {
 	}
 	if e.OffPeak != nil {
 		m.offPeak = new(e.atOffPeak().compile(kind))
+	}
+	if len(e.Schedule) > 0 {
+		m.next = new(e.At(e.Schedule[0].At).compile(kind))
 	}
 	return m
 }

@@ -15,7 +15,7 @@ type Call[T Text] struct {
 	Size    T       // of generated images: "1792x1024"
 	Quality T       // of generated images: "hd"
 	Factor  Decimal // multiplies every price; zero means 1
-	At      int64   // Unix milliseconds, for prices by the hour; zero: the peak prices count
+	At      int64   // Unix milliseconds, for prices by date and hour; zero: the peak prices of the book's time
 }
 
 func (c *Call[T]) names() int { return len(c.PriceAs) + 1 }
@@ -73,7 +73,7 @@ func mark[T Text](d *Detail, kind string, what T) {
 // Of computes what a call costs. Unless d is nil it appends to d; otherwise it allocates nothing.
 // The error is ErrTooLarge.
 func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
-	m, name := Lookup(b, c)
+	m, name := lookupUndated(b, c)
 	var sizes []sized
 	if q.amounts[OutputImages] > 0 || m == nil {
 		var by int
@@ -88,6 +88,7 @@ func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
 	if m == nil {
 		return Cost{}, nil
 	}
+	m = b.dated(m, c.At)
 	t := tally{Cost: Cost{Model: m.Name, Layer: m.layer, Name: name, Complete: q.odd == 0}, factor: c.Factor}
 	t.Free = m.free()
 	if borrows {
@@ -110,7 +111,7 @@ func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
 		switch {
 		case n == 0:
 		case u == OutputImages:
-			p, sure := chooseImage(m, sizes, c)
+			p, sure := chooseImage(b, m, sizes, c)
 			t.addImages(p, sure, n, d)
 		default:
 			p := m.rate(u, c.Tier, input, d)

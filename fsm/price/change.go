@@ -49,6 +49,14 @@ func (e *Entry) Adds(to *Entry) bool {
 	if to == nil || !e.Priced() {
 		return e.Priced()
 	}
+	if slices.Contains(e.Gaps, fieldSchedule) && !slices.Contains(to.Gaps, fieldSchedule) {
+		return true
+	}
+	for _, change := range e.Schedule {
+		if !slices.ContainsFunc(to.Schedule, change.equal) {
+			return true
+		}
+	}
 	isNew := func(p Price) bool { return !slices.Contains(to.Prices, p) }
 	return slices.ContainsFunc(e.Prices, isNew) || e.AliasOf != to.AliasOf || e.OffPeak != nil && !e.OffPeak.equal(to.OffPeak)
 }
@@ -68,7 +76,7 @@ func (e *Entry) Inherit(from *Entry) {
 // Exactly returns the entry of a name in the highest layer that has one, or nil.
 func (b *Book) Exactly(name string) *Entry {
 	if m := b.exactly(name); m != nil {
-		return m.entry
+		return b.dated(m, 0).entry
 	}
 	return nil
 }

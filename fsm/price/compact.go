@@ -19,7 +19,7 @@ import (
 //
 // The first word is "@" and the provider. A price is short[>thousands][:tier]=USD with the short
 // names of baseTable; tokens are priced by the million. "->name" is alias_of, "~name" an alias,
-// "per_prompt" or "per_query" the unit of a search fee, "?key" a gap and "+key=value" a fact; see also offPeakWord.
+// "per_prompt" or "per_query" the unit of a search fee, "?key" a gap and "+key=value" a fact; see also offPeakWord and changeWord.
 // Lines that begin with "#" are comments. A word that is not known is an error, so a text never changes its meaning.
 
 // tokenShift is the power of ten by which the compact form multiplies the price of a token.
@@ -80,6 +80,9 @@ func (e *Entry) compactWords() string {
 	if e.OffPeak != nil {
 		words = append(words, e.OffPeak.compactWord())
 	}
+	for _, c := range e.Schedule {
+		words = append(words, c.compactWord())
+	}
 	for _, key := range e.Gaps {
 		words = append(words, "?"+key)
 	}
@@ -130,6 +133,12 @@ func parseWords(line string, seen map[string]Price) (*Entry, error) {
 			if e.OffPeak = parseOffPeakWord(word[len(offPeakWord):]); e.OffPeak == nil {
 				return nil, fmt.Errorf("has %.60q, which is no prices by the hour", word)
 			}
+		case strings.HasPrefix(word, changeWord):
+			change, ok := parseChangeWord(word[len(changeWord):])
+			if !ok {
+				return nil, fmt.Errorf("has %.60q, which is no change of prices", word)
+			}
+			e.Schedule = append(e.Schedule, change)
 		case word[0] == '~':
 			e.Aliases = append(e.Aliases, word[1:])
 		case word[0] == '?':

@@ -73,6 +73,6 @@
 // keys that are not implemented) · entry.go, facts.go (one model) · parse.go, json.go (the map) · compact.go
 // (the catalog's form) · merge.go (maps together) · book.go, lookup.go, known.go (models by name) ·
 // off_peak.go, discount.go (prices by the hour, and by agreement) · change.go (two entries compared) ·
-// refresh.go (list prices beside the operator's) ·
+// schedule.go, announced.go (prices by date, and which lists take them) · refresh.go (list prices beside the operator's) ·
 // call.go, image.go (what a call costs) · cost.go (terms and sums).
 package price

@@ -30,6 +30,8 @@ type Entry struct {
 	OffPeak *OffPeak `msgpack:"h,omitempty"` // from cluster version 7 on
 
 	Origin Origin `msgpack:"r,omitempty"` // of an imported entry, from cluster version 8 on; Equal ignores it
+
+	Schedule []Change `msgpack:"c,omitempty"` // ascending by time; from cluster version 10 on
 }
 
 // What a search fee is charged for.
@@ -41,7 +43,8 @@ const (
 // Equal reports whether two entries say the same.
 func (e *Entry) Equal(o *Entry) bool {
 	return e.Name == o.Name && e.Provider == o.Provider && slices.Equal(e.Aliases, o.Aliases) && slices.Equal(e.Prices, o.Prices) &&
-		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts && e.OffPeak.equal(o.OffPeak)
+		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts && e.OffPeak.equal(o.OffPeak) &&
+		slices.EqualFunc(e.Schedule, o.Schedule, Change.equal)
 }
 
 // Basic reports whether cluster version 1 can store the entries.
@@ -71,6 +74,12 @@ func (e *Entry) check(f *Faults) {
 	if len(e.Provider) > MaxNameBytes {
 		f.add(e.Name, "litellm_provider", "has %d bytes, at most %d are allowed", len(e.Provider), MaxNameBytes)
 	}
+	e.checkPrices(f)
+	e.checkExtended(f)
+	e.checkSchedule(f)
+}
+
+func (e *Entry) checkPrices(f *Faults) {
 	if len(e.Prices) > maxPrices {
 		f.add(e.Name, "", "has %d prices, at most %d are allowed", len(e.Prices), maxPrices)
 	}
@@ -84,7 +93,6 @@ func (e *Entry) check(f *Faults) {
 			f.add(e.Name, p.Field.String(), "is out of range")
 		}
 	}
-	e.checkExtended(f)
 }
 
 func (e *Entry) checkExtended(f *Faults) {

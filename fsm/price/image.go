@@ -149,7 +149,7 @@ func findSized[T Text](b *Book, m *Model, c *Call[T], found int) (list []sized, 
 
 // chooseImage returns the price of one image of a call. If no entry has its size and quality, it
 // returns the highest price that may apply, and sure is false.
-func chooseImage[T Text](m *Model, list []sized, c *Call[T]) (best imagePrice, sure bool) {
+func chooseImage[T Text](b *Book, m *Model, list []sized, c *Call[T]) (best imagePrice, sure bool) {
 	width, height := parseSize(c.Size)
 	own := m.perImage(c.Tier, width*height)
 	plain := len(c.Quality) == 0 || equal(c.Quality, "standard")
@@ -173,7 +173,7 @@ func chooseImage[T Text](m *Model, list []sized, c *Call[T]) (best imagePrice, s
 		case s.quality == "":
 			fit = anyQuality
 		}
-		p := s.model.perImage(c.Tier, s.width*s.height)
+		p := b.dated(s.model, c.At).perImage(c.Tier, s.width*s.height)
 		if p.price != nil && (fit > bestFit || fit == bestFit && p.nano() > best.nano()) {
 			best, bestFit = p, fit
 		}

@@ -151,6 +151,10 @@ func (e *Entry) AppendJSON(b []byte) []byte {
 		next(fieldOffPeak)
 		b = e.OffPeak.appendJSON(b)
 	}
+	if len(e.Schedule) > 0 {
+		next(fieldSchedule)
+		b = appendSchedule(b, e.Schedule)
+	}
 	optional(fieldSearchUnit, e.SearchUnit, len(e.SearchUnit))
 	optional(fieldGaps, e.Gaps, len(e.Gaps))
 	for key, value := range e.Facts.pairs {

@@ -28,6 +28,12 @@ func (b *Book) ExactNamesFirst() *Book {
 // index into PriceAs, or its length for Model. Within a layer the names count in order. A higher layer
 // wins, but see ExactNamesFirst. A stand-in is no name of the model. It allocates nothing.
 func Lookup[T Text](b *Book, c *Call[T]) (m *Model, name int) {
+	m, name = lookupUndated(b, c)
+	return b.dated(m, c.At), name
+}
+
+// lookupUndated is Lookup before any announced change.
+func lookupUndated[T Text](b *Book, c *Call[T]) (m *Model, name int) {
 	var best hit
 	for _, l := range b.stack() {
 		found := firstHit(b, l, c)
@@ -100,7 +106,7 @@ func (m *Model) isSnapshotOf(model *Model) bool {
 func standIn[T Text](b *Book, c *Call[T]) (m *Model, name int) {
 	for i, given := range c.PriceAs {
 		if modelname.IsStandIn(given) {
-			m, _ = Lookup(b, &Call[T]{Model: given[len(modelname.StandInPrefix):]})
+			m, _ = lookupUndated(b, &Call[T]{Model: given[len(modelname.StandInPrefix):]})
 			return m, i
 		}
 	}
@@ -232,7 +238,7 @@ func toolFee[T Text](b *Book, m *Model, c *Call[T], u Usage) *fixedPrice {
 			tools = l.tools[string(before(c.name(i), '/'))]
 		}
 		for _, tool := range tools {
-			if p := tool.find(u, Standard, 0); p != nil {
+			if p := b.dated(tool, c.At).find(u, Standard, 0); p != nil {
 				return p
 			}
 		}

@@ -63,13 +63,9 @@ func (o *OffPeak) valid() bool {
 // atOffPeak returns the entry as it is during its off-peak hours.
 func (e *Entry) atOffPeak() *Entry {
 	then := *e
-	then.OffPeak, then.Prices = nil, slices.Clone(e.OffPeak.Prices)
-	for _, p := range e.Prices {
-		if !hasField(e.OffPeak.Prices, p.Field) {
-			then.Prices = append(then.Prices, p)
-		}
-	}
-	slices.SortFunc(then.Prices, byField)
+	then.OffPeak = nil
+	then.Schedule = nil
+	then.Prices = Change{Prices: e.OffPeak.Prices}.applyTo(e.Prices)
 	return &then
 }
 
@@ -249,32 +245,15 @@ func HasOffPeak(entries ...Entry) bool {
 
 // DropOffPeak makes prices by the hour the gap that they are before cluster version 7.
 func (m *Map) DropOffPeak() {
-	ignored := map[string]int{}
-	for _, i := range m.Ignored {
-		ignored[i.Field] = i.Models
-	}
-	for i := range m.Entries {
-		if e := &m.Entries[i]; e.OffPeak != nil {
-			gaps := slices.Compact(slices.Sorted(slices.Values(append(slices.Clip(e.Gaps), fieldOffPeak))))
-			e.OffPeak, e.Gaps = nil, gaps[:min(len(gaps), maxGaps)]
-			ignored[fieldOffPeak]++
-		}
-	}
-	m.Ignored = listIgnored(ignored)
+	m.makeGap(fieldOffPeak, func(e *Entry) (had bool) {
+		had = e.OffPeak != nil
+		e.OffPeak = nil
+		return had
+	})
 }
 
 // CompactHasOffPeak is HasOffPeak for the compact form.
 func CompactHasOffPeak(text string) bool { return strings.Contains(text, " "+offPeakWord) }
 
 // CompactWithoutOffPeak is DropOffPeak for the compact form.
-func CompactWithoutOffPeak(text string) string {
-	var out strings.Builder
-	for {
-		head, rest, found := strings.Cut(text, " "+offPeakWord)
-		if out.WriteString(head); !found {
-			return out.String()
-		}
-		out.WriteString(" ?" + fieldOffPeak)
-		text = rest[strings.IndexAny(rest+"\n", " \n"):]
-	}
-}
+func CompactWithoutOffPeak(text string) string { return wordsAsGap(text, offPeakWord, fieldOffPeak) }

@@ -151,6 +151,8 @@ type reader struct {
 	data    []byte
 	faults  Faults
 	ignored map[string]int
+
+	inSchedule bool // it reads one announced change
 }
 
 func (r *reader) fault(e *Entry, field string, v value, message string) {
@@ -236,6 +238,12 @@ func (r *reader) field(e *Entry, name string, v value) {
 	case fieldOffPeak:
 		if e.OffPeak = parseOffPeak(v.text); e.OffPeak == nil {
 			r.gap(e, name)
+		}
+	case fieldSchedule:
+		if r.inSchedule {
+			r.gap(e, name)
+		} else {
+			r.schedule(e, v)
 		}
 	case searchContext, providerEntry:
 		r.object(e, name, v, r.price)

@@ -71,6 +71,10 @@ func Refresh(b *Book, newer []Entry) (changed []Entry, heldBack []string) {
 	touched, paid := map[string]bool{}, b.paidFamilies()
 	for _, e := range newer {
 		old := b.listPrice(e.Name)
+		keepsChanges := old != nil && old.Origin == FromRefresh // the catalog's are not copied, so that a newer catalog can move them
+		if keepsChanges {
+			e = *e.beforeChangesOf(old, b.at)
+		}
 		switch {
 		case !e.Adds(old) && old == nil:
 			continue
@@ -79,10 +83,13 @@ func Refresh(b *Book, newer []Entry) (changed []Entry, heldBack []string) {
 			continue
 		case !e.Adds(old): // an entry that only repeats some prices would hide the others
 			e = *old
-		case old != nil && fallsToZero(old, &e):
+		case old != nil && everFallsToZero(old, &e, b.at):
 			heldBack = append(heldBack, e.Name)
 			e = *old
 		default:
+			if keepsChanges {
+				e = *e.WithChangesOf(old)
+			}
 			touched[WithoutSize(e.Name)] = true
 		}
 		e.Origin = FromRefresh
@@ -110,7 +117,7 @@ func (e *Entry) costsSomething() bool {
 
 // isPlaceholder reports whether all of an entry's prices are zero, although its name does not say that it is free.
 func (e *Entry) isPlaceholder() bool {
-	return len(e.Prices) > 0 && !e.costsSomething() && !strings.HasSuffix(e.Name, "free")
+	return len(e.Prices) > 0 && !e.At(e.lastChange()).costsSomething() && !strings.HasSuffix(e.Name, "free")
 }
 
 func (b *Book) paidFamilies() map[string]bool {
@@ -121,6 +128,13 @@ func (b *Book) paidFamilies() map[string]bool {
 		}
 	}
 	return paid
+}
+
+// everFallsToZero is fallsToZero at a time, and after each of the next entry's changes.
+func everFallsToZero(from, to *Entry, now int64) bool {
+	to = to.WithChangesOf(from)
+	fallsAt := func(at int64) bool { return fallsToZero(from.At(at), to.At(at)) }
+	return fallsAt(now) || slices.ContainsFunc(to.Schedule, func(c Change) bool { return fallsAt(c.At) })
 }
 
 // fallsToZero reports whether usage that costs something by one entry is free by the next.
@@ -136,13 +150,17 @@ func fallsToZero(from, to *Entry) bool {
 		if i >= 0 && to.Prices[i].Value.Coef == 0 {
 			return true
 		}
-		// Other prices of tokens fall back on these two, which fall back on nothing.
-		isPlain := was.Field == newField(baseInput, 0, Standard) || was.Field == newField(baseOutput, 0, Standard)
-		if i < 0 && isPlain {
+		if i < 0 && was.Field.isPlain() {
 			return true
 		}
 	}
 	return false
+}
+
+// isPlain reports whether a field is the standard price of input or output. Other prices of tokens fall back on these two,
+// which fall back on nothing.
+func (f Field) isPlain() bool {
+	return f == newField(baseInput, 0, Standard) || f == newField(baseOutput, 0, Standard)
 }
 
 // withoutOverwrites returns added without the refreshed entries that would take a name from the operator's in old.

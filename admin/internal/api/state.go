@@ -97,7 +97,8 @@ func (a *API) BookAt(at int64) (*price.Book, error) {
 		}
 		edition = v.PriceEditionAt(at)
 	})
-	return a.machine.Book(edition)
+	book, err := a.machine.Book(edition)
+	return book.At(at), err
 }
 
 // MustHaveAccount returns an error if the account does not exist.

@@ -38,6 +38,10 @@ func (h *Handlers) getPriceLayers(ctx context.Context, _ *api.Nothing) (*api.Res
 	if err != nil {
 		return nil, err
 	}
+	late, err := h.lateChanges(book)
+	if err != nil {
+		return nil, err
+	}
 	out := &api.Response[client.PriceLayers]{}
 	out.Index, _ = h.View(func(v *fsm.View) error {
 		at := api.PriceTime(v)
@@ -53,6 +57,9 @@ func (h *Handlers) getPriceLayers(ctx context.Context, _ *api.Nothing) (*api.Res
 				discounts, out.Body.Discounts = append(discounts, wireDiscount(book, d)), &discounts
 			}
 			out.Body.RefreshURL = v.PriceRefreshURL()
+			if len(late) > 0 {
+				out.Body.LateChanges = &late
+			}
 			out.Body.OwnImports = version.Models - version.Refreshed
 			out.Body.UnknownImports = out.Body.OwnImports - version.Own
 		}

@@ -1207,6 +1207,12 @@ export type Kin = {
   "usage"?: Record<string, Integer>;
 };
 
+export type LatePriceChange = {
+  "effective_at": string;
+  "known_at": string;
+  "models": Array<string>;
+};
+
 export type Leaver = {
   "email": string;
   "keys": Array<LeftKey>;
@@ -2092,6 +2098,7 @@ export type PriceLayers = {
   "builtin"?: PriceCatalog;
   "discounts"?: Array<PriceDiscount>;
   "imported"?: PriceVersion;
+  "late_changes"?: Array<LatePriceChange>;
   "overrides": Integer;
   "own_imports"?: Integer;
   "refresh_url"?: string;

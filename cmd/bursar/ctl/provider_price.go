@@ -252,7 +252,26 @@ func priceRows(book client.PriceBook) ([]priceRow, error) {
 	if d := book.Discount; d != nil {
 		rows = append(rows, priceRow{"discount", d.Percent + "% off the prices below, for " + d.Name})
 	}
+	changes := announcedChanges(fields)
+	delete(fields, scheduleKey)
+	rows = append(rows, fieldRows(fields)...)
+	for _, change := range changes {
+		from := fmt.Sprint(" from ", change["effective_at"])
+		delete(change, "effective_at")
+		for _, row := range fieldRows(change) {
+			rows = append(rows, priceRow{row.field + from, row.value})
+		}
+	}
+	return rows, err
+}
+
+// fieldRows lists the fields of a model, or of an announced change.
+func fieldRows(fields map[string]any) (rows []priceRow) {
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		if fields[field] == nil {
+			rows = append(rows, priceRow{field, "none"})
+			continue
+		}
 		if nested, ok := fields[field].(map[string]any); ok {
 			for _, inner := range slices.Sorted(maps.Keys(nested)) {
 				value, _ := json.Marshal(nested[inner]) // it was read from JSON
@@ -266,7 +285,7 @@ func priceRows(book client.PriceBook) ([]priceRow, error) {
 		}
 		rows = append(rows, priceRow{field, value})
 	}
-	return rows, err
+	return rows
 }
 
 type pricesVersionsCmd struct{ AdminFlags }

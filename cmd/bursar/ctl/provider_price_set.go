@@ -78,6 +78,7 @@ func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 				return err
 			}
 			delete(entry, "aliases")
+			unschedule(entry, given)
 			if c.In+c.Out+c.Cached != "" { // or the list's prices would replace these for most of the week
 				delete(entry, "off_peak_pricing")
 			}
@@ -91,6 +92,32 @@ func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return table(s, overrideColumns).one(s.PutPriceOverride(ctx, c.Model, body, c.EffectiveAt.Time))
 	})
+}
+
+// scheduleKey has a model's announced changes in a price map.
+const scheduleKey = "scheduled_pricing"
+
+// announcedChanges returns the items of an entry's schedule.
+func announcedChanges(entry map[string]any) (changes []map[string]any) {
+	list, _ := entry[scheduleKey].([]any)
+	for _, item := range list {
+		if change, ok := item.(map[string]any); ok {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
+// unschedule takes the operator's own prices out of an entry's announced changes, which would replace them.
+func unschedule(entry, own map[string]any) {
+	for _, change := range announcedChanges(entry) {
+		for key := range own {
+			outer, inner, _ := strings.Cut(key, ".")
+			nested, _ := change[outer].(map[string]any)
+			delete(nested, inner)
+			delete(change, key)
+		}
+	}
 }
 
 // prices returns what the flags give, by key of the price map.

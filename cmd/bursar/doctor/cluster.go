@@ -62,7 +62,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			accounts := accountsToCheck(ctx, r, admin, o.Accounts)
 			checkCustomerKeys(ctx, r, admin, accounts)
 			checkCredits(ctx, r, admin, accounts)
-			checkPrices(ctx, r.Check("prices", ""), admin)
+			checkPrices(ctx, r.Check("prices", ""), admin, accounts)
 			checkTokenExpiries(ctx, r, admin)
 			checkCapacity(ctx, r, admin)
 			if !cluster.Drill {

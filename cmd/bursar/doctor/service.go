@@ -92,7 +92,7 @@ func checkProvider(ctx context.Context, c Check, admin *client.Admin, account, i
 	}
 }
 
-func checkPrices(ctx context.Context, c Check, admin *client.Admin) {
+func checkPrices(ctx context.Context, c Check, admin *client.Admin, accounts []string) {
 	layers, err := within(ctx, admin.PriceLayers)
 	if err != nil {
 		c.unread(err)
@@ -103,6 +103,9 @@ func checkPrices(ctx context.Context, c Check, admin *client.Admin) {
 		return
 	}
 	checkPriceAge(c, layers)
+	if layers.LateChanges != nil {
+		checkLateChanges(ctx, c, admin, accounts, *layers.LateChanges)
+	}
 	if layers.UnknownImports > 0 {
 		c.Warn("the daily refresh leaves "+count(layers.UnknownImports, "imported model")+" of unknown origin alone",
 			"import your contract prices again, then hand over the rest with `bursar prices refresh --take-over unknown`")

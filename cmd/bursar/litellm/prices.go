@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -52,5 +53,5 @@ func (d *deployment) builtinEntry() *price.Entry {
 	if m == nil || !m.Entry().Priced() {
 		return nil
 	}
-	return m.Entry()
+	return m.Entry().At(time.Now().UnixMilli())
 }

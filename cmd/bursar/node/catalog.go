@@ -21,24 +21,37 @@ type proposer = func(context.Context, fsm.Body) error
 // that leads does it.
 type builtinPrices struct {
 	machine *fsm.Machine
-	put     fsm.PutPriceCatalog
-	older   fsm.PutPriceCatalog // for a cluster that cannot take put yet
-	needs   fsm.Version         // of put
+	catalog catalog.Catalog
 	log     *slog.Logger
 
 	mu sync.Mutex // the catalog is large, so it is proposed once
+	put fsm.PutPriceCatalog // the catalog for version
+	version fsm.Version
 }
 
 func newBuiltinPrices(m *fsm.Machine, wanted bool, log *slog.Logger) *builtinPrices {
 	b := &builtinPrices{machine: m, log: log}
 	if wanted {
-		c := catalog.Builtin()
-		b.put = fsm.PutPriceCatalog{Serial: c.Serial, Source: c.Source, Text: c.Text}
-		c = c.WithoutOffPeak()
-		b.older = fsm.PutPriceCatalog{Serial: c.Serial, Source: c.Source, Text: c.Text}
+		b.catalog = catalog.Builtin()
 	}
-	b.needs = b.put.Needs()
 	return b
+}
+
+// fit returns the catalog as far as a cluster version can take it. The caller holds mu.
+func (b *builtinPrices) fit(version fsm.Version) *fsm.PutPriceCatalog {
+	if version == b.version {
+		return &b.put
+	}
+	c := b.catalog
+	if c.Text != "" && version < fsm.Version10 {
+		c = c.WithoutSchedules()
+	}
+	if c.Text != "" && version < fsm.Version7 {
+		c = c.WithoutOffPeak()
+	}
+	b.version = version
+	b.put = fsm.PutPriceCatalog(c)
+	return &b.put
 }
 
 // ensure proposes the catalog unless the cluster has it, or a newer one. done is false while the
@@ -46,10 +59,9 @@ func newBuiltinPrices(m *fsm.Machine, wanted bool, log *slog.Logger) *builtinPri
 func (b *builtinPrices) ensure(ctx context.Context, propose proposer) (done bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	version, put := b.machine.Version(), &b.put
-	if done = version >= b.needs; !done {
-		put = &b.older
-	}
+	version := b.machine.Version()
+	put := b.fit(version)
+	done = version >= fsm.Version2 && put.Serial == b.catalog.Serial
 	changes := false
 	b.machine.View(func(v *fsm.View) { changes = version >= fsm.Version2 && v.CatalogChangedBy(put) })
 	if !changes {

@@ -48,7 +48,7 @@ func (d Duties) Except(names ...string) (list []cluster.Duty) {
 		"cost reports":  admin.CostReports{Machine: d.Machine, Vault: d.Vault, Outside: d.Outside, Log: d.Log}.Run,
 		"alerts":        d.Deliver,
 		"catalog":       d.catalog.Run,
-		"price refresh": priceRefresh{url: d.PricesURL, machine: d.Machine, log: d.Log}.Run,
+		"price refresh": priceRefresh{url: d.PricesURL, catalog: d.catalog.catalog.Text, machine: d.Machine, log: d.Log}.Run,
 	}
 	for name, run := range all {
 		if !slices.Contains(names, name) {

@@ -43,6 +43,7 @@ type priceRefresh struct {
 	merges  bool     // url is the cluster's setting
 	request uint64   // see fsm.View.PriceRefreshRequest
 	early   bool     // only waiting lines have made this run due
+	catalog string   // the built-in prices in the compact form; empty: the node does without them
 	machine *fsm.Machine
 	log     *slog.Logger
 }
@@ -96,6 +97,9 @@ func (s *refreshSchedule) runIfDue(now time.Time, request uint64, linesWait bool
 func (p priceRefresh) withSetting() priceRefresh {
 	var text string
 	p.machine.View(func(v *fsm.View) { text, p.request = v.PriceRefreshURL(), v.PriceRefreshRequest() })
+	if p.machine.Version() >= fsm.Version10 { // the last run had to leave out announced changes, so the upgrade asks for one
+		p.request++
+	}
 	if p.url == nil && p.machine.Version() >= fsm.Version8 {
 		p.url, _ = input.PricesURL(text) // nil without one
 		p.merges = true
@@ -157,7 +161,7 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) (summary st
 	var heldBack []string
 	if p.merges {
 		put.Entries, heldBack = price.Refresh(before, m.Entries)
-	} else if err := p.checkDropped(edition.Version, put.Entries); err != nil {
+	} else if err := p.prepareReplacement(edition.Version, put.Entries); err != nil {
 		return "", err
 	}
 	if len(put.Entries) > 0 && !p.isInForce(put.Entries) {
@@ -173,9 +177,13 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) (summary st
 }
 
 func (p priceRefresh) present() (e fsm.PriceEdition, book *price.Book, err error) {
-	p.machine.View(func(v *fsm.View) { e = v.PriceEditionAt(max(v.Now(), time.Now().UnixMilli())) })
+	var now int64
+	p.machine.View(func(v *fsm.View) {
+		now = max(v.Now(), time.Now().UnixMilli())
+		e = v.PriceEditionAt(now)
+	})
 	book, err = p.machine.Book(e)
-	return e, book, err
+	return e, book.At(now), err
 }
 
 func (p priceRefresh) isInForce(entries []price.Entry) bool {
@@ -185,12 +193,21 @@ func (p priceRefresh) isInForce(entries []price.Entry) bool {
 	return err == nil && digest == version.Digest
 }
 
-// checkDropped refuses a file that is to replace a version, and lacks many of its models.
-func (p priceRefresh) checkDropped(version uint64, entries []price.Entry) error {
-	if version == 0 {
-		return nil
+// prepareReplacement gives a file that is to replace a version the announced changes that it lags behind. It refuses a file
+// that lacks many of the version's models.
+func (p priceRefresh) prepareReplacement(version uint64, entries []price.Entry) error {
+	var old []price.Entry
+	if version != 0 {
+		var err error
+		if old, err = p.machine.PriceMap(version); err != nil {
+			return err
+		}
 	}
-	old, err := p.machine.PriceMap(version)
+	builtin, err := price.ParseCompact(p.catalog)
+	if p.machine.Version() >= fsm.Version10 {
+		price.KeepChanges(old, entries, time.Now().UnixMilli())
+		price.KeepChanges(builtin, entries, time.Now().UnixMilli())
+	}
 	if dropped := price.Dropped(old, entries); len(dropped)*droppedShare > len(old) {
 		return fmt.Errorf("the file drops %d of %d models, such as %q; if that is right, run bursar prices import --replace", len(dropped), len(old), dropped[0])
 	}

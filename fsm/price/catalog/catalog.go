@@ -38,10 +38,16 @@ func Published(source string) *time.Time {
 	return &day
 }
 
-// WithoutOffPeak returns the catalog for a cluster before version 7. It has the serial before c's, so that c replaces it later.
-func (c Catalog) WithoutOffPeak() Catalog {
+// WithoutSchedules returns the catalog for a cluster before version 10.
+func (c Catalog) WithoutSchedules() Catalog { return c.reduced(price.CompactWithoutSchedules) }
+
+// WithoutOffPeak returns the catalog without what a cluster before version 7 cannot read besides.
+func (c Catalog) WithoutOffPeak() Catalog { return c.reduced(price.CompactWithoutOffPeak) }
+
+// reduced returns a part of the catalog. It has the serial before c's, so that c replaces it later.
+func (c Catalog) reduced(reduce func(text string) string) Catalog {
 	body := strings.TrimPrefix(c.Text, Header(c.Serial, c.Source))
-	return Read(Header(c.Serial-1, c.Source) + price.CompactWithoutOffPeak(body))
+	return Read(Header(c.Serial-1, c.Source) + reduce(body))
 }
 
 const (

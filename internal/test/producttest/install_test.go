@@ -22,7 +22,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/admin"
-	"github.com/bursar-dev/bursar/admin/insight"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
@@ -57,7 +56,7 @@ func newInstall(t *testing.T, at time.Time, version fsm.Version) *install {
 	keyFile := filepath.Join(in.dir, "master-key")
 	must(0, os.WriteFile(keyFile, vault.NewMasterKey(), 0o600))
 	in.settings = settings{
-		members: []string{adminNode}, version: version, ages: true, masterKey: must(vault.ReadMasterKey(keyFile)),
+		members: []string{adminNode}, version: version, ages: true, cacheDir: in.dir, masterKey: must(vault.ReadMasterKey(keyFile)),
 		outside: admin.Outside{PublicURL: "http://localhost"},
 		sealing: cluster.Sealing{LeastRows: 64}, // a small install's rows are sealed as a large one's are
 	}
@@ -88,7 +87,7 @@ func (in *install) restartAt(at time.Time, gracefully bool) {
 	time.Sleep(time.Until(at))
 	log := slog.New(slog.NewTextHandler(in.t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
 	n := startNode(adminNode, in.disk, in.settings, memnet.New(), log, func(err error) { in.t.Errorf("the node has failed: %v", err) })
-	in.node, n.cache = n, insight.NewCache(n.machine, in.dir)
+	in.node = n
 	n.work.Go(func() { n.cache.Run(n.alive, log) })
 	for began := time.Now(); !in.node.ready(); pause() {
 		if time.Since(began) > patience {

@@ -85,7 +85,8 @@ type settings struct {
 	sealing   cluster.Sealing
 	outside   admin.Outside
 	masterKey *vault.MasterKey
-	ages      bool // it has the duties that matter only after days
+	ages      bool   // it has the duties that matter only after days
+	cacheDir  string // of a node that ages
 }
 
 // node is one run of a node's process.
@@ -117,6 +118,9 @@ func startNode(name string, d disk, s settings, network *memnet.Network, log *sl
 	n.alive, n.end = context.WithCancel(context.Background())
 	n.control = sync.OnceValue(func() http.Handler { return admin.New(n.adminConfig()) })
 	n.machine = must(fsm.Open("/data/state", fsm.Options{FS: d.files, Logger: n.log, Observer: &n.observer, Modules: modules.All()}))
+	if s.ages {
+		n.cache = insight.NewCache(n.machine, s.cacheDir)
+	}
 	var num fsm.NodeNum
 	n.machine.View(func(v *fsm.View) {
 		for _, member := range v.Nodes() {

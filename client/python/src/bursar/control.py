@@ -1525,6 +1525,12 @@ Kin = TypedDict("Kin", {
     "usage": NotRequired[dict[str, int]],
 })
 
+LatePriceChange = TypedDict("LatePriceChange", {
+    "effective_at": str,
+    "known_at": str,
+    "models": list[str],
+})
+
 LeftKey = TypedDict("LeftKey", {
     "entity": str,
     "id": str,
@@ -2667,6 +2673,7 @@ PriceLayers = TypedDict("PriceLayers", {
     "builtin": NotRequired[PriceCatalog],
     "discounts": NotRequired[list[PriceDiscount]],
     "imported": NotRequired[PriceVersion],
+    "late_changes": NotRequired[list[LatePriceChange]],
     "overrides": int,
     "own_imports": NotRequired[int],
     "refresh_url": NotRequired[str],

@@ -30,6 +30,12 @@ function entryOf(kept: Entry, fields: Field[], further: ReturnType<typeof furthe
     const [outer = "", inner] = key.split(".");
     if (price) entry[outer] = inner ? { ...(entry[outer] as object), [inner]: exactly(price) } : exactly(price);
   }
+  // An announced change must not replace what was entered.
+  const entered = [...fields, ...further].map(({ key }) => key.split(".")[0]);
+  entry.scheduled_pricing = kept.scheduled_pricing?.map((change) => ({
+    ...Object.fromEntries(Object.entries(change).filter(([key]) => !entered.includes(key))),
+    effective_at: change.effective_at,
+  }));
   return entry;
 }
 

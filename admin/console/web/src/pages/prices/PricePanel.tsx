@@ -7,6 +7,7 @@ import { exactPlacesFor, money, shift } from "../../api/decimal";
 import { useMe } from "../../api/me";
 import {
   byMillion,
+  numbersOf,
   otherNumbers,
   overridePath,
   perMillion,
@@ -17,7 +18,8 @@ import {
   type Entry,
   type ModelPrice,
 } from "../../api/prices";
-import { useChange } from "../../api/queries";
+import { useAccount, useChange } from "../../api/queries";
+import { date, hourMinute } from "../../api/time";
 import { Beside } from "../../parts/Beside";
 import { Confirm } from "../../parts/Confirm";
 import { quote, Same } from "../../parts/Same";
@@ -55,6 +57,7 @@ export function PricePanel({ model, close }: { model: string; close: () => void 
 }
 
 function AllPrices({ entry }: { entry: Entry }) {
+  const { zone } = useAccount();
   const places = exactPlacesFor(tokenPrices.map(({ key }) => perMillion(entry, key)));
   return (
     <>
@@ -65,13 +68,24 @@ function AllPrices({ entry }: { entry: Entry }) {
         })}
       </dl>
       {otherNumbers(entry).length > 0 && <><div className="section"><h3>Other prices</h3></div><OtherPrices entry={entry} /></>}
+      {entry.scheduled_pricing?.map((change) => (
+        <div key={change.effective_at}>
+          <div className="section">
+            <h3>From {date(change.effective_at, zone)}, {hourMinute(change.effective_at, zone)}</h3>
+          </div>
+          <PriceList all={numbersOf(change)} />
+        </div>
+      ))}
       {entry.unimplemented_keys && <Text size="sm" c="dimmed">Bursar cannot charge these yet, and marks the calls that they apply to as uncertain: {entry.unimplemented_keys.join(", ")}.</Text>}
     </>
   );
 }
 
 export function OtherPrices({ entry }: { entry: Entry }) {
-  const all = otherNumbers(entry);
+  return <PriceList all={otherNumbers(entry)} />;
+}
+
+function PriceList({ all }: { all: [string, string][] }) {
   const places = exactPlacesFor(all.filter(([key]) => byMillion(key)).map(([, decimal]) => shift(decimal, 6)));
   return (
     <dl className="parts long-names">
