@@ -33,6 +33,7 @@ type Call struct {
 	Repeated   bool   // rate limits have counted the call at an earlier check
 	Standing   []byte // the name of a call that has not begun, and may never; see reservation_standing.go
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
+	Estimate   []byte // of that event, if the held amounts are a worst case; see fsm.MetadataEstimate
 
 	// Queued is how long the call has waited behind the earlier checks of its request.
 	Queued time.Duration

@@ -99,15 +99,30 @@ func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *fsm.Capability
 	return rate.Of(nano, of.Decimals), ok, nil
 }
 
-// deriveEvent adds the derived amounts of a priced event.
-func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) {
+// deriveEvent adds the derived amounts of a priced event. Errors: ErrUnavailable.
+func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) error {
+	var estimated fsm.EstimatedCosts
+	if ev.HasEstimate() && e.followsEstimates() {
+		prices, err := e.pricesAt(ev.At)
+		if err != nil {
+			return err
+		}
+		pricer := e.pricer(prices)
+		estimated = pricer.Estimate(ev)
+	}
 	for _, d := range e.derivations() {
-		if amount, ok := ev.Derive(d.AdmittedAt(sc.admitted)); ok {
+		if amount, ok := ev.Derive(d.AdmittedAt(sc.admitted), estimated); ok {
 			sc.set(d.unit, amount)
 		} else {
 			sc.usage = slices.DeleteFunc(sc.usage, func(u unitAmount) bool { return u.unit == d.unit }) // from an earlier pricing
 		}
 	}
+	return nil
+}
+
+// followsEstimates reports whether a call's estimate decides any amount.
+func (e *Enforcer) followsEstimates() bool {
+	return e.roster.Load().estimates && len(e.derivations()) > 0
 }
 
 // noteDerived tells the caller which derived capabilities have a budget for the call. It adds those that an allowed call

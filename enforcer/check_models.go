@@ -32,7 +32,8 @@ func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, 
 			lists := func(name string) bool { return sc.lists(prices.book, models, []byte(name)) }
 			return lists(model) || lists(c.Served) || slices.ContainsFunc(c.PriceAs, lists)
 		})
-		if sc.lapsed != nil { // any of its models may have served, so none gets its room back
+		followsEstimate := sc.event.HasEstimate() && e.derivedBy(it.unit) != nil
+		if sc.lapsed != nil && !followsEstimate { // any of its models may have served, so none gets its room back
 			var held int64
 			held, _, err = sc.shareOfCall(e, prices.book, it, sc.lapsed)
 			amount = max(amount, held)

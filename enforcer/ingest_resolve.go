@@ -86,8 +86,7 @@ func (sc *scratch) addEventUsage(e *Enforcer, ev *fsm.Event) error {
 	if err := e.priceEvent(ev, sc); err != nil {
 		return err
 	}
-	e.deriveEvent(ev, sc)
-	return nil
+	return e.deriveEvent(ev, sc)
 }
 
 // matchEvent collects the assignments that an event charges. c is the call that it settles, or empty.

@@ -400,6 +400,7 @@ func (e *Enforcer) readNodes() {
 			staleness = time.Duration(set.MaxStalenessMS) * time.Millisecond
 		}
 		r.Roster, r.complete, r.fences = v.Roster(), v.Version() >= fsm.Version5, v.Version() >= fsm.Version6
+		r.estimates = v.Version() >= fsm.Version10
 		r.admissions = v.Version() >= fsm.Version7
 		r.gathers = v.Version() >= fsm.Version8
 		for _, n := range v.Nodes() {

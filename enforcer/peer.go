@@ -123,6 +123,7 @@ type ExtendRequest struct {
 	Remove      []fsm.Quantity `msgpack:"v,omitempty"` // the amounts by which the hold is to shrink; from Version7 on
 	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer; none does before Version7
 	Wait        int64          `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
+	Estimate    string         `msgpack:"e,omitempty"` // that replaces the call's when it grows
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.

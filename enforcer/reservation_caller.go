@@ -22,7 +22,7 @@ import (
 //	usage      u8 × (u8+bytes, i64): what is held; older programs left it out if there was no event or model
 //	subjects   u16+bytes
 //	chain      u16+bytes; see chain
-//	extension  unused i64 | conditions | alternatives: u8 × part | parts: u8 × part
+//	extension  i64 | conditions | alternatives: u8 × part | parts: u8 × part | if the i64 is withEstimate: u16+bytes
 //	entities   u8+bytes each, up to the end
 //
 //	part        model u16+bytes | tier u8 | conditions | usage
@@ -30,7 +30,7 @@ import (
 //
 // All integers are little endian. The journal has an extension only from Version2 on, subjects from Version3
 // on, and a chain from Version5 on; see journalled. A reservation stands only from Version7 on, and its settlement
-// may wait from Version8 on.
+// may wait from Version8 on. It has an estimate from Version10 on.
 type caller []byte
 
 const (
@@ -41,6 +41,9 @@ const (
 	callerSubjects byte = 1 << 6
 	callerExtended byte = 1 << 7
 	callerFlags         = callerGathers | callerStanding | callerChain | callerSubjects | callerExtended
+
+	// withEstimate is negative, so that no amount in that place is taken for it.
+	withEstimate int64 = -1
 
 	// maxExtensionBytes, which includes the subjects, keeps a reservation within one record of the journal.
 	maxExtensionBytes = 10 << 10
@@ -92,7 +95,8 @@ func (b caller) parts(parts []CallPart) caller {
 // appendCaller appends what is kept of a call that is admitted at a time.
 func appendCaller(b caller, c *Call, at int64) caller {
 	start, tier := len(b), byte(c.Tier)
-	if c.extended() {
+	hasExtension := c.extended() || len(c.Estimate) > 0
+	if hasExtension {
 		tier |= callerExtended
 	}
 	if len(c.Subjects) > 0 {
@@ -115,7 +119,7 @@ func appendCaller(b caller, c *Call, at int64) caller {
 	if len(c.chain) > 0 {
 		b = b.long(c.chain)
 	}
-	if c.extended() {
+	if hasExtension {
 		b = appendExtension(b, c)
 	}
 	for _, id := range c.Entities {
@@ -130,7 +134,15 @@ func appendCaller(b caller, c *Call, at int64) caller {
 }
 
 func appendExtension(b caller, c *Call) caller {
-	return caller(binary.LittleEndian.AppendUint64(b, 0)).conditions(&c.Conditions).parts(c.Alternatives).parts(c.Parts)
+	var form int64
+	if len(c.Estimate) > 0 {
+		form = withEstimate
+	}
+	b = caller(binary.LittleEndian.AppendUint64(b, uint64(form))).conditions(&c.Conditions).parts(c.Alternatives).parts(c.Parts)
+	if form == withEstimate {
+		b = b.long(c.Estimate)
+	}
+	return b
 }
 
 // callerReader reads a caller from front to back.
@@ -176,8 +188,13 @@ func (b caller) read(c *Call) (at int64) {
 	if tier&callerChain != 0 {
 		c.chain = r.long()
 	}
+	c.Estimate = nil
 	if tier&callerExtended != 0 {
-		_, c.Conditions, c.Alternatives, c.Parts = r.Int64(), r.conditions(), r.parts(), r.parts()
+		form := r.Int64()
+		c.Conditions, c.Alternatives, c.Parts = r.conditions(), r.parts(), r.parts()
+		if form == withEstimate {
+			c.Estimate = r.long()
+		}
 	}
 	for len(r.Rest()) > 0 {
 		c.Entities = append(c.Entities, r.short())

@@ -21,6 +21,7 @@ func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
 		c.Usage = sumUsage(nil, e.quantities(g.was.Holds))
 	}
 	c.stands = c.stands && !req.Begun
+	c.Estimate = []byte(req.Estimate)
 	held := *c
 	if as := req.As; as != nil {
 		if c.Tier, c.Conditions = as.Tier, as.Conditions; len(as.Model) > 0 {

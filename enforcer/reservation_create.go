@@ -34,7 +34,7 @@ func (e *Enforcer) reserve(c *Call, d *Decision, sc *scratch, ap *accountPlans, 
 	if c.growth != nil {
 		return e.growOnLease(c.growth, sc.targets)
 	}
-	rec := sc.record(c, e.table.newID(rand.Uint32()), ap, now, e.c.Node)
+	rec := sc.record(e, c, e.table.newID(rand.Uint32()), ap, now, e.c.Node)
 	if !e.table.add(rec.ID, rec.Account, func(sh *tableShard, r *reservation) {
 		sh.begin(r, &rec)
 		for i, n := 0, 0; i < len(sc.targets); i++ {
@@ -50,8 +50,8 @@ func (e *Enforcer) reserve(c *Call, d *Decision, sc *scratch, ap *accountPlans, 
 }
 
 // record returns the reservation of a call. It points into sc.
-func (sc *scratch) record(c *Call, id hold.ID, ap *accountPlans, now int64, node fsm.NodeNum) journal.Reservation {
-	sc.keepCaller(c, now)
+func (sc *scratch) record(e *Enforcer, c *Call, id hold.ID, ap *accountPlans, now int64, node fsm.NodeNum) journal.Reservation {
+	sc.keepCaller(e, c, now)
 	sc.holds = sc.holds[:0]
 	for i := range sc.targets {
 		if t := &sc.targets[i]; t.amount != 0 {
@@ -65,9 +65,12 @@ func (sc *scratch) record(c *Call, id hold.ID, ap *accountPlans, now int64, node
 }
 
 // keepCaller writes what a reservation keeps of the call that was matched to sc.caller.
-func (sc *scratch) keepCaller(c *Call, at int64) {
+func (sc *scratch) keepCaller(e *Enforcer, c *Call, at int64) {
 	was := c.chain
 	c.chain = sc.pinChain()
+	if !e.roster.Load().estimates { // an older program may come to read it
+		c.Estimate = nil
+	}
 	sc.caller, c.chain = appendCaller(sc.caller[:0], c, at), was
 }
 

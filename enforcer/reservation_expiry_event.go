@@ -77,6 +77,12 @@ func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
 	}
 	ev.ID, ev.Key, ev.Member = string(c.OnExpiry), string(c.key), string(c.Member)
 	ev.Subjects = c.Subjects
+	if len(c.Estimate) > 0 {
+		ev.Metadata = map[string]string{fsm.MetadataEstimate: string(c.Estimate)}
+		for _, d := range e.derivations() { // a batch reserves its credits by name
+			c.Usage = slices.DeleteFunc(c.Usage, func(u Usage) bool { return string(u.Capability) == d.ID })
+		}
+	}
 	e.heldBy(&c, ev)
 	for _, entity := range c.Entities {
 		ev.Entities = append(ev.Entities, string(entity))

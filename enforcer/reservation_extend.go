@@ -340,7 +340,7 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err
 	}
-	sc.keepCaller(c, c.growth.at)
+	sc.keepCaller(e, c, c.growth.at)
 	c.growth.rec.Caller = slices.Clone(sc.caller)
 	err = e.decide(ctx, c, d, sc, ap, at)
 	e.advise(c, d, sc)

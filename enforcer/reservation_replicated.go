@@ -191,7 +191,7 @@ func (e *Enforcer) makeRow(ctx context.Context, c *Call, d *Decision, sc *scratc
 	if !e.table.add(id, ap.id, func(_ *tableShard, r *reservation) { r.sent = true }) {
 		return 0, ErrOverloaded
 	}
-	rec := sc.record(c, id, ap, now, e.c.Node)
+	rec := sc.record(e, c, id, ap, now, e.c.Node)
 	index, err = e.commitHold(ctx, e.newHold(&rec, withTargets(nil, sc.targets)), until)
 	if err == nil && sc.outdated(e, ap) { // its key may have been revoked meanwhile
 		err = errOutdated

@@ -177,7 +177,7 @@ func (l lineRates) at(part int) (CostRate, bool) {
 // Derive gives a priced event its amount of a derived capability, and returns that. What the sender gave
 // stays; what an earlier Derive added is computed again. ok is false if the event has no amount. An event
 // whose model has no price gets only the rates, for the day when it is repriced.
-func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
+func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, ok bool) {
 	if e.Model == "" && len(e.Parts()) == 0 && !has(e.Usage, CapUSD) {
 		return amountOf(e.Usage, c.ID), has(e.Usage, c.ID)
 	}
@@ -195,7 +195,7 @@ func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
 		}
 		if rate := rateOf(p); !has(p.Usage, c.ID) {
 			if rates[i+1] = rate.String(); has(p.Usage, CapUSD) {
-				p.Usage = plus(p.Usage, c.ID, rate.Of(amountOf(p.Usage, CapUSD), c.Decimals))
+				p.Usage = plus(p.Usage, c.ID, rate.Of(estimated.bound(i, amountOf(p.Usage, CapUSD)), c.Decimals))
 			}
 		}
 		rest -= amountOf(p.Usage, CapUSD)
@@ -209,7 +209,7 @@ func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
 	}
 	if _, derived := was.at(-1); derived || !has(e.Usage, c.ID) {
 		rate := rateOf(&own)
-		rates[0], amount, ok = rate.String(), saturate.Add(amount, rate.Of(rest, c.Decimals)), ok || has(e.Usage, CapUSD)
+		rates[0], amount, ok = rate.String(), saturate.Add(amount, rate.Of(estimated.bound(-1, rest), c.Decimals)), ok || has(e.Usage, CapUSD)
 	} else if len(parts) == 0 {
 		return amountOf(e.Usage, c.ID), true
 	}
@@ -232,6 +232,7 @@ func (t *txn) followCost(x *correction) {
 		return // a node of the release before sees only metadata there
 	}
 	e := x.event
+	hasEstimate := t.s.version() >= Version10 && e.line.Event.HasEstimate()
 	for _, name := range slices.Sorted(maps.Keys(e.line.Event.Metadata)) {
 		id, derived := strings.CutPrefix(name, MetadataRate)
 		c := t.s.caps[id]
@@ -246,6 +247,9 @@ func (t *txn) followCost(x *correction) {
 			rate, ok := rates.at(part)
 			if !ok {
 				return 0
+			}
+			if hasEstimate && by != 0 {
+				return max(-counts, x.followEstimate(c, rate, part, usd+by))
 			}
 			return max(-counts, rate.Of(usd+by, c.Decimals)-rate.Of(usd, c.Decimals))
 		}

@@ -17,6 +17,9 @@ type RepricedPart struct {
 
 // Needs implements Versioned.
 func (c Correct) Needs() Version {
+	if slices.ContainsFunc(c.Items, func(x Correction) bool { return len(x.Estimate) > 0 }) {
+		return Version10
+	}
 	if slices.ContainsFunc(c.Items, func(x Correction) bool { return x.Seq != 0 }) {
 		return Version6
 	}

@@ -15,6 +15,7 @@ type Repricing struct {
 	From, To int64          // the present and the new usd, nano-dollars
 	Pricing  *Pricing       // how To was computed
 	Parts    []RepricedPart // of a call with parts: one for each
+	Estimate EstimatedCosts // of an event that has one
 	Changes  bool           // To differs from From, or the cost of a part does
 	StandsIn bool           // a part keeps a stand-in's price, because its model still has none
 	// Why says why the event cannot be repriced. Empty: it can, even if nothing changes.
@@ -51,6 +52,11 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 	if err != nil {
 		return nil, err
 	}
+	if version == 0 {
+		if pricer.Book, err = x.withAnnouncements(pricer.Book, e.At); err != nil {
+			return nil, err
+		}
+	}
 	if e.Usage = was.Counts(); len(was.parts) > 0 {
 		e.Billing = &Billing{Parts: was.parts}
 	}
@@ -68,6 +74,11 @@ func (x *Repricer) Line(account, event string, seq, version uint64) (*Repricing,
 		return &Pricer{} // without a price, the part keeps its cost
 	}
 	err = pricer.again(&e)
+	if err == nil && e.HasEstimate() && x.m.Version() >= Version10 {
+		standsIn := r.StandsIn // the line's own usage decides that
+		r.Estimate = pricer.Estimate(&e)
+		r.StandsIn = standsIn
+	}
 	if unread != nil {
 		return nil, unread
 	}
@@ -117,6 +128,32 @@ func (r *Repricing) take(was *correctedEvent, now *Event) (found bool) {
 	return found
 }
 
+// withAnnouncements returns the book of a time with the changes that later imports have announced, in their order.
+func (x *Repricer) withAnnouncements(then *price.Book, at int64) (*price.Book, error) {
+	if x.then == then {
+		return x.announced, nil
+	}
+	var later []PriceVersion
+	x.m.View(func(v *View) {
+		for _, version := range v.s.prices {
+			if version.Announces && version.EffectiveAt > at && version.EffectiveAt <= v.Now() {
+				later = append(later, version)
+			}
+		}
+	})
+	book := then
+	for _, version := range later {
+		imports, err := x.m.PriceBook(version)
+		if err != nil {
+			return nil, err
+		}
+		book = book.Announced(imports)
+	}
+	x.then = then
+	x.announced = book
+	return book, nil
+}
+
 // pricerAt returns the prices for an event's time, with the imported ones of a version unless that is 0.
 func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
 	var edition PriceEdition
@@ -146,5 +183,6 @@ func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
 func (r *Repricing) Correction(id, reason string) Correction {
 	return Correction{
 		ID: id, Event: r.Event, Seq: r.Seq, Kind: KindReprice, Usage: []Quantity{{CapUSD, r.To}}, Pricing: r.Pricing, Parts: r.Parts, Reason: reason,
+		Estimate: r.Estimate,
 	}
 }

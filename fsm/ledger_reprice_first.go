@@ -17,6 +17,8 @@ import (
 type Repricer struct {
 	m     *Machine
 	first map[string]*Pricer // nil for a model without a later price
+
+	then, announced *price.Book // of the latest withAnnouncements
 }
 
 // Repricer returns a new Repricer.

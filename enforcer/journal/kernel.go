@@ -2,25 +2,20 @@ package journal
 
 import (
 	"encoding/hex"
-	"os"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/kernelboot"
 )
 
 // KernelBoot identifies one run of the operating system's kernel. What write(2) has handed to the
 // kernel is safe as long as that kernel runs.
 type KernelBoot [16]byte
 
-const kernelBootFile = "/proc/sys/kernel/random/boot_id"
-
 // ThisKernelBoot returns the present one, or zero if the system does not tell. Zero never equals
 // anything, so it always counts as another boot.
 func ThisKernelBoot() KernelBoot {
 	var b KernelBoot
-	text, err := os.ReadFile(kernelBootFile)
-	if err != nil {
-		return KernelBoot{}
-	}
-	digits := strings.ReplaceAll(strings.TrimSpace(string(text)), "-", "")
+	digits := strings.ReplaceAll(kernelboot.ID(), "-", "")
 	if len(digits) != hex.EncodedLen(len(b)) {
 		return KernelBoot{}
 	}

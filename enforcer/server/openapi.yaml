@@ -456,6 +456,7 @@ components:
       required: [event_id]
       properties:
         event_id: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'The id of that event. Use the id that you will ingest, so that the call counts once.'}
+        estimate: {type: string, pattern: '^[a-z0-9_]+=[0-9]+([,;][a-z0-9_]+=[0-9]+)+$', maxLength: 448, description: 'If the reservation is a worst case: what the call probably uses, as `input_tokens=1200,output_tokens=300`. Capabilities that are derived from cost are then charged by this usage, up to the reservation.'}
 
     Part:
       type: object
@@ -772,6 +773,7 @@ components:
         ttl_ms: {type: integer, minimum: ${minTTL}, maximum: ${ttl}, description: Keep the reservation for this long from now. It never expires earlier than it would have.}
         add: {$ref: '#/components/schemas/Usage', description: 'Amounts to reserve in addition, at least one. They are decided like a check.'}
         remove: {$ref: '#/components/schemas/Usage', description: 'Amounts to give back, which the call will not use. It needs `step`, and does not go with an addition.'}
+        estimate: {type: string, pattern: '^[a-z0-9_]+=[0-9]+([,;][a-z0-9_]+=[0-9]+)+$', maxLength: 448, description: 'Replaces `on_expiry.estimate`. A reservation that grows without this field loses its estimate.'}
         begun: {type: boolean, default: false, description: The call of a `standing` reservation has begun. This counts as an addition of nothing.}
         wait_ms: {type: integer, minimum: 0, maximum: 10000, default: 1000, description: How long the change may take where it needs the leader.}
         step:

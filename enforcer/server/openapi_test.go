@@ -202,6 +202,9 @@ func edges(t *testing.T, field string, ref *openapi3.SchemaRef, objects map[stri
 		return append(slices.Clone(s.Enum), "other", 1)
 	case s.Type.Is("boolean"):
 		return []any{true, false, 1}
+	case field == "estimate":
+		longest := "a=1," + strings.Repeat("x", int(*s.MaxLength)-6) + "=2"
+		return []any{"input_tokens=1,output_tokens=2", "", "output_tokens=2", "a=1,b=-2", longest, "x" + longest, 1}
 	case s.MaxLength != nil:
 		return []any{"x", "", strings.Repeat("x", int(*s.MaxLength)), strings.Repeat("x", int(*s.MaxLength)+1), 1}
 	case s.Type.Includes("string") && textSamples[field] != nil:

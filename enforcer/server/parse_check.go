@@ -157,7 +157,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkWait:
 		c.Wait = p.wait(f)
 	case checkOnExpiry:
-		c.OnExpiry = p.onExpiry(f)
+		c.OnExpiry, c.Estimate = p.onExpiry(f)
 	case checkExplain:
 		c.Explain = p.flag("explain", f)
 	case checkRepeated:
@@ -178,12 +178,16 @@ func (p *requestParser) flag(field string, f value) bool {
 }
 
 // onExpiry reads what is to be recorded when a reservation expires, and returns the event's id.
-func (p *requestParser) onExpiry(f value) (event []byte) {
+func (p *requestParser) onExpiry(f value) (event, probable []byte) {
 	if f.kind() != kindObject {
 		p.problem("on_expiry", "must be an object with an event_id")
-		return nil
+		return nil, nil
 	}
 	f.fields(func(name []byte, id value) {
+		if string(name) == "estimate" && probable == nil {
+			probable = p.estimate("on_expiry.estimate", id)
+			return
+		}
 		if string(name) != "event_id" || event != nil {
 			p.problem("on_expiry."+printable(name), "is not a known field, or is given twice")
 			return
@@ -193,7 +197,16 @@ func (p *requestParser) onExpiry(f value) (event []byte) {
 	if event == nil && len(p.problems) == 0 {
 		p.problem("on_expiry.event_id", "is required")
 	}
-	return event
+	return event, probable
+}
+
+// estimate reads what a call probably uses.
+func (p *requestParser) estimate(field string, f value) []byte {
+	text := p.text(field, f, fsm.MaxEstimateBytes)
+	if text != nil && !fsm.ValidEstimate(unsafe.String(unsafe.SliceData(text), len(text))) {
+		p.problem(field, "must name at least two amounts, as input_tokens=1200,output_tokens=300")
+	}
+	return text
 }
 
 // wait reads wait_ms.

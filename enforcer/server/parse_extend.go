@@ -18,6 +18,7 @@ const (
 	extendRemove
 	extendBegun
 	extendWait
+	extendEstimate
 )
 
 // extend reads the body of an extend.
@@ -28,7 +29,10 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	}
 	req := &enforcer.ExtendRequest{}
 	var seen fieldSet
-	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts, "remove": extendRemove, "begun": extendBegun, "wait_ms": extendWait}
+	fields := map[string]fieldSet{
+		"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts,
+		"remove": extendRemove, "begun": extendBegun, "wait_ms": extendWait, "estimate": extendEstimate,
+	}
 	v.fields(func(name []byte, f value) {
 		bit := fields[string(name)]
 		if bit == 0 {
@@ -57,6 +61,8 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 			req.Parts = p.callParts("parts", f, true)
 		case extendBegun:
 			req.Begun = p.flag("begun", f)
+		case extendEstimate:
+			req.Estimate = string(p.estimate("estimate", f))
 		case extendWait:
 			req.Wait = p.wait(f)
 		case extendStep:
@@ -79,6 +85,8 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 		p.problem("remove", "does not go with add, as, parts or begun; send two requests")
 	case seen&extendRemove != 0 && seen&extendStep == 0:
 		p.problem("step", "is required with remove, so that a repeated request removes nothing more")
+	case seen&extendEstimate != 0 && !req.Grows():
+		p.problem("estimate", "is allowed only with add, as or parts")
 	case seen&extendStep != 0 && seen&extendRemove == 0 && !req.Grows():
 		p.problem("step", "is allowed only with add")
 	}

@@ -117,6 +117,8 @@ func (t *typedRequest) readCheck(r *client.CheckRequest) {
 	if r.OnExpiry != nil {
 		c.OnExpiry = t.required(r.OnExpiry.EventID, fsm.MaxIDBytes)
 		t.require(c.ReserveTTL != 0)
+		c.Estimate = t.optional(r.OnExpiry.Estimate, fsm.MaxEstimateBytes)
+		t.require(r.OnExpiry.Estimate == "" || fsm.ValidEstimate(r.OnExpiry.Estimate))
 	}
 	c.Standing = t.optional(r.Standing, fsm.MaxIDBytes)
 	t.require(r.Standing == "" || c.ReserveTTL != 0)
