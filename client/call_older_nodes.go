@@ -34,6 +34,10 @@ func (c Conditions) onlyNames() bool {
 }
 
 func olderCheck(c CheckRequest) (CheckRequest, error) {
+	if c.OnExpiry != nil && c.OnExpiry.Estimate != "" { // while there is a node of 0.8.0, nothing follows it
+		c.OnExpiry = &OnExpiry{EventID: c.OnExpiry.EventID}
+		return c, nil
+	}
 	if c.Provider != "" || c.Standing != "" { // while there is a node of 0.5.0, no policy has lists of providers, and no reservation stands
 		c.Provider, c.Standing = "", ""
 		return c, nil
@@ -52,7 +56,7 @@ func olderCheck(c CheckRequest) (CheckRequest, error) {
 
 // inOlderForms asks with c, and with ever older forms of it while the node refuses a field.
 func inOlderForms[T any](c CheckRequest, ask func(CheckRequest) (T, error)) (answer T, err error) {
-	const forms = 3 // that olderCheck has
+	const forms = 4 // that olderCheck has
 	answer, err = ask(c)
 	for range forms {
 		if !RefusesNewFields(err) {

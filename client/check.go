@@ -89,6 +89,9 @@ const AliasPrefix = "alias:"
 // counts instead.
 type OnExpiry struct {
 	EventID string `json:"event_id"`
+	// Estimate is what the call probably uses if its reservation is a worst case, as "input_tokens=1200,output_tokens=300".
+	// Capabilities that are derived from cost follow it. Nodes of 0.8.0 refuse it.
+	Estimate string `json:"estimate,omitempty"`
 }
 
 // CheckResponse is a decision.

@@ -102,6 +102,7 @@ func (w *jsonWriter) check(c *CheckRequest) {
 		w.key("on_expiry")
 		w.b = append(w.b, '{')
 		w.key("event_id").string(c.OnExpiry.EventID)
+		w.text("estimate", c.OnExpiry.Estimate)
 		w.b = append(w.b, '}')
 	}
 	w.conditions(&c.Conditions)

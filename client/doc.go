@@ -159,3 +159,4 @@ package client
 //	transport_send*.go, transport_stream*.go  its request and response
 //	transport_reserve*.go                     its reservation, which grows and is renewed while it runs
 //	transport_settle.go                       its event
+//	transport_estimate.go                     what it has probably used, if it is charged a worst case

@@ -156,13 +156,16 @@ func (d *BatchDraft) need(g *Governed) int {
 		n, known := d.needsOf[key]
 		if !known {
 			n = len(d.needs)
-			d.needsOf[key], d.needs = n, append(d.needs, &batchNeed{check: c, total: Usage{}, sizes: map[string]*batchSize{}})
+			d.needsOf[key], d.needs = n, append(d.needs, &batchNeed{check: c, total: Usage{}, usual: Usage{}, sizes: map[string]*batchSize{}})
 		}
 		d.needs[n].add(usage)
 		return n
 	}
 	h := g.wanted()
 	own := add(g.check(h))
+	for name, amount := range g.meter.Usual() {
+		d.needs[own].usual[name] += amount
+	}
 	extras := slices.DeleteFunc(slices.Clone(g.request.Others), func(o provider.OtherModel) bool { return !o.Extra })
 	for i, p := range h.parts {
 		c := g.asked

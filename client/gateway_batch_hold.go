@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/estimate"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -36,6 +37,7 @@ type batchNeed struct {
 	check    CheckRequest // without usage
 	requests int64
 	total    Usage
+	usual    Usage // of total, what the requests probably use
 	sizes    map[string]*batchSize
 }
 
@@ -167,17 +169,19 @@ func (n *batchNeed) fill(ctx context.Context, r *Reservation) error {
 	if len(rest) == 0 {
 		return r.Extend(ctx, BatchTTL)
 	}
-	if err := growPatiently(ctx, r, rest); err != nil || len(rounding) == 0 {
+	growth := ExtendRequest{TTLMS: BatchTTL.Milliseconds(), Add: rest, Estimate: estimate.Format(n.usual)}
+	if err := growPatiently(ctx, r, growth); err != nil || len(rounding) == 0 {
 		return err
 	}
-	return r.Grow(ctx, BatchTTL, rounding)
+	growth.Add = rounding
+	return r.grow(ctx, growth)
 }
 
 // growPatiently waits a while for room that running calls hold and will not use.
-func growPatiently(ctx context.Context, r *Reservation, add Usage) error {
+func growPatiently(ctx context.Context, r *Reservation, growth ExtendRequest) error {
 	until := time.Now().Add(holdWait)
 	for try := 0; ; try++ {
-		err := r.Grow(ctx, BatchTTL, add)
+		err := r.grow(ctx, growth)
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok || !onlyHeld(denied.Decision) || time.Now().After(until) || !sleep(ctx, backoff(holdPoll, time.Second, try)) {
 			return err

@@ -39,11 +39,10 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 		g.event.mark(markUnpricedTool)
 	}
 	who.OnExpiry = &OnExpiry{EventID: id} // if this machine is lost, the price counts
+	t.journalUnsent(g.event)
 	reservation, err := t.reserve(g.reserving(ctx, g.Event), who.Account, who, onlyHeld)
 	if err != nil {
-		if g.orphaned.Load() {
-			go t.void(g.event)
-		}
+		g.endRefused(g.event)
 		return ToolCall{}, err
 	}
 	g.decision, g.event.Reservation = reservation.Decision(), reservation.ID()

@@ -247,7 +247,12 @@ func (r *Reservation) Grow(ctx context.Context, ttl time.Duration, add Usage) er
 // GrowAs is Grow for a call that goes on with another model or provider. What is held, and add, which
 // may be empty, are priced by as from now on. The hold never shrinks.
 func (r *Reservation) GrowAs(ctx context.Context, ttl time.Duration, as Part, add Usage) error {
-	if err := r.grow(ctx, ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add, As: &as}); err != nil {
+	return r.growAs(ctx, as, ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add})
+}
+
+func (r *Reservation) growAs(ctx context.Context, as Part, req ExtendRequest) error {
+	req.As = &as
+	if err := r.grow(ctx, req); err != nil {
 		return err
 	}
 	r.mu.Lock()
@@ -271,7 +276,12 @@ func (r *Reservation) growWithRemaining(ctx context.Context, until time.Time, re
 	req.Step = r.step
 	d := new(CheckResponse)
 	r.hasHeadroom.Store(false) // the node may find none, and its response may be lost
-	if err := r.client.extend(ctx, until, r.decision.Reservation, req, d); err != nil {
+	err = r.client.extend(ctx, until, r.decision.Reservation, req, d)
+	if req.Estimate != "" && RefusesNewFields(err) {
+		req.Estimate = ""
+		err = r.client.extend(ctx, until, r.decision.Reservation, req, d)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if !d.Allowed {
@@ -333,6 +343,8 @@ type ExtendRequest struct {
 	Begun bool `json:"begun,omitempty"`
 	// WaitMS is how long the change may take where it needs the leader, up to 10,000. 0: a second. Nodes of 0.6.0 refuse it.
 	WaitMS int64 `json:"wait_ms,omitempty"`
+	// Estimate replaces OnExpiry.Estimate when the hold grows; empty: it has none any more. Nodes of 0.8.0 refuse it.
+	Estimate string `json:"estimate,omitempty"`
 }
 
 // ExtendResponse answers an extend.

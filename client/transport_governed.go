@@ -188,7 +188,9 @@ func (g *Governed) drop() bool {
 		return false
 	}
 	g.cacheStake.Withdraw(0)
-	g.t.journal().Drop(g.event.ID)
+	if !g.mayExpire() || !g.t.journalUnsent(g.event) {
+		g.t.journal().Drop(g.event.ID)
+	}
 	return true
 }
 
@@ -199,6 +201,8 @@ func (g *Governed) releaseReservation() {
 	}
 	if g.orphaned.Load() || outOfReach(err) { // a node would charge it, or has
 		g.t.void(g.event)
+	} else {
+		g.t.dropUnsent(g.event.ID)
 	}
 }
 

@@ -108,6 +108,8 @@ func (g *Governed) observe() {
 	hasNews := g.meter.Begun() || g.reservesMoreThanProbable() || g.meter.Hidden() > g.event.Usage["output_tokens"]
 	if hasNews && now.Sub(g.noted) > noteEvery {
 		g.journalProgress(now)
+	} else if !hasNews {
+		g.journalEstimate(a)
 	}
 	if a.Final || a.Ended || g.readsOn {
 		return

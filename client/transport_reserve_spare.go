@@ -48,7 +48,7 @@ func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
 	return func() (remaining Usage, err error) {
 		until := time.Now().Add(wait)
 		extend := func() (err error) {
-			req := ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts}
+			req := ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts, Estimate: whole.OnExpiry.Estimate}
 			remaining, err = g.latest().growWithRemaining(context.Background(), until, req)
 			if parts != nil && errors.Is(err, ErrInvalidRequest) { // not every node is upgraded
 				return ErrUnavailable
@@ -63,7 +63,7 @@ func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
 // spareCheck returns the check that reserves h on another node.
 func (g *Governed) spareCheck(h hold) CheckRequest {
 	c := g.check(h).underWay()
-	c.OnExpiry = &OnExpiry{EventID: g.event.ID}
+	c.OnExpiry = &OnExpiry{EventID: g.event.ID, Estimate: g.usualEstimate()}
 	return c
 }
 
@@ -95,7 +95,9 @@ func (g *Governed) retrySpare(c CheckRequest, until time.Time, extend func() err
 
 func (g *Governed) reserveSpare(c CheckRequest) error {
 	g.orphaned.Store(true)
-	r, err := g.t.Client.reserveUntil(context.Background(), time.Time{}, c, aiHoldTTL) // retrySpare repeats it
+	r, err := inOlderForms(c, func(c CheckRequest) (*Reservation, error) {
+		return g.t.Client.reserveUntil(context.Background(), time.Time{}, c, aiHoldTTL) // retrySpare repeats it
+	})
 	if denied, ok := errors.AsType[*DeniedError](err); ok && (denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision)) {
 		return ErrUnavailable // the call's own first reservation may be what is in the way
 	}

@@ -41,7 +41,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	g.rejected.Store(false)
 	billed := g.event.ID != ""
 	if billed {
-		if err := g.t.journal().Begin(g.event); err != nil {
+		if err := g.journalBegin(g.event); err != nil {
 			g.fail(string(CodeUnavailable))
 			return nil, &nothingDoneError{err}
 		}
@@ -95,7 +95,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	if resp.StatusCode/100 != 2 || !billed { // it has no line in the ledger
 		g.lock()
 		defer g.unlock()
-		g.stop(meter.ProviderFailed)
+		g.stopUnbilled()
 		return resp, nil
 	}
 	resp.Header.Set(HeaderEvent, g.event.ID)
@@ -154,7 +154,8 @@ func (g *Governed) failed(ctx context.Context, err error) error {
 	switch {
 	case g.answer == nil:
 	case errors.Is(err, ErrNothingDone):
-		if g.stop(meter.ProviderFailed); g.stopped != nil { // the caller tries no other provider, and takes the call for ended
+		g.stopUnbilled()
+		if g.stopped != nil { // the caller tries no other provider, and takes the call for ended
 			g.Release()
 		}
 	case errors.Is(err, bodies.ErrFull), errors.Is(err, bodies.ErrTooLarge):
@@ -214,6 +215,9 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	a.ReadHeader(g.request, resp.Header.Get)
 	if err != nil && !a.HasFinalUsage() {
 		g.lock()
+		if len(whole) > 0 {
+			g.meter.Received()
+		}
 		a.Ended, g.answer = false, a // what has come of it is charged
 		g.unlock()
 		return g.failed(ctx, err)

@@ -118,6 +118,6 @@ func (g *Governed) journalServed(a *provider.Answer) {
 	served := servedModel{name: a.Model, tier: knownTier(tier)}
 	if a.Model != "" && served != cmp.Or(g.journaled, servedModel{name: cmp.Or(g.event.ServedModel, g.event.Model), tier: g.event.ServiceTier}) {
 		g.journaled = served
-		_ = g.t.journal().Begin(g.servedAs(g.event, servedModel{name: a.Model, tier: tier})) // it still has the call as it began
+		_ = g.journalBegin(g.servedAs(g.event, servedModel{name: a.Model, tier: tier})) // it still has the call as it began
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/estimate"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/pricename"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -22,6 +23,9 @@ const (
 
 // markCut says that the provider may have gone on, and billed more than had come.
 const markCut = "response.cut"
+
+// markSilent says that a stream was given up before its first byte, so that its output is only the usual one.
+const markSilent = "response.silent"
 
 // markEstimated says that the provider has reported no usage, so that the amounts are the gateway's estimate.
 const markEstimated = "usage.estimated"
@@ -38,6 +42,7 @@ func (g *Governed) finish(otherwise meter.Ending) *Event {
 		g.unbilled()
 		return nil
 	case !a.HasFinalUsage() && answerID(a) != "" && g.again != nil:
+		g.journalEstimate(a)
 		g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), a.ID)
 		g.forget() // that may take hours
 		go g.settleLater(a, g.await(a.ID))
@@ -123,26 +128,26 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if e.ServedModel = ""; main.Model != e.Model {
 		e.ServedModel = main.Model
 	}
-	for _, extra := range parts[1:] {
-		p := g.part(extra)
-		p.ServiceTier, p.Usage = knownTier(p.ServiceTier), amounts(extra)
-		delete(p.Usage, "requests")
-		e.Parts = append(e.Parts, p)
-	}
+	e.Parts = g.furtherParts(parts[1:])
 	if a.CostStated {
 		e.CostStated, e.Usage["usd"] = true, a.Cost
 	}
 	charge.WithFees(e.Usage)
+	fee := g.route.routerFee(g.said, parts[0].Usage.Input)
+	seen := slices.Concat(e.Parts, fee)
 	if charge.Runs && outputOf(g.parts) >= outputOf(e.Parts) {
 		e.Parts = slices.Clone(g.parts)
 	}
 	g.completeStatedCost(a, &e)
-	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
+	e.Parts = append(e.Parts, fee...)
 	if !isName(a.Model, maxModelBytes) {
 		e.mark("model")
 	}
 	if g.meter.MayGoOn(a) {
 		e.mark(markCut)
+	}
+	if e.Basis != BasisTold && g.meter.Ending() == meter.LeftInSilence {
+		e.mark(markSilent)
 	}
 	if g.resent {
 		e.mark(markResent)
@@ -151,10 +156,26 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if id := answerID(a); id != "" {
 		e.Metadata = g.with(map[string]string{"answer": id})
 	}
+	var probable string
+	if e.Basis != BasisTold {
+		probable = g.estimateOf(&e, a, parts[0], seen)
+	}
+	e.Metadata = estimate.Noted(e.Metadata, probable)
 	if limit := g.OutputLimit(); limit > 0 && a.Usage.Output >= g.meter.SentLimit() {
 		e.note(metadataLimitReached, strconv.FormatInt(limit, 10))
 	}
 	return e
+}
+
+// furtherParts returns the parts of an event for the models that have run besides the call's own.
+func (g *Governed) furtherParts(ran []provider.Part) (parts []Part) {
+	for _, extra := range ran {
+		p := g.part(extra)
+		p.ServiceTier, p.Usage = knownTier(p.ServiceTier), amounts(extra)
+		delete(p.Usage, "requests")
+		parts = append(parts, p)
+	}
+	return parts
 }
 
 // note adds to the event's metadata, which it may share with its call. It adds nothing to metadata that is nearly
@@ -209,7 +230,7 @@ func (g *Governed) completeStatedCost(a *provider.Answer, e *Event) {
 // journalAnew tells the journal what a running call has reserved now. The caller has the turn.
 func (g *Governed) journalAnew() {
 	g.event, g.journaled, g.noted = g.held(g.event.ID), servedModel{}, time.Time{}
-	_ = g.t.journal().Begin(g.event) // it still has the call as it began
+	_ = g.journalBegin(g.event) // it still has the call as it began
 	if g.answer != nil && g.meter.Begun() {
 		g.journalProgress(time.Now())
 	}
@@ -219,6 +240,7 @@ func (g *Governed) journalAnew() {
 func (g *Governed) journalProgress(now time.Time) {
 	g.noted = now
 	g.journalServed(g.answer)
+	g.journalEstimate(g.answer)
 	g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(g.answer), answerID(g.answer))
 }
 

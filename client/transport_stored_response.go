@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/estimate"
 	"github.com/bursar-dev/bursar/client/internal/fair"
 	"github.com/bursar-dev/bursar/client/internal/pricename"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -202,6 +203,7 @@ func (t *Transport) ResumeAt(to Route, e Event, answer string, base http.RoundTr
 	g.await(answer).settle(answer, func() *Event {
 		g.end()
 		e.Metadata = g.with(map[string]string{"answer": answer})
+		estimate.MakeRoom(e.Metadata)
 		t.journal().Settle(e)
 		return &e
 	})

@@ -119,6 +119,9 @@ func (s *governedStream) fill(more []byte, err error) {
 		s.err = io.ErrClosedPipe // it was closed meanwhile
 		return
 	}
+	if len(more) > 0 {
+		g.meter.Received()
+	}
 	var malformed error
 	s.ready, malformed = s.stream.Feed(s.buffer().out[:0], more)
 	if !g.meter.Begun() && len(s.ready) > 0 {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/failover"
-	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/vendorerror"
 )
 
@@ -44,7 +43,7 @@ func (s *governedStream) failEarly(r vendorerror.Reading, otherwise error) error
 	if !s.withholding || s.g.stopped != nil || !s.stream.Unbilled() {
 		return otherwise
 	}
-	s.g.stop(meter.ProviderFailed) // so nothing is settled or released
+	s.g.stopUnbilled() // so nothing is settled or released
 	return earlyError(r)
 }
 

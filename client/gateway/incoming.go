@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/decompress"
+	"github.com/bursar-dev/bursar/client/internal/estimate"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -105,6 +106,7 @@ func metadata(r *http.Request) (map[string]string, error) {
 		m[name] = value
 	}
 	delete(m, metadataTransport)
+	delete(m, estimate.Metadata)
 	delete(m, client.MetadataOverrun) // only the gateway measures that
 	return m, nil
 }

@@ -55,6 +55,18 @@ func appendLine(to []byte, l line) []byte {
 	return append(to, "}\n"...)
 }
 
+// appendEntry appends the lines that say all that is known of a call.
+func appendEntry(to []byte, e *entry) []byte {
+	if e.Settled {
+		return appendLine(to, line{Settle: &e.Event})
+	}
+	to = appendLine(to, line{Begin: &e.Event})
+	if e.Used != nil {
+		to = appendLine(to, line{Progress: e.Event.ID, Usage: e.Used, Answer: e.Answer})
+	}
+	return to
+}
+
 // write hands a line to the kernel, with those that were pending.
 func (j *Journal) write(l line) error {
 	j.pending = appendLine(j.pending, l)
@@ -127,15 +139,8 @@ func (j *Journal) replaceFile(synced bool) error {
 	w := bufio.NewWriter(f)
 	buf := appendLine(nil, line{Version: version})
 	size, _ := w.Write(buf) // Flush has the error
-	for id, e := range j.calls {
-		l := line{Begin: &e.Event}
-		if e.Settled {
-			l = line{Settle: &e.Event}
-		}
-		buf = appendLine(buf[:0], l)
-		if e.Used != nil && !e.Settled {
-			buf = appendLine(buf, line{Progress: id, Usage: e.Used, Answer: e.Answer})
-		}
+	for _, e := range j.calls {
+		buf = appendEntry(buf[:0], e)
 		size += len(buf)
 		w.Write(buf)
 	}

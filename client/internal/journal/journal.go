@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/estimate"
 )
 
 // Bounds of the journal.
@@ -32,6 +33,7 @@ var ErrUnwritable = errors.New("the journal of calls cannot be written")
 // Journal implements client.Journal.
 type Journal struct {
 	path     string
+	boot     string // this run of the kernel; empty: not known
 	log      *slog.Logger
 	client   *client.Client
 	recorder *client.Recorder
@@ -68,12 +70,13 @@ type entry struct {
 	plain   bool // it was last sent in the form of older nodes
 	waits   bool // an older node has refused it, and it is not on its way
 
-	gathered bool // it counts in gathered
+	estimated bool // the estimate of Event has changed since it was written
+	gathered  bool // it counts in gathered
 }
 
 // Open opens the journal in dir, which must be this process's alone. The calls that the process
-// before has left are for Finish.
-func Open(dir string, c *client.Client, log *slog.Logger) (*Journal, error) {
+// before has left are for Finish. boot names this run of the kernel, or is empty.
+func Open(dir, boot string, c *client.Client, log *slog.Logger) (*Journal, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -82,6 +85,8 @@ func Open(dir string, c *client.Client, log *slog.Logger) (*Journal, error) {
 	if err := j.read(); err != nil {
 		return nil, fmt.Errorf("reading the journal of calls: %w", err)
 	}
+	j.boot = boot
+	j.judgeUnsent()
 	sending := client.RecorderOptions{FlushEvery: promptWait, Senders: 4, OnRecorded: j.end, OnRejected: j.rejected}
 	j.recorder = c.NewRecorder(sending)
 	sending.Senders = 2
@@ -169,13 +174,28 @@ func (j *Journal) Begin(e client.Event) error {
 	if err := j.write(line{Begin: &e}); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnwritable, err)
 	}
+	j.keep(e)
+	return nil
+}
+
+// keep makes e all that is known of its call. The caller holds mu.
+func (j *Journal) keep(e client.Event) {
 	before := j.calls[e.ID]
 	if before == nil {
 		j.latest = e.ID
 	}
 	j.ungather(before)
 	j.calls[e.ID] = &entry{Event: e, queued: before != nil && before.queued}
-	return nil
+}
+
+// Estimate replaces the estimate of a call that has begun. The file gets it with the next progress.
+func (j *Journal) Estimate(id, text string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if e := j.calls[id]; e != nil && !e.Settled && e.Event.Metadata[estimate.Metadata] != text {
+		e.Event.Metadata = estimate.Noted(e.Event.Metadata, text)
+		e.estimated = true
+	}
 }
 
 // Progress implements client.Journal.
@@ -337,10 +357,13 @@ func (j *Journal) run() {
 		}
 		j.mu.Lock()
 		for id, e := range j.calls {
-			if e.noted {
-				e.noted = false
+			switch {
+			case e.estimated:
+				j.pending = appendEntry(j.pending, e)
+			case e.noted:
 				j.pending = appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer})
 			}
+			e.noted, e.estimated = false, false
 		}
 		live := int64(len(j.calls)) * 1024
 		err := j.flush()

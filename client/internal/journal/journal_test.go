@@ -24,7 +24,7 @@ func TestAJournalThatCannotWriteSaysSoAndRecovers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		j, err := Open(t.TempDir(), c, slog.New(slog.DiscardHandler))
+		j, err := Open(t.TempDir(), "", c, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestAScrubDropsEndedCallsAndKeepsTheOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		j, err := Open(t.TempDir(), c, slog.New(slog.DiscardHandler))
+		j, err := Open(t.TempDir(), "", c, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +112,7 @@ func TestOneAccountsBacklogDoesNotDelayAnothersEvents(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		j, err := Open(t.TempDir(), c, slog.New(slog.DiscardHandler))
+		j, err := Open(t.TempDir(), "", c, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

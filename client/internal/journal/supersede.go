@@ -5,12 +5,11 @@ import (
 	"maps"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/estimate"
 )
 
 // metadataSupersedes asks a node to replace the line of an expired reservation that has taken the event's id.
 const metadataSupersedes = "bursar.supersedes"
-
-const maxMetadataPairs = 32 // of an event
 
 // supersede reports whether an event whose id is taken is sent once more, to replace that line.
 func (j *Journal) supersede(e client.Event) bool {
@@ -19,9 +18,8 @@ func (j *Journal) supersede(e client.Event) bool {
 	}
 	metadata := map[string]string{}
 	maps.Copy(metadata, e.Metadata)
-	if metadata[metadataSupersedes] = client.BasisHeld; len(metadata) > maxMetadataPairs {
-		delete(metadata, "answer") // the gateway's own
-	}
+	metadata[metadataSupersedes] = client.BasisHeld
+	estimate.MakeRoom(metadata)
 	e.Metadata = metadata
 	go func() { _ = j.recorder.Record(context.Background(), e) }() // if that fails, the next start sends it
 	return true

@@ -23,6 +23,7 @@ const (
 	Unanswered                    // the gateway or a proxy has given up on a silent provider
 	TooLarge                      // the gateway has no room for a response in one piece
 	PromptRefused                 // the provider has refused the prompt, and bills it
+	LeftInSilence                 // the client has given up on a stream that had no byte of body for HangsAfter
 )
 
 // ErrUnanswered is the cause of a request's context that has ended because its provider was silent.
@@ -36,6 +37,8 @@ func (c *Call) Stop(a *provider.Answer, ending Ending, now time.Time) {
 		ending = ProviderFailed
 	case a.Ended: // whatever was to stop it has come too late
 		ending = Completed
+	case ending == ClientLeft && c.hangs(now):
+		ending = LeftInSilence
 	}
 	c.ending = ending
 	c.sample(a, now)
@@ -43,10 +46,23 @@ func (c *Call) Stop(a *provider.Answer, ending Ending, now time.Time) {
 	// In a pause of the text, a provider that hangs is likelier than reasoning. But a pause that has lasted until
 	// Bursar ended the call must count, or the next such call could spend the same money.
 	stoppedByBursar := ending == BudgetRefused || ending == NoDecision || ending == GatewayStopping
-	if s := &c.silence; s.paused() && !stoppedByBursar && !c.Full() && !a.Thinking && !a.Finished {
-		s.add(-s.pause)
-	}
+	c.byDefault(func() {
+		if s := &c.silence; s.paused() && !stoppedByBursar && !a.Thinking && !a.Finished {
+			s.add(-s.pause)
+		}
+	})
 }
+
+// HangsAfter is how long a stream has had no byte of body when a provider that hangs is likelier than a model that reasons.
+const HangsAfter = 30 * time.Second
+
+func (c *Call) hangs(now time.Time) bool {
+	hasNothing := !c.hasBody && !c.Begun()
+	return c.Request.Stream && hasNothing && now.Sub(c.sent) >= HangsAfter
+}
+
+// Ending returns how a call has ended, after Stop.
+func (c *Call) Ending() Ending { return c.ending }
 
 // Charge is what a call is charged that has not reported its usage.
 type Charge struct {
@@ -78,7 +94,7 @@ func (c *Call) charge(a *provider.Answer, text int64, ending Ending) Charge {
 		hidden, goesOn = c.hiddenIf(c.expectsHiddenOutput()), false
 	case ConnectionLost: // a part of the response shows that it had finished
 		hidden, goesOn = c.hiddenIf(c.expectsHiddenOutput()), goesOn && text == 0
-	case Unanswered: // it hangs, or makes a response that nobody will see
+	case Unanswered, LeftInSilence: // it hangs, or makes a response that nobody will see
 		hidden, goesOn = c.hiddenIf(a.Thinking), true
 	case TooLarge: // it has made all of it
 		hidden, goesOn = c.hiddenIf(true), true

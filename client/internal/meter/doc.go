@@ -26,6 +26,7 @@
 //	steps.go      their sizes
 //	silence.go    the time in which a model may make tokens that do not show
 //	charge.go     how a call ends, and what it is charged
+//	estimate.go   what the default mode would charge a call that reserves its worst case
 //	seen.go       what has come of a response without usage
 //	overrun.go    why a call has used more than it had reserved
 //	history.go, learn.go    what an account's earlier calls teach

@@ -31,7 +31,7 @@ func (c *Call) Wanted() Amount {
 	if r.Endpoint.Media() {
 		return Amount{media: r.MediaUsage(c.Guess.InTokens(), nil).Amounts()}
 	}
-	m := c.tokens(c.Full() || c.Unstoppable() || r.SpeaksInChat())
+	m := c.tokens(c.ReservesWorstCase())
 	m.input, m.fees = m.input+c.toolInput()+c.usualTools, c.toolFees()
 	needsMarks := r.Endpoint.CachesOnRequest() || strings.Contains(c.Model, "claude")
 	markedByGateway := r.Translated && needsMarks

@@ -14,6 +14,9 @@ type run struct {
 	steps   growthSteps
 	ending  Ending
 
+	defaultSilence silence // of a call in another mode; see estimate.go
+	hasBody        bool    // a byte of the response's body has come
+
 	inputRefused bool // more input than was estimated could not be reserved
 
 	// Of the latest Observe.
@@ -26,8 +29,12 @@ type run struct {
 // Start begins to follow a request that goes out now. remaining is what its admission has left of the budgets.
 func (c *Call) Start(remaining Usage, now time.Time) {
 	c.run = run{sent: now, steps: growthStepsFrom(remaining), silence: silence{sure: c.Request.Reasoning == provider.ReasoningOn}}
+	c.defaultSilence = c.silence
 	c.sample(new(provider.Answer), now)
 }
+
+// Received notes a byte of the response's body.
+func (c *Call) Received() { c.hasBody = true }
 
 // Begin notes the first event of a stream.
 func (c *Call) Begin(now time.Time) { c.first = now }

@@ -94,7 +94,9 @@ func (c *Call) NeedsTicks(a *provider.Answer) bool { return c.silence.open || c.
 
 // Waited says that the reader has waited for the provider since the last tick. A pause in the text that lasts counts
 // from its beginning.
-func (c *Call) Waited(a *provider.Answer) {
+func (c *Call) Waited(a *provider.Answer) { c.inBothModes(func() { c.extendPause(a) }) }
+
+func (c *Call) extendPause(a *provider.Answer) {
 	s := &c.silence
 	if s.open || !c.mayResumeReasoning(a) {
 		return
@@ -107,6 +109,10 @@ func (c *Call) Waited(a *provider.Answer) {
 
 // sample brings the call's silence up to now.
 func (c *Call) sample(a *provider.Answer, now time.Time) {
+	c.inBothModes(func() { c.sampleInMode(a, now) })
+}
+
+func (c *Call) sampleInMode(a *provider.Answer, now time.Time) {
 	s := &c.silence
 	if a.Thinking || a.ShownReasoning+a.Usage.Reasoning > 0 {
 		s.sure = true
@@ -122,6 +128,8 @@ func (c *Call) sample(a *provider.Answer, now time.Time) {
 
 // WentOnUntil says that a background response, which is lost, has been made all the time.
 func (c *Call) WentOnUntil(now time.Time) {
-	c.silence.sure, c.silence.open = true, true
-	c.silence.sample(now, c.silence.made, false)
+	c.inBothModes(func() {
+		c.silence.sure, c.silence.open = true, true
+		c.silence.sample(now, c.silence.made, false)
+	})
 }

@@ -204,20 +204,34 @@ func (c *chat) bill() {
 		if books.style == "unasked" { // its first second is taken for latency
 			bill.Least.Output = max(0, bill.Least.Output-chunkTokens*int64(time.Second/chunkTime))
 		}
+		bill.Least.Reasoning = min(bill.Least.Reasoning, bill.Least.Output)
+		if c.full {
+			bill.Estimate = new(bill)
+		}
 		if c.strict {
 			bill.Most = c.most()
 		}
-		bill.Least.Reasoning = min(bill.Least.Reasoning, bill.Least.Output)
 	}
 	if books.model == finisher && books.finishesUnseen() { // so its input is estimated
 		bill.Least.Input, bill.Most.Input = 1, c.most().Input
 	}
-	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
+	wasOnItsWay := c.gateway.wasSending(c.prompt)                           // no journal can know whether such a call has arrived
+	if c.gateway.crashedIn(c.span) && (books.arrived != 0 || wasOnItsWay) { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)
 		bill = oracle.Bill{Least: oracle.Usage{Requests: 1, Input: 1, Output: min(bill.Least.Output, books.output-forgotten)}, Most: c.most(), Optional: books.output == 0}
 	}
-	if unseen := books.finishesUnseen() || c.gateway.crashedIn(c.span); books.model == finisher && unseen && !c.full {
-		bill.Least.Output = min(bill.Least.Output, usualTokens)
+	isUnseen := books.model == finisher && (books.finishesUnseen() || c.gateway.crashedIn(c.span))
+	if isUnseen || c.gateway.crashedIn(c.span) {
+		bill.Estimate = &oracle.Bill{Least: bill.Least, Most: bill.Most}
+	}
+	if isUnseen {
+		bill.Estimate.Least.Output = min(bill.Least.Output, usualTokens)
+	}
+	if isUnseen && !c.full {
+		bill.Least = bill.Estimate.Least
+	}
+	if books.style == "unasked" && bill.Estimate != nil { // the default mode expects no reasoning of a model that has shown none
+		bill.Estimate.Least.Output, bill.Estimate.Least.Reasoning = 0, 0
 	}
 	if books.output > 0 || bill.Optional {
 		c.Bills[c.Name] = bill

@@ -3,9 +3,14 @@ package producttest
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
+	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing/synctest"
@@ -24,13 +29,13 @@ const ownGateway = "own"
 // gatewayProcess is one run of a gateway.
 type gatewayProcess struct {
 	*gateway.Gateway
-	dir      string
-	requests atomic.Int64  // to nodes, in progress
-	crashed  atomic.Int64  // when, as an oracle.Time; 0: it runs
-	down     time.Duration // how long it stayed down then
-	resumes  atomic.Int64  // when its pause ends, in Unix nanoseconds
-	chats    atomic.Int64  // so far
-	typed    atomic.Int64  // responses that ownGateway got as Go values
+	dir     string
+	sending sync.Map      // the bodies of the requests to the provider that were begun before any crash
+	crashed atomic.Int64  // when, as an oracle.Time; 0: it runs
+	down    time.Duration // how long it stayed down then
+	resumes atomic.Int64  // when its pause ends, in Unix nanoseconds
+	chats   atomic.Int64  // so far
+	typed   atomic.Int64  // responses that ownGateway got as Go values
 }
 
 // awake waits while the gateway is paused. It then sends and receives nothing, but its timers run.
@@ -68,8 +73,6 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		if g.awake(); g.crashed.Load() != 0 {
 			return nil, errCrashed
 		}
-		g.requests.Add(1)
-		defer g.requests.Add(-1)
 		if doomed := r.doomed.Load(); doomed != nil && request.Header.Get(client.HeaderCheck) != "" {
 			return doomed.withhold(request)
 		}
@@ -80,7 +83,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		c.Close()
 		c = r.newOwnClient(g)
 	}
-	out := &http.Transport{MaxResponseHeaderBytes: 1 << 16, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+	out := &http.Transport{MaxResponseHeaderBytes: 1 << 16, Proxy: g.noteSending, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 		if g.crashed.Load() != 0 {
 			return nil, errCrashed
 		}
@@ -113,6 +116,24 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 	})
 }
 
+// noteSending is a transport's Proxy, which sees each request before it goes out.
+func (g *gatewayProcess) noteSending(request *http.Request) (*url.URL, error) {
+	if request.URL.Host == "provider" && request.GetBody != nil && g.crashed.Load() == 0 {
+		g.sending.Store(request, string(must(io.ReadAll(must(request.GetBody())))))
+	}
+	return nil, nil
+}
+
+// wasSending reports whether a request with a prompt was handed to the network.
+func (g *gatewayProcess) wasSending(prompt string) bool {
+	for _, body := range g.sending.Range {
+		if strings.Contains(body.(string), strconv.Quote(prompt)) {
+			return true
+		}
+	}
+	return false
+}
+
 // sentCheck is a gateway's request for a reservation.
 type sentCheck struct {
 	node string
@@ -136,14 +157,10 @@ func (r *run) noteReserving(event, node string) {
 	r.checks[event] = append(r.checks[event], sentCheck{node, r.now()})
 }
 
-// crash kills a gateway, and starts it again. It waits for a moment when no check is on its way, since the
-// line for such a check would not say which call it is for.
+// crash kills a gateway, and starts it again.
 func (t *tenant) crash(s step) {
 	g := t.gateways[s.args[0]]
-	t.await("the gateway's requests end", func() bool {
-		synctest.Wait()
-		return g.requests.Load() == 0
-	})
+	synctest.Wait()
 	g.crashed.Store(int64(t.now()))
 	g.down = s.duration("down", 0)
 	t.startGateway(s.args[0], g)

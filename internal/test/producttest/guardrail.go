@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
@@ -28,12 +29,13 @@ type finding struct {
 	refusal client.Code // of the request
 }
 
-const findingMarks, bannedWord = "!?#", " dog"
+const findingMarks, bannedWord = "!?#~", " dog"
 
 var findings = map[string]finding{
 	"masked":    {mark: "!"},
 	"blocked":   {mark: "?", refusal: client.CodeGuardrailBlocked},
 	"unscanned": {mark: "#", refusal: client.CodeGuardrailUnavailable},
+	"slow":      {mark: "~", refusal: client.CodeGuardrailBlocked},
 	"response":  {word: bannedWord},
 }
 
@@ -44,6 +46,9 @@ func scan(w http.ResponseWriter, r *http.Request) {
 	switch all := strings.Join(in.Texts, "\n"); {
 	case strings.Contains(all, findings["unscanned"].mark):
 		w.WriteHeader(http.StatusInternalServerError)
+	case strings.Contains(all, findings["slow"].mark):
+		time.Sleep(2 * time.Second)
+		fallthrough
 	case strings.Contains(all, findings["blocked"].mark), strings.Contains(all, bannedWord):
 		fmt.Fprint(w, `{"action":"BLOCKED"}`)
 	case strings.Contains(all, findings["masked"].mark):

@@ -48,6 +48,7 @@ type Hold struct {
 type Bill struct {
 	Least, Most Usage
 	Optional    bool
+	Estimate    *Bill // the bounds of its credits, if its other amounts may be a worst case
 }
 
 // Call is one call of a model, or one batch.

@@ -76,9 +76,14 @@ func (j *judge) checkAmounts(c *Call, bill Bill, l Line) {
 	byTokens := bill.Most.USD == 0 && bill.Most.Credits == 0
 	for _, metric := range Metrics {
 		least, most, got := c.amount(metric, bill.Least), c.amount(metric, bill.Most), l.Amounts[metric]
+		isEstimated := metric == "credits" && bill.Estimate != nil
+		if isEstimated {
+			least = c.amount(metric, bill.Estimate.Least)
+			most = min(c.amount(metric, bill.Estimate.Most), c.amount(metric, stated))
+		}
 		if got < least || got > most {
 			j.report(WrongLedger, "%s was billed %s %s, and its line has %d", l.Bill, between(least, most), metric, got)
-		} else if want := c.amount(metric, stated); byTokens && metric != "tokens" && got != want {
+		} else if want := c.amount(metric, stated); byTokens && metric != "tokens" && !isEstimated && got != want {
 			j.report(WrongLedger, "%s has %d %s for %+v, want %d", l.Bill, got, metric, stated, want)
 		}
 	}
