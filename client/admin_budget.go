@@ -53,7 +53,7 @@ type Assignment struct {
 	UpdatedAt       *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
 	Models  []string `json:"models,omitempty" identity:"" doc:"names and patterns such as claude-opus-*; only these models count against it"`
-	Subject string   `json:"subject,omitempty" identity:"" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
+	Subject string   `json:"subject,omitempty" address:"subject" identity:"" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
 	Default string   `json:"default,omitempty" file:"-" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 
 	GuaranteeAllocations bool `json:"guarantee_allocations,omitempty" label:"guarantee of allocations" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit"`

@@ -85,9 +85,9 @@ type BookedBill struct {
 type ManualEntry struct {
 	ID         string `json:"id" pattern:"^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$" doc:"chosen by the caller; the same id counts once"`
 	Entity     string `json:"entity,omitempty" doc:"the team or other entity that it charges; default: the member's team"`
-	Member     string `json:"member,omitempty" doc:"the email of the person whom it charges"`
+	Member     string `json:"member,omitempty" address:"member" doc:"the email of the person whom it charges"`
 	FromEntity string `json:"from_entity,omitempty" doc:"makes it a move: this entity is relieved of the amount"`
-	FromMember string `json:"from_member,omitempty" doc:"the same for a person"`
+	FromMember string `json:"from_member,omitempty" address:"member" doc:"the same for a person"`
 	Provider   string `json:"provider"`
 	Date       string `json:"date,omitempty" doc:"as 2026-01-31, in the account's time zone; default: today"`
 	USD        int64  `json:"usd" doc:"nano-dollars; negative for a refund"`

@@ -64,6 +64,8 @@ type Member struct {
 
 	LedgerEmail string `json:"ledger_email,omitempty" readOnly:"true" doc:"after a change of address: the first one, which the ledger and budgets go on using"`
 
+	FormerEmails []string `json:"former_emails,omitempty" readOnly:"true" doc:"their other addresses, which find their history and identify nobody"`
+
 	Team string `json:"team,omitempty" readOnly:"true" doc:"the team or project whose limits and models the member has, or else the account. Only a move changes it. Absent if the caller may not read its members"`
 
 	ActiveKeys int `json:"active_keys,omitempty" readOnly:"true" doc:"how many of the member's own API keys work, without child keys; they stop when the member is suspended or removed"`
@@ -176,7 +178,7 @@ func (a *Admin) RemoveMember(ctx context.Context, account, id string) error {
 
 // ErasureRequest names the person to erase from an account.
 type ErasureRequest struct {
-	Subject string `json:"subject" minLength:"3" maxLength:"289" doc:"such as end_user:u-17 or member:ada@example.com"`
+	Subject string `json:"subject" address:"subject" minLength:"3" maxLength:"289" doc:"such as end_user:u-17 or member:ada@example.com"`
 	DryRun  bool   `json:"dry_run,omitempty" doc:"true: only report what would be removed and what would remain"`
 }
 

@@ -174,7 +174,7 @@ type Trial struct {
 	Usage    Usage    `json:"usage,omitempty" doc:"in each capability's smallest unit; if omitted: one request"`
 	Model    string   `json:"model,omitempty"`
 	IP       string   `json:"ip,omitempty"`
-	Member   string   `json:"member,omitempty"`
+	Member   string   `json:"member,omitempty" address:"member"`
 	Subjects Subjects `json:"subjects,omitempty"`
 }
 

@@ -15,6 +15,7 @@
 //	merge:"add"            an edit adds to the list, and does not replace it. "whole": an edit replaces the object
 //	since:"8"              programs for an earlier cluster version do not know it; see KeepUnknown
 //	shownBy:"header_names" it is a secret, of which responses have only that other field
+//	address:"member"       it takes any of a member's addresses, and the server stores the first. "subject": after member:
 //	managedBy:"source"     the list's items that have that field are kept by something else, so no write lists them
 //	label:"alerts"         what people call it, if not its name. %s stands for the label of the object that has it
 //	item:"per-member"      a word before the name of each budget in the list

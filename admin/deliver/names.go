@@ -62,7 +62,7 @@ func (r *run) names(a *fsm.Alert, reader string) Names {
 		if customer := v.CustomerOf(a.Account, a.Entity); customer != nil && customer.ID != a.Entity {
 			n.Entity += " (" + cmp.Or(customer.Name, customer.ID) + ")"
 		}
-		if m := people.Of(v).MemberByEmail(a.Account, reader); m != nil && n.Request != nil {
+		if m := people.Of(v).MemberByAnyAddress(a.Account, reader); m != nil && n.Request != nil {
 			n.Reader = n.Request.AskedBy(m.ID)
 		} else if m != nil {
 			n.Reader = m.ID == n.Member
@@ -93,7 +93,7 @@ func (n *Names) nameHolder(v *fsm.View, a *fsm.Alert, subject string) {
 	switch name, value, _ := strings.Cut(subject, ":"); {
 	case name == fsm.SubjectMember:
 		n.Entity, n.Person = value, true
-		if m := people.Of(v).MemberByEmail(a.Account, value); m != nil {
+		if m := people.Of(v).MemberByAnyAddress(a.Account, value); m != nil {
 			n.Entity, n.Member = memberName(v, m), m.ID
 		}
 	case name != "":

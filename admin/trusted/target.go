@@ -122,7 +122,12 @@ func placeOf(w *fsm.View, x *trust.Trust, claims jwt.Claims) (member, entity str
 		if x.MemberClaim == "email" && claims.Text("email_verified") == "false" {
 			return "", "", refuse("its email is not verified", x).about(claims, "")
 		}
-		m = s.MemberByEmail(x.Account, name)
+		var isFormer bool
+		m, isFormer = s.Identify(x.Account, name)
+		if isFormer {
+			refusal := refuse("its email "+people.FormerAddressAdvice, x)
+			return "", "", refusal.about(claims, "its claim %s is %.200q, which %s", x.MemberClaim, name, people.FormerAddressAdvice)
+		}
 	}
 	if m == nil {
 		return "", "", refuse("it names no member", x).about(claims, "its claim %s is %.200q, which is no member's email", x.MemberClaim, name)

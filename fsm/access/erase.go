@@ -12,7 +12,7 @@ var _ fsm.Eraser = (*State)(nil)
 
 // PlanErasure implements fsm.Eraser. A member's own keys lose their names, and policies no longer list the member.
 func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
-	owner := people.Of(v).MemberByEmail(x.Account, x.Email())
+	owner := people.Of(v).MemberByAnyAddress(x.Account, x.Email())
 	var keys []Key
 	for id, k := range s.keys {
 		if id.Account != x.Account {

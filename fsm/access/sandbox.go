@@ -37,7 +37,7 @@ func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 // copyOwnKeys adds what moves with the scope's members.
 func (s *State) copyOwnKeys(c *fsm.SandboxCopy) {
 	for _, email := range c.Members {
-		if m := people.Of(c.View()).MemberByEmail(c.Account, email); m != nil {
+		if m := people.Of(c.View()).MemberByAnyAddress(c.Account, email); m != nil {
 			c.Entity(email) // which stands for them
 			for k := range s.Owned(c.Account, m.ID) {
 				c.Entity(k.ID)

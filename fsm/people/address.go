@@ -14,6 +14,7 @@ import (
 //
 // Invariants:
 //   - In an account, an address names at most one member, until that member is erased.
+//   - A former address finds history, and identifies nobody: its mailbox may have gone to a newcomer.
 //   - Only the person changes the address that they sign in with. A directory changes that of its own member.
 
 // maxAddresses bounds the addresses that a member has had.
@@ -58,7 +59,47 @@ func (s *State) ChangedAddresses(account string) map[string][]string {
 // MemberOfPerson returns a person's member in an account, or nil.
 func (s *State) MemberOfPerson(account, person string) *Member { return s.memberOf(account, person) }
 
-// personIn returns the person whom an account means by an address in lower case, or nil.
+// MemberByAnyAddress answers "whose spend is this?": it returns the member who has or had an address, or nil.
+// Never give anybody the rights of that member; see Identify.
+func (s *State) MemberByAnyAddress(account, email string) *Member {
+	email = strings.ToLower(email)
+	if m := s.memberOf(account, s.emails[email]); m != nil && len(m.Addresses) == 0 {
+		return m
+	}
+	return s.in(account).addresses[email]
+}
+
+// Identify answers "who is this?": it returns the member whose present address this is, or nil.
+// isFormer reports that a member has left the address, so that it cannot become a new member's either.
+func (s *State) Identify(account, email string) (m *Member, isFormer bool) {
+	m = s.MemberByAnyAddress(account, email)
+	if m != nil && s.Address(m) != strings.ToLower(email) {
+		return nil, true
+	}
+	return m, false
+}
+
+// FormerAddressAdvice follows an address that Identify has found to be a former one. Strangers read it, so it names nobody.
+const FormerAddressAdvice = "is a member's former address, and identifies nobody; for that member, use their present address. " +
+	"Somebody else needs another address, until an owner has removed and erased that member"
+
+// refusesAddress reports whether a command must not take an address for anybody. Before Version10 a former one passed.
+func (s *State) refusesAddress(v fsm.ModuleView, account, email string) bool {
+	_, isFormer := s.Identify(account, email)
+	return isFormer && v.Version() >= fsm.Version10
+}
+
+// HasLeftMailbox reports whether a directory has replaced the address that a person signs in with. Their password still
+// works with that address, but mail to it proves nothing.
+func (s *State) HasLeftMailbox(p *Person) bool {
+	return slices.ContainsFunc(s.ownMembers(p.ID), func(m *Member) bool {
+		// An address that the person has chosen beside the directory's comes later in the list.
+		signIn := slices.Index(m.Addresses, p.Email)
+		return signIn >= 0 && signIn < slices.Index(m.Addresses, m.Address)
+	})
+}
+
+// personIn returns the person who has or had an address in lower case, or nil. Its callers refuse a former address.
 func (s *State) personIn(account, email string) *Person {
 	if m := s.in(account).addresses[email]; m != nil {
 		return s.Person(m.Person)
@@ -92,7 +133,7 @@ func (s *State) readdress(next *Member, email string) *fsm.Error {
 	if email == s.Address(next) {
 		return nil
 	}
-	if other := s.MemberByEmail(next.Account, email); other != nil && other.ID != next.ID {
+	if other := s.MemberByAnyAddress(next.Account, email); other != nil && other.ID != next.ID {
 		return errAddressTaken
 	}
 	all := s.AddressesOf(next)

@@ -39,7 +39,7 @@ func (s *State) PersonBehind(id string) (email string, accounts []string) {
 // PlanErasure implements fsm.Eraser. The member stays, because keys, requests and audit entries have its id. It gets a
 // person without a name, whom nobody can sign in as or invite. The real person goes with their last account.
 func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
-	m := s.MemberByEmail(x.Account, x.Email())
+	m := s.MemberByAnyAddress(x.Account, x.Email())
 	if m == nil || !strings.Contains(x.Email(), "@") {
 		return nil
 	}

@@ -2,7 +2,6 @@ package people
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -114,21 +113,14 @@ func (s *State) NameOf(m *Member) string {
 }
 
 // HasMember reports whether an account has a member with an email. The core asks it.
-func (s *State) HasMember(account, email string) bool { return s.MemberByEmail(account, email) != nil }
+func (s *State) HasMember(account, email string) bool {
+	return s.MemberByAnyAddress(account, email) != nil
+}
 
 // Invited returns the member whose invitation has the digest, or nil.
 func (s *State) Invited(digest [32]byte) *Member {
 	at := s.invitations[digest]
 	return s.Member(at.account, at.id)
-}
-
-// MemberByEmail returns the member of an account with a present or former address, or nil.
-func (s *State) MemberByEmail(account, email string) *Member {
-	email = strings.ToLower(email)
-	if m := s.memberOf(account, s.emails[email]); m != nil && len(m.Addresses) == 0 {
-		return m
-	}
-	return s.in(account).addresses[email]
 }
 
 // ListMembers lists an account's members by id.

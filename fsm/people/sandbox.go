@@ -30,7 +30,7 @@ func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 
 // SandboxMember implements fsm.MemberDirectory.
 func (s *State) SandboxMember(c *fsm.SandboxCopy, email string) {
-	copyWithPlaces(c, s.MemberByEmail(c.Account, email))
+	copyWithPlaces(c, s.MemberByAnyAddress(c.Account, email))
 }
 
 func copyMember(c *fsm.SandboxCopy, m *Member) {

@@ -138,7 +138,7 @@ func (s *State) MemberNamed(account, name string) string {
 	if id := s.listing(account).names[name]; id != "" && s.Listed(account, id) != nil {
 		return id
 	}
-	if m := s.MemberByEmail(account, name); m != nil && !m.Removed && strings.EqualFold(s.Listed(account, m.ID).UserName, name) {
+	if m := s.MemberByAnyAddress(account, name); m != nil && !m.Removed && strings.EqualFold(s.Listed(account, m.ID).UserName, name) {
 		return m.ID
 	}
 	return ""

@@ -70,6 +70,9 @@ func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) 
 		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
 			return nil, forbidden("identity provider %q does not vouch for an email of its domains; its admin can say which domains it has, and whether emails are verified", provider.ID)
 		}
+		if s.refusesAddress(v, c.Account, c.Email) {
+			return nil, forbidden("the email that identity provider %q has for you %s", provider.ID, FormerAddressAdvice)
+		}
 		old = s.personIn(c.Account, c.Email)
 	}
 	if old == nil {

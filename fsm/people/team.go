@@ -30,7 +30,7 @@ func (m *Member) Place() string {
 
 // TeamByEmail implements fsm.MemberDirectory.
 func (s *State) TeamByEmail(account, email string) string {
-	if m := s.MemberByEmail(account, email); m != nil {
+	if m := s.MemberByAnyAddress(account, email); m != nil {
 		return m.Team()
 	}
 	return ""

@@ -192,7 +192,7 @@ func Delegated(v fsm.ModuleView, r *Request) (_ *people.Member, left int64) {
 // MemberOfSubject returns the member that a budget's subject names, or nil.
 func MemberOfSubject(v fsm.ModuleView, account, subject string) *people.Member {
 	if email, ok := strings.CutPrefix(subject, fsm.SubjectMember+":"); ok {
-		return people.Of(v).MemberByEmail(account, email)
+		return people.Of(v).MemberByAnyAddress(account, email)
 	}
 	return nil
 }

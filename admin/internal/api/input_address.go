@@ -11,7 +11,10 @@ import (
 )
 
 // The books know a member by their first address. A filter or a budget that names a later one would match no call, so each
-// request's input is rewritten here, before any handler sees it.
+// request's input is rewritten here, before any handler sees it. A tag marks the fields:
+//
+//	address:"member"    an address
+//	address:"subject"   a subject with its value, which is an address after "member:"
 
 // LedgerEmail returns a member's first address if they now have another, or "".
 func LedgerEmail(m *people.Member) string {
@@ -34,7 +37,7 @@ func (a *API) FirstAddress(account, email string) string {
 	return email
 }
 
-// useFirstAddresses rewrites the fields Member, FromMember and Subject of an input, at any depth.
+// useFirstAddresses rewrites the marked fields of an input, at any depth.
 func (a *API) useFirstAddresses(account string, input any) {
 	if account == "" {
 		return
@@ -46,27 +49,27 @@ func (a *API) useFirstAddresses(account string, input any) {
 	}
 }
 
-func (a *API) rewriteAddresses(account, field string, x reflect.Value) {
+func (a *API) rewriteAddresses(account, mark string, x reflect.Value) {
 	switch x.Kind() {
 	case reflect.Pointer:
-		a.rewriteAddresses(account, field, x.Elem())
+		a.rewriteAddresses(account, mark, x.Elem())
 	case reflect.Slice:
 		if x.Type().Elem().Kind() == reflect.Uint8 {
 			return
 		}
 		for i := range x.Len() {
-			a.rewriteAddresses(account, field, x.Index(i))
+			a.rewriteAddresses(account, mark, x.Index(i))
 		}
 	case reflect.Struct:
 		for i := range x.NumField() {
 			if f := x.Type().Field(i); f.IsExported() || f.Anonymous {
-				a.rewriteAddresses(account, f.Name, x.Field(i))
+				a.rewriteAddresses(account, f.Tag.Get("address"), x.Field(i))
 			}
 		}
 	case reflect.String:
-		if email, isMember := strings.CutPrefix(x.String(), MemberPrefix); isMember && field == "Subject" {
+		if email, isMember := strings.CutPrefix(x.String(), MemberPrefix); isMember && mark == "subject" {
 			x.SetString(MemberPrefix + a.FirstAddress(account, email))
-		} else if field == "Member" || field == "FromMember" {
+		} else if mark == "member" {
 			x.SetString(a.FirstAddress(account, x.String()))
 		}
 	}

@@ -41,7 +41,7 @@ func MemberOrKeyName(v *fsm.View, account, id string) string {
 // MemberName returns the name of the member with an email, or "". The caller must be that member, or read the members at
 // one of their places, or the audit trail, which names everybody.
 func MemberName(ctx context.Context, v *fsm.View, account, email string) string {
-	m := people.Of(v).MemberByEmail(account, email)
+	m := people.Of(v).MemberByAnyAddress(account, email)
 	if m == nil || Caller(ctx).actor.Type == fsm.ActorEmbed {
 		return ""
 	}

@@ -35,7 +35,7 @@ type listBalancesInput struct {
 	Account    string `path:"account"`
 	Entity     string `query:"entity" doc:"only for this entity"`
 	Capability string `query:"capability" doc:"only for this capability"`
-	Subject    string `query:"subject" doc:"only for this value of a subject, such as end_user:u-17"`
+	Subject    string `query:"subject" address:"subject" doc:"only for this value of a subject, such as end_user:u-17"`
 	Limit      int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After      string `query:"after" doc:"the next cursor of the previous page"`
 }

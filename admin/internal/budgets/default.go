@@ -248,6 +248,25 @@ type listValuesInput struct {
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
+// withReaddressed merges into a page of members those whom the prefix finds by a later address than their first.
+func (h *Handlers) withReaddressed(in *listValuesInput, d *fsm.Default, page []fsm.Spender, next string) ([]fsm.Spender, string) {
+	h.Machine().View(func(v *fsm.View) {
+		for address, all := range people.Of(v).ChangedAddresses(d.Account) {
+			sp := fsm.Spender{Entity: d.Under, Subject: api.MemberPrefix + all[0]}
+			isFound := strings.HasPrefix(address, strings.ToLower(in.Prefix)) && sp.Subject > in.After
+			if isFound && len(v.BudgetsOf(d.Account, sp)) > 0 {
+				page = append(page, sp)
+			}
+		}
+	})
+	slices.SortFunc(page, func(a, b fsm.Spender) int { return cmp.Compare(a.Subject, b.Subject) })
+	page = slices.Compact(page)
+	if len(page) > in.Limit {
+		return page[:in.Limit], page[in.Limit-1].Subject
+	}
+	return page, next
+}
+
 func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Response[client.List[client.SubjectValue]], error) {
 	d, err := h.defaultFor(ctx, in.Account, in.ID, "assignment:read")
 	if err != nil {
@@ -260,6 +279,9 @@ func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Re
 	spenders, next, err := h.Machine().ListValues(in.Account, like, in.After, in.Limit)
 	if err != nil {
 		return nil, err
+	}
+	if d.Subject == fsm.SubjectMember && in.Prefix != "" {
+		spenders, next = h.withReaddressed(in, d, spenders, next)
 	}
 	items, place := make([]client.SubjectValue, len(spenders)), map[string]int{}
 	var budgets []fsm.Assignment

@@ -124,7 +124,7 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 // placeOfEntry returns the entity and the member of one side of an entry. prefix begins the names of its fields.
 func placeOfEntry(f *fsm.Faults, v *fsm.View, account, prefix, entity, email string) (_, _ string) {
 	if email != "" {
-		m := people.Of(v).MemberByEmail(account, email)
+		m := people.Of(v).MemberByAnyAddress(account, email)
 		if m == nil {
 			f.Add(prefix+"member", "is %q, who is no member; give a member's email", api.Shown(email))
 			return entity, email
@@ -141,7 +141,7 @@ func placeOfEntry(f *fsm.Faults, v *fsm.View, account, prefix, entity, email str
 
 func entryDocument(v *fsm.View, account string, x *client.ManualEntry) costreport.EntryDocument {
 	idOf := func(email string) string {
-		return cmp.Or(people.Of(v).MemberByEmail(account, email), &people.Member{}).ID
+		return cmp.Or(people.Of(v).MemberByAnyAddress(account, email), &people.Member{}).ID
 	}
 	return costreport.EntryDocument{
 		Entity: x.Entity, Member: idOf(x.Member), FromEntity: x.FromEntity, FromMember: idOf(x.FromMember),

@@ -119,7 +119,7 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 			return api.InvalidField("logins", "has %q; a login %v", api.Shown(typed), err)
 		}
 		var id string
-		if m := people.Of(v).MemberByEmail(x.account, email); m != nil {
+		if m := people.Of(v).MemberByAnyAddress(x.account, email); m != nil {
 			id = m.ID
 		} else if email != "" {
 			return api.InvalidField("logins", "gives %q to %q, who is no member; invite them first", api.Shown(typed), api.Shown(email))

@@ -46,7 +46,7 @@ func (x *billImport) personOf(name string) person {
 		if !isGiven {
 			id = cmp.Or(costreport.Of(v).MemberOfLogin(x.account, name), members.MemberNamed(x.account, name))
 		}
-		if m := cmp.Or(members.MemberByEmail(x.account, name), members.Member(x.account, id)); m != nil {
+		if m := cmp.Or(members.MemberByAnyAddress(x.account, name), members.Member(x.account, id)); m != nil {
 			p = person{strings.ToLower(members.Email(x.account, m.ID)), m.Place()}
 		}
 	})

@@ -46,8 +46,8 @@ type listLedgerInput struct {
 	Entity       string    `query:"entity" doc:"only events charged to this entity, whether named or above or below the named ones"`
 	Key          string    `query:"key"`
 	Model        string    `query:"model" doc:"only events of this model, or with a part of it"`
-	Member       string    `query:"member"`
-	Subject      string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
+	Member       string    `query:"member" address:"member"`
+	Subject      string    `query:"subject" address:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Capability   string    `query:"capability" doc:"only events that used this capability"`
 	EventID      string    `query:"event_id"`
 	From         time.Time `query:"from" doc:"only events at or after this time"`

@@ -47,8 +47,8 @@ type sumUsageInput struct {
 	Exact      bool      `query:"exact" doc:"cut the first and the last bucket at from and to, to the millisecond"`
 	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants"`
 	EntityType string    `query:"entity_type"`
-	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17. Combined with an entity, a member or another grouping, it is added up from lines: at most 5 million, unless the nodes have ClickHouse"`
+	Member     string    `query:"member" address:"member"`
+	Subject    string    `query:"subject" address:"subject" doc:"only events with this subject, such as end_user:u-17. Combined with an entity, a member or another grouping, it is added up from lines: at most 5 million, unless the nodes have ClickHouse"`
 	Model      string    `query:"model"`
 	Capability string    `query:"capability"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`

@@ -28,8 +28,8 @@ type cacheUsageInput struct {
 	From     time.Time `query:"from" doc:"whole hours that begin at or after this time"`
 	To       time.Time `query:"to" doc:"whole hours that begin before this time"`
 	Entity   string    `query:"entity" doc:"only events charged to this entity or key"`
-	Member   string    `query:"member"`
-	Subject  string    `query:"subject" doc:"only events with this subject, such as session:s-17"`
+	Member   string    `query:"member" address:"member"`
+	Subject  string    `query:"subject" address:"subject" doc:"only events with this subject, such as session:s-17"`
 	Model    string    `query:"model"`
 	Provider string    `query:"provider"`
 	Cause    string    `query:"cause" enum:"idle,switched,other" doc:"only misses with this cause"`

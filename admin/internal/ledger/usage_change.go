@@ -31,8 +31,8 @@ type usageChangeInput struct {
 	BaseTo     time.Time `query:"base_to"`
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
-	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
+	Member     string    `query:"member" address:"member"`
+	Subject    string    `query:"subject" address:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
 }
 

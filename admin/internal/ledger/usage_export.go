@@ -52,8 +52,8 @@ type exportUsageInput struct {
 	Exact      bool      `query:"exact" doc:"as in …/usage. With either, the columns from and to have the time that a row covers"`
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
-	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
+	Member     string    `query:"member" address:"member"`
+	Subject    string    `query:"subject" address:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
 }
 

@@ -41,8 +41,8 @@ type TopUsageInput struct {
 	Exact      bool      `query:"exact" doc:"as in …/usage"`
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
-	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
+	Member     string    `query:"member" address:"member"`
+	Subject    string    `query:"subject" address:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"5000" default:"10" doc:"of items"`
 	Charted    int       `query:"charted" minimum:"1" maximum:"50" doc:"how many of the first items the series has; default: all, up to 50"`
@@ -135,7 +135,7 @@ type ranking struct {
 func nameGroup(ctx context.Context, v *fsm.View, account string, by fsm.Dimension, g *client.TopItem) {
 	if by == fsm.ByMember || g.Kind == string(fsm.ByMember) {
 		g.Name = api.MemberName(ctx, v, account, api.OrEmpty(g.ID))
-		m := people.Of(v).MemberByEmail(account, api.OrEmpty(g.ID))
+		m := people.Of(v).MemberByAnyAddress(account, api.OrEmpty(g.ID))
 		if m != nil && api.LedgerEmail(m) != "" && !api.Caller(ctx).IsView() { // the id is a former address
 			g.Name = cmp.Or(g.Name, people.Of(v).Address(m))
 		}

@@ -75,7 +75,7 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 		}
 		h.mailInvitations(ctx, p)
 	}
-	out := client.ImportedMembers{NewTeams: []string{}, IgnoredColumns: api.OrNone(p.sheet.ignored), Notes: api.OrNone(p.sheet.notes)}
+	out := client.ImportedMembers{NewTeams: []string{}, IgnoredColumns: api.OrNone(p.sheet.ignored), Notes: api.OrNone(p.notes())}
 	out.Columns, out.AccountRoles = p.sheet.chosen, p.accountRoles()
 	for _, c := range p.changes {
 		out.Items = append(out.Items, c.ImportedMember)

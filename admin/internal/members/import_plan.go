@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -49,6 +50,7 @@ type importPlan struct {
 	changes []*memberChange
 	listed  map[string]sheetRow // by email
 	wrong   map[int]string      // by line; 0: of no row
+	former  []string            // the emails of the rows that skipFormerAddress has skipped
 }
 
 // refuse notes what is wrong with a row.
@@ -67,9 +69,10 @@ func reasonOf(err error) string {
 
 // compare notes the change of one row.
 func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) error {
-	m := people.Of(v).MemberByEmail(p.account, row.Email)
-	if m != nil && !m.Removed { // the sheet may still have a former address
-		row.Email = people.Of(v).Address(m)
+	m, isFormer := people.Of(v).Identify(p.account, row.Email)
+	if isFormer {
+		p.skipFormerAddress(row)
+		return nil
 	}
 	first, isRepeated := p.listed[row.Email]
 	switch {
@@ -110,6 +113,27 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 		p.changes = append(p.changes, c)
 	}
 	return err
+}
+
+// skipFormerAddress notes a row that may be a member's, and may be a newcomer's. So it neither changes nor removes the member.
+func (p *importPlan) skipFormerAddress(row sheetRow) {
+	if _, isRepeated := p.listed[row.Email]; isRepeated {
+		return
+	}
+	p.listed[row.Email] = row
+	p.former = append(p.former, row.Email)
+	p.changes = append(p.changes, &memberChange{ImportedMember: client.ImportedMember{
+		Line: row.line, Email: row.Email, Name: row.Name, Action: actionUnchanged, Note: "skipped: a member's former address",
+	}})
+}
+
+// notes returns the warnings about the whole sheet.
+func (p *importPlan) notes() []string {
+	if len(p.former) == 0 {
+		return p.sheet.notes
+	}
+	skipped := fmt.Sprintf("Skipped %s. Each %s.", change.Some(p.former), people.FormerAddressAdvice)
+	return append(slices.Clone(p.sheet.notes), skipped)
 }
 
 // roleNamed returns the role with an id or a name, or nil for an empty cell.
@@ -249,7 +273,11 @@ func (c *memberChange) keptRoles(held []client.HeldRole, listed *people.Role) st
 // noteMissing notes a member whom no row has.
 func (p *importPlan) noteMissing(ctx context.Context, v *fsm.View, m *people.Member) {
 	s, who := people.Of(v), api.Caller(ctx)
-	if _, isListed := p.listed[s.Address(m)]; isListed || m.Removed {
+	isListed := slices.ContainsFunc(s.AddressesOf(m), func(address string) bool {
+		_, hasRow := p.listed[address]
+		return hasRow
+	})
+	if isListed || m.Removed {
 		return
 	}
 	seen, isSeen := MemberSeen(ctx, v, m)

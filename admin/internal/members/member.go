@@ -59,7 +59,7 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 	}
 	invite, secret := h.newInvite(ctx, in.Account, in.Body.Email, in.Body.Name, domainGrants(in.Body.Roles))
 	h.Machine().View(func(v *fsm.View) {
-		invite.SetEnd(people.Of(v).MemberByEmail(in.Account, in.Body.Email), endDateOf(in.Body.EndsAt))
+		invite.SetEnd(people.Of(v).MemberByAnyAddress(in.Account, in.Body.Email), endDateOf(in.Body.EndsAt))
 	})
 	if err := h.Propose(ctx, people.Body(invite)); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 	h.Machine().View(func(v *fsm.View) {
 		if m := people.Of(v).Invited(invite.Invitation.Digest); m != nil {
 			id, invited = m.ID, true
-		} else if m := people.Of(v).MemberByEmail(in.Account, in.Body.Email); m != nil {
+		} else if m := people.Of(v).MemberByAnyAddress(in.Account, in.Body.Email); m != nil {
 			id = m.ID
 		}
 	})
@@ -169,6 +169,7 @@ func MemberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Me
 	if p := people.Of(v).Person(m.Person); p != nil {
 		x.Email, x.Name = people.Of(v).Address(m), people.Of(v).NameOf(m)
 		x.LedgerEmail = api.LedgerEmail(m)
+		x.FormerEmails = slices.DeleteFunc(slices.Clone(m.Addresses), func(address string) bool { return address == x.Email })
 	}
 	if m.Invitation != nil {
 		x.Invitation = &client.Invitation{ExpiresAt: api.Moment(m.Invitation.ExpiresAt), NotMailed: m.Invitation.Unmailed}
@@ -235,7 +236,7 @@ func (h *Handlers) removeMember(ctx context.Context, in *api.ObjectInput) (*api.
 	who := api.Caller(ctx)
 	remove := people.RemoveMember{By: who.By(in.Account), Account: in.Account, Member: in.ID}
 	h.Machine().View(func(v *fsm.View) { // no list has the id of somebody who was removed
-		if m := people.Of(v).MemberByEmail(in.Account, in.ID); m != nil && m.Removed {
+		if m := people.Of(v).MemberByAnyAddress(in.Account, in.ID); m != nil && m.Removed {
 			remove.Member = m.ID
 		}
 	})

@@ -70,7 +70,7 @@ func (b BrokenCaches) alertOf(account string, call client.CacheMiss, now int64) 
 		if k := access.Of(v).Key(account, call.Key); k != nil {
 			a.Entity, a.Target = k.Entity, cmp.Or(k.Member, k.ID)
 		}
-		if m := people.Of(v).MemberByEmail(account, call.Member); m != nil {
+		if m := people.Of(v).MemberByAnyAddress(account, call.Member); m != nil {
 			a.Target = m.ID
 		}
 		isNews = !notice.Of(v).WasReported(&a, now)

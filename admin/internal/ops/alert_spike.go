@@ -175,7 +175,7 @@ func (s Spikes) spenders(account string, members, keys []string) (all []spender)
 	}
 	s.Machine.View(func(v *fsm.View) {
 		for _, email := range members {
-			if m := people.Of(v).MemberByEmail(account, email); m != nil {
+			if m := people.Of(v).MemberByAnyAddress(account, email); m != nil {
 				add(api.MemberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
 			}
 		}

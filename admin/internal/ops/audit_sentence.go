@@ -242,7 +242,7 @@ func (s *auditSubject) budgetWords(v *fsm.View) string {
 	budget := *s.budget
 	if kind, value, hasSubject := strings.Cut(budget.Subject, ":"); hasSubject {
 		value = cmp.Or(s.revealed(value), "an erased person")
-		if m := people.Of(v).MemberByEmail(s.account, value); m != nil && kind == fsm.SubjectMember {
+		if m := people.Of(v).MemberByAnyAddress(s.account, value); m != nil && kind == fsm.SubjectMember {
 			value = s.name(v, m.ID)
 		}
 		budget.Subject = kind + ":" + value

@@ -133,7 +133,7 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 	if p := s.Person(id); p != nil {
 		m = s.MemberOfPerson(n.account, p.ID)
 	} else if m == nil && strings.Contains(id, "@") {
-		m = s.MemberByEmail(n.account, id)
+		m = s.MemberByAnyAddress(n.account, id)
 	}
 	if m == nil {
 		return client.Name{}

@@ -138,7 +138,7 @@ func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string
 		if !ok {
 			return budget.Subject
 		}
-		if m := people.Of(r.v).MemberByEmail(r.account, email); m != nil {
+		if m := people.Of(r.v).MemberByAnyAddress(r.account, email); m != nil {
 			return r.name(m.ID)
 		}
 		return email

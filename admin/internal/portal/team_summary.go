@@ -111,7 +111,7 @@ func (w *week) sum(ctx context.Context, sums *ledger.Sums, from, to int64) (s we
 	w.m.View(func(v *fsm.View) {
 		for _, row := range rows[0] {
 			id := row.Key
-			if m := people.Of(v).MemberByEmail(w.alert.Account, row.Member); m != nil {
+			if m := people.Of(v).MemberByAnyAddress(w.alert.Account, row.Member); m != nil {
 				id = m.ID // an alert keeps no name, so an erasure reaches it
 			}
 			s.spenders[id] = saturate.Add(s.spenders[id], row.Usage[0].Amount)

@@ -131,7 +131,7 @@ func TestOnlyAMoveChangesAMembersTeam(t *testing.T) {
 	invite(leads["web"], "bo@acme.test", "web")
 	p.wantLeft("until he accepts a lead's invitation", "bo@acme.test", "dev", 20)
 	var bo *people.Member
-	p.Machine.View(func(v *fsm.View) { bo = people.Of(v).MemberByEmail("acme", "bo@acme.test") })
+	p.Machine.View(func(v *fsm.View) { bo = people.Of(v).MemberByAnyAddress("acme", "bo@acme.test") })
 	signIn := people.SignIn{Proof: people.Proof{Person: bo.Person}}
 	p.Apply(people.Body(people.AcceptInvitation{Invitation: bo.Invitation.Digest, SignIn: signIn}))
 	p.wantLeft("once he has accepted it", "bo@acme.test", "dev", 5)
@@ -158,7 +158,7 @@ func TestALeadsInvitationPlacesANewcomerAndNobodyOfAnotherTeam(t *testing.T) {
 	for email, want := range map[string]string{adaEmail: "web", "bo@acme.test": "app"} {
 		admintest.WantStatus(t, email, p.Call(lead, "POST", "/v1/accounts/acme/members", `{"email":"`+email+`","roles":[{"role":"member","entity":"app"}]}`), 200)
 		var m *people.Member
-		p.Machine.View(func(v *fsm.View) { m = people.Of(v).MemberByEmail("acme", email) })
+		p.Machine.View(func(v *fsm.View) { m = people.Of(v).MemberByAnyAddress("acme", email) })
 		p.Apply(people.Body(people.AcceptInvitation{Invitation: m.Invitation.Digest, SignIn: people.SignIn{Proof: people.Proof{Person: m.Person}}}))
 		if got := p.Must("GET", "/v1/accounts/acme/members/"+m.ID, "").JSON["team"]; got != want {
 			t.Errorf("the team of %s is %v, want %s", email, got, want)

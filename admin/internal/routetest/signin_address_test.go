@@ -49,7 +49,7 @@ func TestADirectoryChangesOnlyItsMemberAndErasureCoversBothAddresses(t *testing.
 		d.Patch("/Users/"+bo, rename+`,{"op":"replace","path":"active","value":false}`)
 		d.Machine.View(func(v *fsm.View) {
 			s := people.Of(v)
-			if m := s.MemberByEmail("acme", "king@acme.test"); m.ID != ada || s.Person(m.Person).Email != "ada@acme.test" {
+			if m := s.MemberByAnyAddress("acme", "king@acme.test"); m.ID != ada || s.Person(m.Person).Email != "ada@acme.test" {
 				t.Errorf("the new address names %+v", m)
 			}
 		})

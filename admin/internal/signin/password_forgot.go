@@ -63,7 +63,7 @@ func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests
 		return nil, err
 	}
 	ticket := resetTicket{Email: email, EndsAt: time.Now().Add(ticketTTL).UnixMilli()}
-	if p := h.personByEmail(email); p != nil && p.Password != "" && h.enters(p) {
+	if p := h.personByEmail(email); p != nil && p.Password != "" && h.enters(p) && !h.hasLeftMailbox(p) {
 		ticket.Person, ticket.Epoch = p.ID, p.Epoch
 	}
 	// Sealed for an unknown address too, and mailed in the background: neither an error nor the time tells them apart.
@@ -77,6 +77,11 @@ func (h *Handlers) forgotPassword(ctx context.Context, in *forgotInput, requests
 				"\n\nIf you did not ask for this, ignore it. Your password has not changed.\n"}, "a reset mail could not be sent", "person", ticket.Person)
 	}
 	return &api.Done{Index: h.Applied()}, nil
+}
+
+func (h *Handlers) hasLeftMailbox(p *people.Person) (hasLeft bool) {
+	h.Machine().View(func(v *fsm.View) { hasLeft = people.Of(v).HasLeftMailbox(p) })
+	return hasLeft
 }
 
 // countReset counts a request against the node's limit, and at the leader as a wrong guess at each key.
@@ -141,7 +146,7 @@ func (h *Handlers) ticketHolder(secret string) (p *people.Person) {
 		return nil
 	}
 	h.Machine().View(func(v *fsm.View) { p = people.Of(v).Person(t.Person) })
-	if p == nil || p.Epoch != t.Epoch || cmp.Or(t.Email, p.Email) != p.Email {
+	if p == nil || p.Epoch != t.Epoch || cmp.Or(t.Email, p.Email) != p.Email || h.hasLeftMailbox(p) {
 		return nil
 	}
 	return p

@@ -108,7 +108,7 @@ func (h *Handlers) checkNewAddress(p *people.Person, email string) (account stri
 				continue
 			}
 			account = m.Account
-			if other := people.Of(v).MemberByEmail(account, email); other != nil && other.ID != m.ID {
+			if other := people.Of(v).MemberByAnyAddress(account, email); other != nil && other.ID != m.ID {
 				return api.Conflict("%s already names somebody in %s; choose another, or have an owner remove and erase that member", email, account)
 			}
 		}

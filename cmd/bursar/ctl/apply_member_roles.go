@@ -53,7 +53,10 @@ func (a *accountEntry) rows() (all []client.MemberRow) {
 
 // members invites those who join by their roles first, because an import would give them the role member.
 func (w *fileWriter) members(ctx context.Context, k *kind) error {
-	err := w.endMembers(ctx)
+	err := w.skipFormerAddresses(ctx)
+	if err == nil {
+		err = w.endMembers(ctx)
+	}
 	if err == nil {
 		err = w.addRoles(ctx, memberEntry.joinsByRoles)
 	}
@@ -173,7 +176,7 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 
 	var link string // each invitation replaces the one before
 	for _, x := range invitations {
-		x.Email, x.Name = cmp.Or(stored.Email, m.Email), m.Name
+		x.Email, x.Name = m.Email, m.Name
 		if stored, err = w.s.InviteMember(ctx, w.account, x); err != nil {
 			return err
 		}

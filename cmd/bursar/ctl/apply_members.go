@@ -162,14 +162,41 @@ func (d *dryRun) noteMember(account, email string, isNew bool, fields []fieldCha
 	d.note(c, false)
 }
 
-// membersByAddress has each member under their present address, and under their first.
+// addressesOf returns a member's present and former addresses. An older node names only the first of the former ones.
+func addressesOf(m *client.Member) []string {
+	return append([]string{m.Email, cmp.Or(m.LedgerEmail, m.Email)}, m.FormerEmails...)
+}
+
+// skipFormerAddresses takes the entries with a former address out of the file, because each may mean a newcomer.
+func (w *fileWriter) skipFormerAddresses(ctx context.Context) error {
+	stored, err := w.s.membersByAddress(ctx, w.account)
+	if err != nil && !isHidden(err) { // for a caller who cannot list members, the import skips them
+		return err
+	}
+	var kept []memberEntry
+	for _, entry := range w.entry.Members {
+		m, exists := stored[strings.ToLower(entry.Email)]
+		if exists && !strings.EqualFold(m.Email, entry.Email) {
+			fmt.Fprintf(w.s.warnings, "warning: skipped %s, which %s\n", visible(entry.Email), people.FormerAddressAdvice)
+			continue
+		}
+		kept = append(kept, entry)
+	}
+	w.entry = new(*w.entry) // the file itself still lists them
+	w.entry.Members = kept
+	return nil
+}
+
+// membersByAddress has each member under every address that they have had.
 func (s *Conn) membersByAddress(ctx context.Context, account string) (map[string]client.Member, error) {
 	members := map[string]client.Member{}
 	for m, err := range s.Members(ctx, account) {
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return nil, err
 		}
-		members[m.Email], members[cmp.Or(m.LedgerEmail, m.Email)] = m, m
+		for _, address := range addressesOf(&m) {
+			members[address] = m
+		}
 	}
 	return members, nil
 }

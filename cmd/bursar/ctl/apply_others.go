@@ -257,7 +257,7 @@ func (v *survey) bindings(ctx context.Context, k *kind) {
 	}
 }
 
-// members also knows a member by their first address.
+// members also knows a member by their former addresses.
 func (v *survey) members(ctx context.Context, k *kind) {
 	if !v.hasList(k) {
 		return
@@ -266,7 +266,9 @@ func (v *survey) members(ctx context.Context, k *kind) {
 	for _, entry := range entries {
 		addresses[k.nameOf(v.account, entry)] = true
 	}
-	hasFormerAddress := func(x any) bool { return addresses[x.(*client.Member).LedgerEmail] }
+	hasFormerAddress := func(x any) bool {
+		return slices.ContainsFunc(addressesOf(x.(*client.Member)), func(address string) bool { return addresses[address] })
+	}
 	v.byName(ctx, k, entries, hasFormerAddress)
 }
 

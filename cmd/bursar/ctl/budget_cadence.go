@@ -156,15 +156,12 @@ func (s *Conn) useFirstAddresses(ctx context.Context, account string, budgets []
 	if !slices.ContainsFunc(budgets, func(b client.Assignment) bool { return strings.HasPrefix(b.Subject, prefix) }) {
 		return
 	}
-	first := map[string]string{}
-	members, _ := client.Collect(s.Members(ctx, account)) // without them, the cluster still writes the right member's budget
-	for _, m := range members {
-		if m.LedgerEmail != "" {
-			first[prefix+m.Email] = prefix + m.LedgerEmail
-		}
-	}
+	members, _ := s.membersByAddress(ctx, account) // without them, the cluster still writes the right member's budget
 	for i, b := range budgets {
-		budgets[i].Subject = cmp.Or(first[fsm.NormalSubject(b.Subject)], b.Subject)
+		address, isMembers := strings.CutPrefix(fsm.NormalSubject(b.Subject), prefix)
+		if m, found := members[address]; isMembers && found {
+			budgets[i].Subject = prefix + cmp.Or(m.LedgerEmail, m.Email)
+		}
 	}
 }
 

@@ -98,7 +98,7 @@ func (ref *budgetRef) budgets(ctx context.Context, s *Conn, use budgetUse) ([]cl
 // budgetsSeenByLead returns a member's budgets as the member's page has them. They are usually set above the team,
 // where its lead cannot list budgets. It returns none if the caller has no such page.
 func (s *Conn) budgetsSeenByLead(ctx context.Context, account, email string) (all []client.Assignment) {
-	id, err := (&memberRef{account, email}).id(ctx, s)
+	id, err := (&memberRef{Account: account, Member: email}).id(ctx, s)
 	if err != nil {
 		return nil
 	}

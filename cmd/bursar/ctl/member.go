@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 type memberCmd struct {
@@ -125,6 +126,8 @@ func (c *memberListCmd) Run(ctx context.Context, k *kong.Context) error {
 type memberRef struct {
 	Account string `arg:"" help:"ID of the account."`
 	Member  string `arg:"" help:"ID of the member (mem_…), or the email."`
+
+	mayGiveRights bool // the command must not take a former address, which may mean a newcomer
 }
 
 // id returns the member's id. People know each other by their emails.
@@ -136,9 +139,13 @@ func (r *memberRef) id(ctx context.Context, s *Conn) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if strings.EqualFold(m.Email, r.Member) || strings.EqualFold(m.LedgerEmail, r.Member) {
-			return m.ID, nil
+		if !slices.Contains(addressesOf(&m), strings.ToLower(r.Member)) {
+			continue
 		}
+		if r.mayGiveRights && !strings.EqualFold(m.Email, r.Member) {
+			return "", fmt.Errorf("%s %s", r.Member, people.FormerAddressAdvice)
+		}
+		return m.ID, nil
 	}
 	return "", fmt.Errorf("account %s has no member %s that you may see", r.Account, r.Member)
 }
@@ -162,6 +169,7 @@ type memberRolesCmd struct {
 }
 
 func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
+	c.mayGiveRights = true
 	if c.None == (len(c.Role) > 0) {
 		return UsageError{fmt.Errorf("give the member's new roles with --role, or use --none")}
 	}
@@ -207,6 +215,7 @@ type memberResumeCmd struct {
 }
 
 func (c *memberResumeCmd) Run(ctx context.Context, k *kong.Context) error {
+	c.mayGiveRights = true
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) { return s.ResumeMember(ctx, c.Account, id) })
 }
 
@@ -218,6 +227,7 @@ type memberEndDateCmd struct {
 }
 
 func (c *memberEndDateCmd) Run(ctx context.Context, k *kong.Context) error {
+	c.mayGiveRights = true
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		return s.SetMemberEndDate(ctx, c.Account, id, c.At.orNil())
 	})

@@ -28,6 +28,7 @@ var moveColumns = []column[client.ChangeWords]{
 }
 
 func (c *memberMoveCmd) Run(ctx context.Context, k *kong.Context) error {
+	c.mayGiveRights = true
 	return c.With(k, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {
