@@ -401,6 +401,18 @@ func (v *View) defaultsBehind(a *Assignment) (found []*Default) {
 	return found
 }
 
+// FarthestDefault returns the highest default that would give a budget if nothing nearer replaced it, or nil.
+func (v *View) FarthestDefault(a *Assignment) (farthest *Default) {
+	if tn := v.s.accounts[a.Account]; tn != nil {
+		tn.eachDefaultFor(a.Spender(), func(d *Default) {
+			if slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.measuresSame(a) }) {
+				farthest = d
+			}
+		})
+	}
+	return farthest
+}
+
 type defaultDocument struct {
 	ID       string                  `json:"id"`
 	Under    string                  `json:"under"`

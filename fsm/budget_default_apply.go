@@ -98,24 +98,34 @@ type due struct {
 
 // dues returns what the defaults give a spender. Of several with one meter, the nearest counts; but see due.meet.
 func (s *state) dues(tn *tenant, sp Spender) (all []due) {
-	m := tn.entities[sp.Entity]
 	team := ""
 	if tn.defaults.withTeams > 0 {
 		team = s.teamOf(tn, sp)
 	}
+	tn.eachDefaultFor(sp, func(d *Default) {
+		for i := range d.Budgets {
+			b, limitedBy := tn.budgetForTeam(d, i, team)
+			next := due{from: d, Assignment: b, team: limitedBy}
+			if !d.CustomerManaged {
+				next.ceiling = b
+			}
+			if nearer := slices.IndexFunc(all, func(x due) bool { return x.measuresSame(b) }); nearer >= 0 {
+				all[nearer] = all[nearer].meet(next)
+			} else {
+				all = append(all, next)
+			}
+		}
+	})
+	return all
+}
+
+// eachDefaultFor visits the defaults that cover a spender, the nearest first.
+func (tn *tenant) eachDefaultFor(sp Spender, visit func(*Default)) {
+	m := tn.entities[sp.Entity]
 	add := func(under, kind, subject string) {
 		for _, d := range tn.defaults.under[under] {
-			for i := 0; i < len(d.Budgets) && d.Type == kind && d.Subject == subject; i++ {
-				b, limitedBy := tn.budgetForTeam(d, i, team)
-				next := due{from: d, Assignment: b, team: limitedBy}
-				if !d.CustomerManaged {
-					next.ceiling = b
-				}
-				if nearer := slices.IndexFunc(all, func(x due) bool { return x.measuresSame(b) }); nearer >= 0 {
-					all[nearer] = all[nearer].meet(next)
-				} else {
-					all = append(all, next)
-				}
+			if d.Type == kind && d.Subject == subject {
+				visit(d)
 			}
 		}
 	}
@@ -127,7 +137,6 @@ func (s *state) dues(tn *tenant, sp Spender) (all []due) {
 			add(up.Parent, m.Type, "")
 		}
 	}
-	return all
 }
 
 // dueLike returns the due that an assignment follows or replaces.

@@ -22,8 +22,8 @@ type PolicySource interface {
 	Deferred(account, entity string, f func(policy string, budgets []Assignment))
 	// Allowance returns a policy's allowance, or nil.
 	Allowance(account, policy string) *plan.Allowance
-	// Swap plans that one of an entity's policies replaces another. Either may be empty.
-	Swap(v ModuleView, entity EntityID, from, to string, borrowed []string) Plan
+	// Swap plans that the policy to.Bound replaces another of an entity's. Either may be empty.
+	Swap(v ModuleView, entity EntityID, from string, to *CustomerPlan) Plan
 }
 
 // Transfer passes the assignment with a number to another policy.

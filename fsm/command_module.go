@@ -52,6 +52,7 @@ type ModuleView interface {
 	PoolOf(a *Assignment) *Assignment
 	ApprovalLimit(a *Assignment) int64
 	Default(account, id string) *Default
+	FarthestDefault(a *Assignment) *Default
 	AmountText(capability string, n int64) string
 
 	PlanOf(account, entity string) *CustomerPlan

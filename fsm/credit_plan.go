@@ -47,6 +47,8 @@ type CustomerPlan struct {
 	PreviousStart int64 `msgpack:"ps,omitempty"` // with PreviousEnd, the period that closed last
 	PreviousEnd   int64 `msgpack:"pe,omitempty"`
 
+	Authors PlanAuthors `msgpack:"au,omitempty"` // empty if it was last written before Version10
+
 	// How far the rest of the state has followed; see plan_follow.go.
 	Bound    string   `msgpack:"bo,omitempty"` // the policy
 	Borrowed []string `msgpack:"bw,omitempty"` // the plans that the writer could bind but not change

@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"reflect"
+	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
@@ -28,12 +29,38 @@ type PlanPut struct {
 	Request plan.Request `msgpack:"r"`           // without the plans' terms
 	Used    *int64       `msgpack:"u,omitempty"` // so far; it counts only with the customer's first period
 	AsOf    int64        `msgpack:"t,omitempty"` // the item is ignored if an earlier write had a later time; 0: it never is
+
+	Authors PlanAuthors `msgpack:"h,omitempty"` // from Version10 on
+}
+
+// PlanAuthor says from how high up one of a customer's plans was set. The plan's binding gets that when the plan begins.
+type PlanAuthor struct {
+	Plan  string `msgpack:"p"`
+	SetAt string `msgpack:"e"` // an entity at or above the customer
+}
+
+// PlanAuthors has the authors of a customer's present plan and of the pending one.
+type PlanAuthors []PlanAuthor
+
+// SetAt returns the entity from which a plan was set, or "" if that is unknown.
+func (all PlanAuthors) SetAt(plan string) string {
+	for _, author := range all {
+		if author.Plan == plan {
+			return author.SetAt
+		}
+	}
+	return ""
 }
 
 func (PutPlans) kind() kind { return kindPutPlans }
 
 // Needs implements Versioned.
-func (PutPlans) Needs() Version { return Version9 }
+func (c PutPlans) Needs() Version {
+	if slices.ContainsFunc(c.Items, func(put PlanPut) bool { return len(put.Authors) > 0 }) {
+		return Version10
+	}
+	return Version9
+}
 
 // terms returns the allowance of the first plan that the item names, or nil. checkPlanPut has filled it in.
 func (p *PlanPut) terms() *plan.Allowance {
@@ -225,6 +252,7 @@ func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
 	x := t.beginCredits(r, b)
 	p := x.editPlan()
 	p.Borrowed = borrowed
+	p.Authors = put.Authors
 	p.FollowEdits(x.termsOf, Forever)
 	var opening int64
 	if p.Period.Seq == 0 && terms != nil {
@@ -244,6 +272,9 @@ func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
 	x.followStep(p.Set(put.Request, x.zones, t.s.now))
 	t.keepCredits(r, b, x)
 	b.topUp(t.roster, t.s.sliceCap(r, b))
+	if keepsBinding := p.Bound == p.Choice.Plan; keepsBinding && p.Authors.SetAt(p.Bound) != "" {
+		t.swapBinding(m, "", p) // the binding passes to an author who stands higher
+	}
 	t.followPlan(tn, Spender{Entity: m.ID})
 	t.auditPlan(r, was)
 }

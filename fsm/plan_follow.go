@@ -103,21 +103,21 @@ func (t *txn) followPlan(tn *tenant, sp Spender) {
 	t.keepCredits(r, b, x)
 
 	if bound != p.Bound {
-		t.swapBinding(r.of, bound, p.Bound, p.Borrowed)
+		t.swapBinding(r.of, bound, p)
 	}
 	if followed.Anchored && !sharesAnchor(followed, p.Cadence) {
 		t.moveAnchor(tn, r.of, followed, p.Cadence)
 	}
 }
 
-// swapBinding replaces one of an entity's policies. Either may be empty.
-func (t *txn) swapBinding(m *treeNode, from, to string, borrowed []string) {
-	swap := t.s.policySource().Swap(&View{s: t.s}, EntityID{Account: m.Account, ID: m.ID}, from, to, borrowed)
+// swapBinding replaces one of an entity's policies by p.Bound. Either may be empty.
+func (t *txn) swapBinding(m *treeNode, from string, p *CustomerPlan) {
+	swap := t.s.policySource().Swap(&View{s: t.s}, EntityID{Account: m.Account, ID: m.ID}, from, p)
 	for i := range swap.Assignments {
 		swap.Assignments[i].Assignment.ID = followerID(t.s.now, t.s.nextAssignment+uint64(i))
 	}
 	err := t.carryOut(&swap)
-	invariants.Check(err == nil, "the budgets of plan %q are refused: %v", to, err) // they were checked with the policy
+	invariants.Check(err == nil, "the budgets of plan %q are refused: %v", p.Bound, err) // they were checked with the policy
 	swap.Do(&Txn{t, policyModule})
 }
 

@@ -16,7 +16,7 @@ func (planCatalog) Plan(ModuleView, []byte) (Plan, *Error)              { return
 func (planCatalog) Deferred(string, string, func(string, []Assignment)) {}
 func (c planCatalog) Allowance(_, policy string) *plan.Allowance        { return c[policy] }
 
-func (planCatalog) Swap(ModuleView, EntityID, string, string, []string) Plan {
+func (planCatalog) Swap(ModuleView, EntityID, string, *CustomerPlan) Plan {
 	return Plan{Do: func(*Txn) {}}
 }
 

@@ -24,8 +24,8 @@ func (a *Author) needs() fsm.Version {
 	return fsm.Version7
 }
 
-// setAt returns the highest entity of a chain at which the author has the right to bind a policy to its first, or "".
-func (a *Author) setAt(p *Policy, chain []string) string {
+// SetAt returns the highest entity of a chain at which the author has the right to bind a policy to its first, or "".
+func (a *Author) SetAt(p *Policy, chain []string) string {
 	if a == nil {
 		return ""
 	}

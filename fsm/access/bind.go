@@ -125,7 +125,7 @@ func (b *binder) room(p *Policy, entity string) *fsm.Error {
 func (b *binder) bind(p *Policy, entity string) (isNew bool) {
 	x := Binding{Policy: p.ID, Entity: entity, Since: b.v.Now(), Borrowed: slices.Contains(b.borrowed, p.ID)}
 	chain := Chain(b.v, p.Account, cmp.Or(b.parent, entity))
-	x.SetAt = b.author.setAt(p, chain)
+	x.SetAt = b.author.SetAt(p, chain)
 	old, found := b.s.Binding(p.Account, p.ID, entity)
 	switch {
 	case !found:

@@ -17,12 +17,13 @@ func (s *State) Allowance(account, policy string) *plan.Allowance {
 }
 
 // Swap implements fsm.PolicySource. It cannot be refused, so a plan may be one policy more than MaxBound.
-func (s *State) Swap(v fsm.ModuleView, entity fsm.EntityID, from, to string, borrowed []string) (swap fsm.Plan) {
-	b := binder{s: s, v: v, borrowed: borrowed, spread: spread{s: s, v: v, plan: &swap}}
+func (s *State) Swap(v fsm.ModuleView, entity fsm.EntityID, from string, to *fsm.CustomerPlan) (swap fsm.Plan) {
+	author := &Author{Policies: []string{to.Authors.SetAt(to.Bound)}}
+	b := binder{s: s, v: v, borrowed: to.Borrowed, author: author, spread: spread{s: s, v: v, plan: &swap}}
 	if _, isBound := s.Binding(entity.Account, from, entity.ID); isBound {
 		b.unbind(s.Policy(entity.Account, from), entity.ID)
 	}
-	if p := s.Policy(entity.Account, to); p != nil && b.bind(p, entity.ID) {
+	if p := s.Policy(entity.Account, to.Bound); p != nil && b.bind(p, entity.ID) {
 		b.spread.set(p, entity.ID)
 	}
 	b.spread.keepUsage()

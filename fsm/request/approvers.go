@@ -65,7 +65,11 @@ func IsSetAbove(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) bool
 	if j := s.Judge(v, &roles, people.Write("assignment"), a.Entity); j.Allowed() {
 		return false
 	}
-	if d := v.Default(a.Account, a.Default); d != nil {
+	d := v.Default(a.Account, a.Default)
+	if v.Version() >= fsm.Version10 { // an owner who lowers a budget, by an exception or a nearer default, frees no approver
+		d = cmp.Or(v.FarthestDefault(a), d)
+	}
+	if d != nil {
 		j := s.Judge(v, rights, people.RequestApprove, d.Under)
 		return !j.Allowed()
 	}
@@ -137,6 +141,19 @@ func isOwnBudget(v fsm.ModuleView, rights *people.Rights, a *fsm.Assignment) boo
 	return slices.ContainsFunc(fsm.MemberEntities(v, rights.Account, rights.ID), func(own *fsm.Entity) bool {
 		return v.Within(rights.Account, a.Entity, own.ID) || slices.Contains(a.Scope, own.ID)
 	})
+}
+
+// SpendsFrom reports whether a member's own calls can draw on a budget: it is their own, or they share it with a team.
+func SpendsFrom(v fsm.ModuleView, m *people.Member, a *fsm.Assignment) bool {
+	if isOwnBudget(v, m.Rights(), a) {
+		return true
+	}
+	places := people.Of(v).Places(v, m.Rights(), people.KeyOwn) // where they can make a key tomorrow
+	for _, own := range fsm.MemberEntities(v, m.Account, m.ID) {
+		places = append(places, own.ID)
+	}
+	isCovered := func(place string) bool { return v.Within(m.Account, place, a.Entity) }
+	return a.Subject == "" && slices.ContainsFunc(places, isCovered)
 }
 
 // mayGiveOfPool reports whether the state machine will let rights approve a request, as far as a pool is concerned.

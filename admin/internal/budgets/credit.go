@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/fsm/request"
 )
 
 func (h *Handlers) creditRoutes() {
@@ -108,6 +109,11 @@ func (h *Handlers) checkChangesNoLimit(ctx context.Context, budget *fsm.Assignme
 	h.Machine().View(func(v *fsm.View) {
 		if !v.IsForCredits(budget) {
 			err = api.Forbidden("budget %q is a limit, and raising it needs assignment:write; grant to a prepaid balance", budget.ID)
+			return
+		}
+		giver := people.Of(v).Member(budget.Account, api.Caller(ctx).By(budget.Account).ID)
+		if giver != nil && request.SpendsFrom(v, giver, budget) {
+			err = api.Forbidden("your own calls draw on budget %q, and credit:grant gives nothing to yourself; ask an owner", budget.ID)
 		}
 	})
 	return err

@@ -70,7 +70,7 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 			return nil, err
 		}
 	}
-	if put.Borrowed, err = h.allowPlans(ctx, &put); err != nil {
+	if err := h.allowPlans(ctx, &put); err != nil {
 		return nil, err
 	}
 	ofFirstPlan := make([][]string, len(given))
@@ -96,40 +96,6 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 		stored = append(stored, x)
 	}
 	return stored, nil
-}
-
-// allowPlans judges the bindings that some plans make and remove, now or later. It returns the plans that are borrowed.
-func (h *Handlers) allowPlans(ctx context.Context, put *fsm.PutPlans) (borrowed []string, err error) {
-	if api.Caller(ctx).Actor().Type == fsm.ActorEmbed {
-		return nil, api.Forbidden("a plan grants credits, so an embedded view cannot set one; set it from your backend")
-	}
-	isBorrowed := map[string]bool{"": false}
-	var changes []bindingChange
-	for _, item := range put.Items {
-		var present string
-		h.Machine().View(func(v *fsm.View) {
-			if p := v.PlanOf(put.Account, item.Entity); p != nil {
-				present = p.Choice.Plan
-			}
-		})
-		plans := []string{item.Request.Choice.Plan}
-		if then := item.Request.Then; then != nil {
-			plans = append(plans, then.Choice.Plan)
-		}
-		for _, id := range plans {
-			if _, judged := isBorrowed[id]; !judged {
-				its, err := h.borrowed(ctx, put.Account, id)
-				if err != nil {
-					return nil, err
-				}
-				isBorrowed[id], borrowed = len(its) > 0, append(borrowed, its...)
-			}
-			if present != "" && present != id {
-				changes = append(changes, bindingChange{policy: present, entity: item.Entity, swapped: isBorrowed[id]})
-			}
-		}
-	}
-	return borrowed, h.allowBindings(ctx, put.Account, changes)
 }
 
 // allowAllowance judges a write of a policy: whoever edits its allowance gives credits to all of its customers.

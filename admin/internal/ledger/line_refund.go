@@ -81,5 +81,29 @@ func (h *Handlers) refundable(ctx context.Context, account string, x *client.Ref
 	if err != nil || !slices.ContainsFunc(event.Line.Event.Chain, mayGrant) {
 		return nil, api.NotFound("no event %q where you have credit:grant; the ledger lists the ids", api.Shown(x.EventID))
 	}
-	return event, h.Allow(ctx, account, people.CreditGrant, event.Budgets...)
+	if err := h.Allow(ctx, account, people.CreditGrant, event.Budgets...); err != nil {
+		return nil, err
+	}
+	if h.Allow(ctx, account, "assignment:write", event.Budgets...) == nil { // they could raise these budgets anyway
+		return event, nil
+	}
+	return event, h.checkNotOwnCall(ctx, account, event.Line.Event)
+}
+
+// checkNotOwnCall refuses a call that was made in the caller's name, or with their key or entity.
+func (h *Handlers) checkNotOwnCall(ctx context.Context, account string, e fsm.Event) error {
+	names := h.Machine().Names(account)
+	names.Reveal(&e)
+	caller := api.Caller(ctx).By(account).ID
+	var isInTheirName, isOnTheirEntity bool
+	h.Machine().View(func(v *fsm.View) {
+		spender := people.Of(v).MemberByAnyAddress(account, e.Member)
+		isInTheirName = spender != nil && spender.ID == caller
+		isCharged := func(own *fsm.Entity) bool { return slices.Contains(e.Chain, own.ID) }
+		isOnTheirEntity = slices.ContainsFunc(fsm.MemberEntities(v, account, caller), isCharged)
+	})
+	if isInTheirName || isOnTheirEntity {
+		return api.Forbidden("event %q is your own call, and credit:grant refunds nothing to yourself; ask an owner", api.Shown(e.ID))
+	}
+	return names.Err()
 }
