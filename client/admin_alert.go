@@ -65,7 +65,7 @@ type AlertFilter struct {
 type Channel struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
 	Type      string     `json:"type" enum:"webhook,slack,email"`
-	URL       string     `json:"url,omitempty" doc:"of a webhook or of Slack; https, or http to addresses that --outbound-allow names. The end of Slack's is a secret and is returned as …"`
+	URL       string     `json:"url,omitempty" secret:"url" doc:"of a webhook or of Slack; https, or http to addresses that --outbound-allow names. Callers who cannot change it get https://HOST/…, and writing that back keeps it. Slack's is masked for everybody"`
 	To        []string   `json:"to,omitempty" label:"recipients" doc:"mail addresses, with type email"`
 	Events    []string   `json:"events" required:"false" nullable:"false" doc:"events, and groups as budget.*; if omitted: all but summary.weekly"`
 	Entity    *string    `json:"entity" entity:"entity" cleared:"The channel now gets the alerts of the whole account." required:"false" doc:"only alerts for this entity and its descendants; null: all"`

@@ -59,7 +59,7 @@ type AliasWithoutSpare struct {
 type Sink struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Type        string            `json:"type" enum:"http,otlp"`
-	URL         string            `json:"url"`
+	URL         string            `json:"url" secret:"url" doc:"called as it is. Callers who cannot change it get https://HOST/…, and writing that back keeps it"`
 	Headers     map[string]string `json:"headers,omitempty" shownBy:"header_names" writeOnly:"true" doc:"encrypted at rest and never returned; omit it to keep the stored ones"`
 	HeaderNames []string          `json:"header_names" label:"headers" required:"false" nullable:"false" readOnly:"true"`
 	Entity      *string           `json:"entity" entity:"entity" cleared:"The sink now gets the calls of the whole account." required:"false" doc:"only calls of this entity and its descendants; null: all"`

@@ -68,7 +68,7 @@ type PriceLayers struct {
 	Builtin   *PriceCatalog `json:"builtin,omitempty"`  // nil: the cluster does without the catalog
 
 	Discounts  *[]PriceDiscount `json:"discounts,omitempty" doc:"only for operators"` // nil: there are none
-	RefreshURL string           `json:"refresh_url,omitempty" doc:"of the price map that is merged daily; only for operators"`
+	RefreshURL string           `json:"refresh_url,omitempty" secret:"url" doc:"of the price map that is merged daily; only for operators"`
 
 	OwnImports     int `json:"own_imports,omitempty" doc:"imported models that the refresh leaves alone; only for operators"`
 	UnknownImports int `json:"unknown_imports,omitempty" doc:"those of them from before cluster version 8, which an earlier refresh may have written"`
@@ -92,7 +92,7 @@ type PriceDiscount struct {
 
 // PriceRefresh says where the leader gets newer prices once a day.
 type PriceRefresh struct {
-	URL string `json:"url" maxLength:"1024" doc:"of a price map in LiteLLM's format, without a password or a query. Empty: no refresh"`
+	URL string `json:"url" secret:"url" maxLength:"1024" doc:"of a price map in LiteLLM's format, without a password or a query. Empty: no refresh"`
 
 	Now      bool   `json:"now,omitempty" doc:"refresh at once, even if the address stays"`
 	TakeOver string `json:"take_over,omitempty" enum:"unknown,all" doc:"let the refresh replace the imported prices of unknown origin, or all of them"`

@@ -12,7 +12,7 @@ import (
 // MCPServer is a server of tools that gateways serve at /mcp/{id}. Its secrets are never returned.
 type MCPServer struct {
 	ID            string            `json:"id,omitempty" readOnly:"true"`
-	URL           string            `json:"url" doc:"its Streamable HTTP endpoint, such as https://mcp.example.com/mcp"`
+	URL           string            `json:"url" secret:"url" doc:"its Streamable HTTP endpoint, such as https://mcp.example.com/mcp. Callers who cannot change it get https://HOST/…, and writing that back keeps it"`
 	Credential    string            `json:"credential,omitempty" shownBy:"credential_set" writeOnly:"true" doc:"sent as a bearer token; encrypted at rest and never returned. Omit it to keep the stored one, if the URL is unchanged"`
 	CredentialSet bool              `json:"credential_set" label:"credential" required:"false" readOnly:"true"`
 	Headers       map[string]string `json:"headers,omitzero" shownBy:"header_names" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones"`
@@ -29,7 +29,7 @@ type MCPServer struct {
 type Guardrail struct {
 	ID               string            `json:"id,omitempty" readOnly:"true"`
 	Type             string            `json:"type" enum:"http,bedrock" doc:"http: LiteLLM's generic guardrail contract. bedrock: ApplyGuardrail"`
-	URL              string            `json:"url,omitempty" doc:"http: the URL, called as it is. bedrock: an endpoint in place of the region's"`
+	URL              string            `json:"url,omitempty" secret:"url" doc:"http: the URL, called as it is. bedrock: an endpoint in place of the region's. Callers who cannot change it get https://HOST/…, and writing that back keeps it"`
 	Credential       string            `json:"credential,omitempty" shownBy:"credential_set" writeOnly:"true" doc:"http: sent as x-api-key. bedrock: an API key, or AWS keys as JSON. Encrypted at rest and never returned. Omit it to keep the stored one, if type, URL and region are unchanged"`
 	CredentialSet    bool              `json:"credential_set" label:"credential" required:"false" readOnly:"true"`
 	Headers          map[string]string `json:"headers,omitzero" shownBy:"header_names" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones"`

@@ -119,7 +119,7 @@ func (c *PutPriceSetting) document() any {
 	case c.Discount != nil && c.Discount.Percent.Coef != 0:
 		return map[string]string{"percent": c.Discount.Percent.String()}
 	case c.RefreshURL != nil && *c.RefreshURL != "":
-		return map[string]string{"url": *c.RefreshURL}
+		return map[string]any{"url": SecretURL{URL: *c.RefreshURL}}
 	}
 	return nil
 }

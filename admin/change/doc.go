@@ -15,6 +15,7 @@
 //	merge:"add"            an edit adds to the list, and does not replace it. "whole": an edit replaces the object
 //	since:"8"              programs for an earlier cluster version do not know it; see KeepUnknown
 //	shownBy:"header_names" it is a secret, of which responses have only that other field
+//	secret:"url"           a URL whose path or query may be a token; see secret_url.go. Only for a resource's own fields
 //	address:"member"       it takes any of a member's addresses, and the server stores the first. "subject": after member:
 //	managedBy:"source"     the list's items that have that field are kept by something else, so no write lists them
 //	label:"alerts"         what people call it, if not its name. %s stands for the label of the object that has it
@@ -29,6 +30,7 @@
 //
 //	setting.go    reading the declarations
 //	object.go     documents
+//	secret_url.go URLs that may hold a token
 //	identity.go   the names of budgets and other items, and which stored one a write means
 //	entity.go    the entities that a resource names, and what remains of it without one
 //	diff.go       the differences of two documents, and the losses among them

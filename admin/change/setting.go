@@ -33,6 +33,7 @@ type Setting struct {
 	Stays      bool
 	ReadOnly   bool
 	Secret     bool
+	SecretURL  bool
 	Since      int
 
 	tag reflect.StructTag
@@ -50,6 +51,7 @@ func declare(f reflect.StructField) *Setting {
 		Stays: f.Tag.Get("omitted") == "stays", ReadOnly: f.Tag.Get("readOnly") == "true", Secret: f.Tag.Get("writeOnly") == "true",
 	}
 	s.Name, _, _ = strings.Cut(f.Tag.Get("json"), ",")
+	s.SecretURL = isSecretURL(f)
 	_, s.Identifies = f.Tag.Lookup("identity")
 	s.Since, _ = strconv.Atoi(f.Tag.Get("since")) // without the tag, every program knows it
 	object := indirect(f.Type)

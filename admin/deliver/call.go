@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 // callTimeout is how long a receiver may take.
@@ -72,7 +73,8 @@ func (r *run) post(c *notice.Channel, d *notice.Delivery) (status int, answer st
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, notice.MaxAnswer))
-	return resp.StatusCode, string(text), waitOf(resp.Header.Get("Retry-After")), err
+	answer = secreturl.Scrub(string(text), req.URL.String()) // a page for 404 often quotes the path
+	return resp.StatusCode, answer, waitOf(resp.Header.Get("Retry-After")), err
 }
 
 // request builds a delivery's call. Every attempt has the same body and id, and a time and signatures

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/journal"
 	"github.com/bursar-dev/bursar/client/internal/mcp"
 	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 const (
@@ -204,6 +205,11 @@ func (x *mcpExchange) withoutSecrets(text []byte, minHeader int) []byte {
 	hide(x.server.Credential, minSecret)
 	for _, value := range x.server.Headers {
 		hide(value, minHeader)
+	}
+	_, query, _ := strings.Cut(x.server.URL, "?")
+	hide(query, minHeader)
+	if isResult := minHeader == minHeaderInResult; !isResult { // a path may be ordinary content, such as a repository's name
+		text = []byte(secreturl.Scrub(string(text), x.server.URL))
 	}
 	return text
 }

@@ -263,7 +263,8 @@ func (p *Provider) document() any {
 
 func (k *Sink) document() any {
 	return map[string]any{
-		"id": k.ID, "type": k.Type, "url": k.URL, "headers": k.Headers, "entity": k.Entity, "sample": float64(k.Sample) / 1e6, "privacy": !k.Content,
+		"id": k.ID, "type": k.Type, "url": fsm.SecretURL{URL: k.URL}, "headers": k.Headers,
+		"entity": k.Entity, "sample": float64(k.Sample) / 1e6, "privacy": !k.Content,
 	}
 }
 

@@ -252,7 +252,8 @@ func (s *State) deleteGuardrail(v fsm.ModuleView, n *Name) (fsm.Plan, *fsm.Error
 }
 
 func (x *Service) documentWith(more map[string]any) any {
-	maps.Copy(more, map[string]any{"id": x.ID, "url": x.URL, "credential_set": len(x.Sealed) > 0, "headers": x.Headers, "timeout_ms": x.TimeoutMS})
+	more["url"] = fsm.SecretURL{URL: x.URL}
+	maps.Copy(more, map[string]any{"id": x.ID, "credential_set": len(x.Sealed) > 0, "headers": x.Headers, "timeout_ms": x.TimeoutMS})
 	return more
 }
 

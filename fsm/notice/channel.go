@@ -83,13 +83,17 @@ func (s *State) Naming(event string) (places []fsm.EntityID) {
 	return places
 }
 
+// SlackMask is the mask of every incoming webhook at Slack itself.
+const SlackMask = "https://hooks.slack.com/…"
+
 // document is the channel in the audit trail, without its secrets.
 func (c *Channel) document() any {
 	if c == nil {
 		return nil
 	}
 	doc := map[string]any{
-		"id": c.ID, "type": c.Type, "url": c.URL, "to": c.To, "events": c.Events, "entity": c.Entity, "disabled": c.Disabled, "secrets": len(c.Secrets),
+		"id": c.ID, "type": c.Type, "url": fsm.SecretURL{URL: c.URL, Sealed: string(c.Sealed)},
+		"to": c.To, "events": c.Events, "entity": c.Entity, "disabled": c.Disabled, "secrets": len(c.Secrets),
 	}
 	if c.Concerned {
 		doc["to_concerned"] = true

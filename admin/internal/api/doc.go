@@ -34,6 +34,7 @@
 //	providers.go          an account's providers, as a gateway routes by them
 //	providers_spare.go    their aliases that cannot fail over
 //	secret.go, vault.go   new secrets; secrets that are read back later
+//	secret_url.go         URLs that may hold a token: masks in responses and in writes
 //	wire*.go              times, cadences and names on the wire
 //	openapi*.go           the OpenAPI document
 package api

@@ -56,6 +56,7 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 		panic("admin: the borrowed document lacks " + rt.pattern()) // only if a route depends on the Config
 	}
 	rt.verbatim = input.verbatim
+	hasSecretURLs := returnsSecretURLs(out)
 	a.mux.HandleFunc(rt.pattern(), func(w http.ResponseWriter, r *http.Request) {
 		if trial, ok := w.(*precheck); ok {
 			trial.refusal = a.precheck(trial, rt, op, r)
@@ -80,6 +81,9 @@ func (a *API) register(rt *Route, op *huma.Operation, in, out reflect.Type, f fu
 		if s, ok := made.(*Stream); ok {
 			s.write(w, r.WithContext(ctx))
 			return
+		}
+		if hasSecretURLs {
+			a.maskURLs(ctx, rt, r.PathValue("account"), reflect.ValueOf(made).Elem().FieldByIndex(output.body))
 		}
 		output.write(w, r, reflect.ValueOf(made).Elem(), Caller(ctx).screen)
 	})

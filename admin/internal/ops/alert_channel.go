@@ -10,7 +10,6 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -21,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	mailer "github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 func (h *Handlers) channelRoutes() {
@@ -73,7 +73,11 @@ func (h *Handlers) getChannel(ctx context.Context, in *api.ObjectInput) (*api.Re
 // noteFailing says why an active channel does not deliver, if that is known, and what that has led to.
 func (h *Handlers) noteFailing(account string, c *client.Channel) (err error) {
 	var health notice.Health
-	h.Machine().View(func(v *fsm.View) { health, c.Pending = notice.Of(v).Health(account, c.ID) })
+	var stored *notice.Channel
+	h.Machine().View(func(v *fsm.View) {
+		health, c.Pending = notice.Of(v).Health(account, c.ID)
+		stored = cmp.Or(notice.Of(v).Channel(account, c.ID), new(notice.Channel))
+	})
 	c.Dropped, c.DroppedAt = health.Dropped, api.MomentOrNull(health.DroppedAt)
 	switch {
 	case c.Status != "active":
@@ -81,6 +85,7 @@ func (h *Handlers) noteFailing(account string, c *client.Channel) (err error) {
 		c.Failing = mailer.ErrNoServer.Error()
 	default:
 		c.Failing, err = notice.Failure(h.Machine(), account, c.ID)
+		c.Failing = secreturl.Scrub(c.Failing, h.wholeURL(stored))
 		if c.Failing == "" && health.FailingSince != 0 && c.Pending > 0 { // the latest of a backlog have not been tried
 			c.Failing = "every attempt has failed since " + api.Moment(health.FailingSince).Format(time.RFC3339)
 		}
@@ -132,18 +137,14 @@ func (h *Handlers) putChannel(ctx context.Context, in *putChannelInput) (*api.Re
 	if err := h.Allow(ctx, in.Account, "alert:write", places...); err != nil {
 		return nil, err
 	}
+	if err := api.KeepURL(&c.URL, cmp.Or(old, new(notice.Channel)).URL); err != nil {
+		return nil, err
+	}
 	if err := h.checkReceiver(c); err != nil {
 		return nil, err
 	}
-	if strings.HasSuffix(c.URL, api.SecretMask) && (old == nil || old.URL != c.URL) {
-		return nil, api.InvalidField("url", "ends with %s, which stands for a secret; give the whole address", api.SecretMask)
-	}
-	if shown := shownURL(c); shown != c.URL {
-		sealed, err := h.Seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
-		if err != nil {
-			return nil, err
-		}
-		c.URL, c.Sealed = shown, sealed
+	if err := h.sealSlackURL(ctx, c, old); err != nil {
+		return nil, err
 	}
 	secret := ""
 	if c.Type == notice.Webhook && (old == nil || len(old.Secrets) == 0) {
@@ -199,7 +200,7 @@ func (h *Handlers) checkReceiver(c *notice.Channel) error {
 		return api.InvalidField("url", "is not a URL; write it as https://example.com/alerts")
 	}
 	if u.User != nil {
-		return api.InvalidField("url", "has a user name or a password, which anyone who can list channels could read; webhooks are signed instead")
+		return api.InvalidField("url", "has a user name or a password; leave them out, because webhooks are signed instead")
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
@@ -210,14 +211,32 @@ func (h *Handlers) checkReceiver(c *notice.Channel) error {
 	return nil
 }
 
-// shownURL returns a channel's URL as people may see it. Anybody who knows the last part of Slack's, as in
-// /services/T…/B…/…, can write there.
-func shownURL(c *notice.Channel) string {
-	last := strings.LastIndexByte(c.URL, '/')
-	if c.Type != notice.Slack || strings.Count(c.URL, "/") < 6 || c.URL[last+1:] == api.SecretMask {
+// sealSlackURL encrypts the URL of a Slack channel, which is its only credential, and leaves the mask. old may be nil.
+func (h *Handlers) sealSlackURL(ctx context.Context, c, old *notice.Channel) (err error) {
+	mask := secreturl.Mask(c.URL)
+	if c.Type != notice.Slack || c.URL == mask || secreturl.IsMasked(c.URL) {
+		return nil
+	}
+	if old != nil && old.Type == notice.Slack && h.wholeURL(old) == c.URL { // sealed anew, it would be audited as changed
+		c.URL = old.URL
+		c.Sealed = old.Sealed
+		return nil
+	}
+	if !h.Vault().HasMasterKey() && mask != notice.SlackMask { // a compatible server has never needed the key
+		return nil
+	}
+	c.Sealed, err = h.Seal(ctx, c.URL, c.Account, notice.URLField(c.ID))
+	c.URL = mask
+	return err
+}
+
+// wholeURL returns the URL that a channel calls, or its mask if this node cannot decrypt it.
+func (h *Handlers) wholeURL(c *notice.Channel) string {
+	if !h.Vault().HasMasterKey() {
 		return c.URL
 	}
-	return c.URL[:last+1] + api.SecretMask
+	opened, _ := h.Vault().Open(c.Sealed, c.Account, notice.URLField(c.ID))
+	return cmp.Or(opened, c.URL)
 }
 
 func (h *Handlers) deleteChannel(ctx context.Context, in *api.ObjectInput) (*api.Done, error) {
@@ -299,7 +318,7 @@ type listDeliveriesInput struct {
 }
 
 func (h *Handlers) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*api.Response[client.List[client.Delivery]], error) {
-	_, index, err := h.channel(ctx, in.Account, in.ID, "alert:read")
+	c, index, err := h.channel(ctx, in.Account, in.ID, "alert:read")
 	if err != nil {
 		return nil, err
 	}
@@ -309,6 +328,12 @@ func (h *Handlers) listDeliveries(ctx context.Context, in *listDeliveriesInput) 
 	deliveries, next, err := notice.List(h.Machine(), in.Account, in.ID, in.After, in.Limit)
 	if err != nil {
 		return nil, err
+	}
+	address := h.wholeURL(c)
+	for _, d := range deliveries {
+		for i := range d.Attempts { // releases up to 0.8.0 stored a response that quotes the URL as it came
+			d.Attempts[i].Answer = secreturl.Scrub(d.Attempts[i].Answer, address)
+		}
 	}
 	return &api.Response[client.List[client.Delivery]]{Index: index, Body: api.ListOf(deliveries, next, wireDelivery)}, nil
 }

@@ -47,7 +47,7 @@ func (p *run) warnOfLosses(result client.WriteResult, governed string, before, a
 	if p.kind == kindBudget && !p.part {
 		title = "the " + title
 	}
-	for _, loss := range p.scope.Losses(p.setting, before, after, given) {
+	for _, loss := range p.scope.Losses(p.setting, p.setting.Masked(before), p.setting.Masked(after), given) {
 		w := client.WriteWarning{Code: "cleared", Keepable: loss.Omitted && !p.isEdit()}
 		ofKeysPolicies := p.kind == kindKey && loss.Path == "policies"
 		switch {

@@ -64,6 +64,11 @@ func wireDiscount(book *price.Book, d price.Discount) client.PriceDiscount {
 type putRefreshInput struct{ Body client.PriceRefresh }
 
 func (h *Handlers) putPriceRefresh(ctx context.Context, in *putRefreshInput) (*api.Response[client.PriceRefresh], error) {
+	var present string
+	h.Machine().View(func(v *fsm.View) { present = v.PriceRefreshURL() })
+	if err := api.KeepURL(&in.Body.URL, present); err != nil {
+		return nil, err
+	}
 	switch u, err := input.PricesURL(in.Body.URL); {
 	case in.Body.URL == "":
 	case err != nil:

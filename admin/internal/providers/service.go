@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -150,6 +151,9 @@ func (k *serviceKind[S, W]) remove(ctx context.Context, h *Handlers, account, id
 func (h *Handlers) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
 	var old *stored.MCPServer
 	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).MCPServer(account, id) })
+	if err := api.KeepURL(&x.URL, cmp.Or(old, new(stored.MCPServer)).URL); err != nil {
+		return stored.Command{}, err
+	}
 	if err := secretsOfMCPServer(old, x).fillHeaders(h.Vault(), x.Headers); err != nil {
 		return stored.Command{}, err
 	}
@@ -180,6 +184,9 @@ func checkMCPServer(account, id string, x *client.MCPServer) (*stored.MCPServer,
 func (h *Handlers) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
 	var old *stored.Guardrail
 	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Guardrail(account, id) })
+	if err := api.KeepURL(&x.URL, cmp.Or(old, new(stored.Guardrail)).URL); err != nil {
+		return stored.Command{}, err
+	}
 	if err := secretsOfGuardrail(old, x).fillHeaders(h.Vault(), x.Headers); err != nil {
 		return stored.Command{}, err
 	}

@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -69,6 +70,9 @@ func (h *Handlers) testMCPServer(ctx context.Context, account, id string, x *cli
 	case x == nil:
 		x = new(server.WireMCPServer(old))
 	}
+	if err := api.KeepURL(&x.URL, cmp.Or(old, new(stored.MCPServer)).URL); err != nil {
+		return nil, err
+	}
 	if _, err := checkMCPServer(account, id, x); err != nil {
 		return nil, err
 	}
@@ -90,6 +94,9 @@ func (h *Handlers) testGuardrail(ctx context.Context, account, id string, x *cli
 		return nil, api.NotFound("no guardrail %q", id)
 	case x == nil:
 		x = new(server.WireGuardrail(old))
+	}
+	if err := api.KeepURL(&x.URL, cmp.Or(old, new(stored.Guardrail)).URL); err != nil {
+		return nil, err
 	}
 	if _, err := checkGuardrail(account, id, x); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package providers
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -70,6 +71,11 @@ const million = 1_000_000
 
 func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response[client.Sink], error) {
 	x := &in.Body
+	var old *stored.Sink
+	h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Sink(in.Account, in.ID) })
+	if err := api.KeepURL(&x.URL, cmp.Or(old, new(stored.Sink)).URL); err != nil {
+		return nil, err
+	}
 	s := &stored.Sink{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, Sample: million, Content: x.Privacy != nil && !*x.Privacy}
 	if x.Entity != nil {
 		s.Entity = *x.Entity
@@ -82,8 +88,6 @@ func (h *Handlers) putSink(ctx context.Context, in *putSinkInput) (*api.Response
 		return nil, fieldsOf(err)
 	}
 	if x.Headers != nil {
-		var old *stored.Sink
-		h.Machine().View(func(v *fsm.View) { old = stored.Of(v).Sink(in.Account, in.ID) })
 		err := secretsOfSink(old, x).fillHeaders(h.Vault(), x.Headers)
 		if err != nil {
 			return nil, err

@@ -212,16 +212,17 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	return out
 }
 
-// takeGuardrails removes some guardrails from the policies, and returns those policies as they were.
-func takeGuardrails(policies, guardrails []fileObject) (whole []fileObject) {
-	for _, p := range policies {
+// takeGuardrails returns the policies that a restore completes with the guardrails of services. In own, these policies
+// lose the guardrails that only services has.
+func takeGuardrails(own, services fileObject) (whole []fileObject) {
+	has := func(file fileObject, id any) bool {
+		return slices.ContainsFunc(file.list("guardrails"), func(g fileObject) bool { return g["id"] == id })
+	}
+	for _, p := range own.list("policies") {
 		used, _ := p["guardrails"].([]any)
-		kept := slices.DeleteFunc(slices.Clone(used), func(id any) bool {
-			return slices.ContainsFunc(guardrails, func(g fileObject) bool { return g["id"] == id })
-		})
-		if len(kept) < len(used) {
+		if slices.ContainsFunc(used, func(id any) bool { return has(services, id) }) {
 			whole = append(whole, maps.Clone(p))
-			p.set("guardrails", kept)
+			p.set("guardrails", slices.DeleteFunc(slices.Clone(used), func(id any) bool { return !has(own, id) }))
 		}
 	}
 	return whole

@@ -104,7 +104,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
 	maps.Copy(own, objectIn(b.form, account))
-	services.set("policies", takeGuardrails(own.list("policies"), services.list("guardrails")))
+	services.set("policies", takeGuardrails(own, services))
 	b.creditGrants(ctx)
 	file := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
 	file["accounts"] = []fileObject{own}
@@ -165,12 +165,12 @@ func (b *specBuilder) section(ctx context.Context, part section) map[string]file
 			continue
 		}
 		for _, x := range slices.DeleteFunc(stored, k.isOmitted) {
-			switch o, name := b.entry(ctx, k, x); {
-			case o == nil:
-			case k.isSingle:
-				files[name][k.key] = o
-			default:
-				files[name][k.key] = append(files[name].list(k.key), o)
+			for name, o := range b.entries(ctx, k, x) {
+				if k.isSingle {
+					files[name][k.key] = o
+				} else {
+					files[name][k.key] = append(files[name].list(k.key), o)
+				}
 			}
 		}
 	}
@@ -187,19 +187,23 @@ func (b *specBuilder) read(ctx context.Context, k *kind, account string) []any {
 		b.fail(fmt.Errorf("%s: %w", change.Noun(k.plural()), err))
 		return nil
 	}
+	for _, x := range stored {
+		maskURLs(x)
+	}
 	if k.record != "" && account != "" {
 		b.fail(writeRecords(b.accountExport, k.record, stored))
 	}
 	return stored
 }
 
-// entry returns a stored object as a file has it, or nil, with the name of that file.
-func (b *specBuilder) entry(ctx context.Context, k *kind, stored any) (out fileObject, file string) {
+// entries returns a stored object as files have it, by their names.
+func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[string]fileObject {
 	setting, o := k.declare(), change.ObjectOf(stored)
 	if !b.dropReferences(ctx, setting, o) {
 		b.notApplied("%s %s, whose entity is left out", k.noun, k.nameOf(b.Account, stored))
-		return nil, ""
+		return nil
 	}
+	var out fileObject
 	if k.export == nil {
 		out = b.form.object(setting, o, "")
 	} else {
@@ -207,14 +211,20 @@ func (b *specBuilder) entry(ctx context.Context, k *kind, stored any) (out fileO
 		b.fail(json.Unmarshal(change.Encode(o), remaining))
 		out = k.export(b, ctx, remaining)
 	}
-	hasSecrets := b.addVariables(k, out, o)
+	if out == nil {
+		return nil
+	}
+	complete := maps.Clone(out)
+	hasSecrets := b.addVariables(k, complete, o)
 	switch {
 	case b.isOfCluster:
-		return out, exportConfiguration
+		return map[string]fileObject{exportConfiguration: complete}
+	case hasMask(stored) && k.file == "": // the file for git keeps the stored secrets, and a restore gives them
+		return map[string]fileObject{exportConfiguration: out, exportServices: complete}
 	case hasSecrets:
-		return out, exportServices
+		return map[string]fileObject{exportServices: complete}
 	}
-	return out, cmp.Or(k.file, exportConfiguration)
+	return map[string]fileObject{cmp.Or(k.file, exportConfiguration): out}
 }
 
 // dropReferences removes what names an entity that the file lacks, or one that has moved away.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 // fieldChange is a field that a file would change. An empty value is the field's default.
@@ -42,11 +43,25 @@ func fieldChanges(scope change.Scope, setting *change.Setting, stored, body chan
 	}
 	changes := []fieldChange{}
 	for _, d := range scope.Diff(setting, stored, after) {
-		if from, to := text(d.From), text(d.To); !meansSame(d, from, to) {
+		if d.To.Setting.SecretURL {
+			changes = append(changes, urlChange(d)...)
+		} else if from, to := text(d.From), text(d.To); !meansSame(d, from, to) {
 			changes = append(changes, fieldChange{d.Path, from, to})
 		}
 	}
 	return changes
+}
+
+// urlChange returns the change of a marked URL, if one can be seen. It has only masks, because jobs log their dry runs.
+func urlChange(d change.Difference) []fieldChange {
+	from, to := change.Text(d.From.Value), change.Text(d.To.Value)
+	switch {
+	case secreturl.MayBeSame(from, to):
+		return nil
+	case secreturl.Mask(from) == secreturl.Mask(to):
+		return []fieldChange{{d.Path, "(secret)", "(new secret)"}}
+	}
+	return []fieldChange{{d.Path, secreturl.Mask(from), secreturl.Mask(to)}}
 }
 
 // meansSame reports whether two texts of a field differ at most in spelling. A caller who may only read has no preview to say so.

@@ -194,7 +194,7 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 		if stored == nil && previewed != "none" {
 			c.Action, creates = "create", true
 		}
-		d.note(c, hasSecret(setting, item))
+		d.note(c, hasUncomparedSecret(setting, stored, item))
 	}
 	if creates {
 		d.assume(writeOf(write, body), account)

@@ -26,8 +26,6 @@ type kind struct {
 	name  func(change.Object) string // what identifies one; nil: its id
 	omits func(stored any) bool      // something else keeps it, so it is neither exported nor missed in a file
 
-	secretURL bool // its url may be a secret
-
 	check  func(c *fileCheck, ctx context.Context, where string, entry any) // besides its id, variables and entities
 	put    func(w *fileWriter, ctx context.Context, entry any) error
 	putAll listWriter // in place of put

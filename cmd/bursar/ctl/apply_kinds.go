@@ -205,14 +205,14 @@ func kinds() []*kind {
 		put:    putBy((*Conn).SetRetention),
 		omits:  omitIf(func(r *client.Retention) bool { return r.Days == nil && !r.RequireExport }),
 	}, {
-		key: "channels", noun: "channel", route: "channels", secretURL: true,
+		key: "channels", noun: "channel", route: "channels",
 		source: listOf((*Conn).Channels),
 		put:    typed((*fileWriter).channel),
 		normal: normalChannel,
 		keeps:  typed((*survey).keepsChannel),
 		remove: (*Conn).DeleteChannel,
 	}, {
-		key: "sinks", noun: "sink", route: "sinks", secretURL: true,
+		key: "sinks", noun: "sink", route: "sinks",
 		source: listOf((*Conn).Sinks),
 		put:    putBy((*Conn).PutSink),
 		remove: (*Conn).DeleteSink,

@@ -32,7 +32,7 @@ type discountEntry struct {
 }
 
 type refreshEntry struct {
-	URL string `json:"url"`
+	URL string `json:"url" secret:"url"`
 }
 
 // readPrices reads a value of a price map.

@@ -10,20 +10,19 @@ import (
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/preset"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 // A file names a secret as $NAME, and one that it leaves out stays as it is stored. A secret is a field with the tag
-// writeOnly, or an address with a token in it.
-
-// secretMask ends what the API shows of a secret address.
-const secretMask = "…"
+// writeOnly, or a marked URL. Such a URL cannot be left out, so its mask keeps it.
 
 // withSecrets returns a copy of an entry, with the values of its variables.
 func (k *kind) withSecrets(entry any) (_ any, err error) {
 	complete := reflect.New(reflect.TypeOf(entry).Elem()).Elem()
 	complete.Set(reflect.ValueOf(entry).Elem())
 	for _, f := range change.OfType(complete.Type()).Fields {
-		if !k.takesVariable(f) {
+		if !takesVariable(f) {
 			continue
 		}
 		switch value := complete.FieldByIndex(f.Index).Addr().Interface().(type) {
@@ -39,10 +38,7 @@ func (k *kind) withSecrets(entry any) (_ any, err error) {
 	return complete.Addr().Interface(), nil
 }
 
-func (k *kind) takesVariable(f *change.Setting) bool {
-	isAddress := k.secretURL && f.Name == "url"
-	return f.Secret || isAddress
-}
+func takesVariable(f *change.Setting) bool { return f.Secret || f.SecretURL }
 
 // variableInText matches JSON such as "Bearer $TOKEN".
 var variableInText = regexp.MustCompile(`[^"]\$\{|[ =/]\$[A-Z]`)
@@ -51,7 +47,7 @@ var variableInText = regexp.MustCompile(`[^"]\$\{|[ =/]\$[A-Z]`)
 func (k *kind) literalVariables(entry any) (fields []string) {
 	given := change.ObjectOf(entry)
 	for _, f := range k.declare().Fields {
-		if k.takesVariable(f) && variableInText.Match(change.Encode(given[f.Name])) {
+		if takesVariable(f) && variableInText.Match(change.Encode(given[f.Name])) {
 			fields = append(fields, f.Name)
 		}
 	}
@@ -68,32 +64,56 @@ func headersFromEnvironment(headers map[string]string) (_ map[string]string, err
 	return headers, nil
 }
 
-func hasSecret(s *change.Setting, o change.Object) bool {
-	return slices.ContainsFunc(s.Fields, func(f *change.Setting) bool { return f.Secret && f.Says(o[f.Name]) })
+// hasUncomparedSecret reports whether an entry has a secret that the stored object, which may be nil, does not show.
+func hasUncomparedSecret(s *change.Setting, stored, entry change.Object) bool {
+	return slices.ContainsFunc(s.Fields, func(f *change.Setting) bool {
+		if f.SecretURL {
+			return secreturl.IsMasked(change.Text(stored[f.Name])) && !secreturl.IsMasked(change.Text(entry[f.Name]))
+		}
+		return f.Secret && f.Says(entry[f.Name])
+	})
 }
 
-// tokenInURL matches a variable, a query, a user, and a segment of a path that is too long to be a word or has a long number.
-var tokenInURL = regexp.MustCompile(`^\$|[?@]|[^/]/([^/]{20}|[^/]*\d{5})`)
+// hasMask reports whether an entry has a mask in the place of a URL, so that it can change an object but not create one.
+func hasMask(entry any) bool {
+	return slices.ContainsFunc(change.SecretURLs(entry), func(address *string) bool {
+		return secreturl.IsMasked(*address) && *address == secreturl.Mask(*address)
+	})
+}
 
-// hasSecretURL reports whether anybody who knows an object's address may be able to write there.
-func (k *kind) hasSecretURL(o change.Object) bool {
-	if !k.secretURL {
-		return false
+// maskURLs changes a stored object in place, before an export writes it anywhere.
+func maskURLs(stored any) {
+	for _, address := range change.SecretURLs(stored) {
+		if *address != preset.PublicPriceMap {
+			*address = secreturl.Mask(*address)
+		}
 	}
-	return o["type"] == "slack" || tokenInURL.MatchString(change.Text(o["url"]))
+}
+
+// skipMasked warns of an entry that is new and has a mask, as when an export is applied to an empty cluster.
+func (w *fileWriter) skipMasked(k *kind, name string) {
+	const format = "warning: %s %s is not created%s, because its url is masked; give the whole URL, as an export's %s does\n"
+	effect := ""
+	if k.key == "guardrails" {
+		effect = ", and no policy gets it"
+		w.skippedGuardrails = append(w.skippedGuardrails, name)
+	}
+	fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), effect, exportServices)
 }
 
 // addVariables gives an exported object a variable for each secret of the stored one, and reports whether it has any.
 func (b *specBuilder) addVariables(k *kind, out fileObject, stored change.Object) (added bool) {
 	variable := func(field string) string {
 		added = true
+		if k.isSingle {
+			return b.variable(k.key, field)
+		}
 		return b.variable(strings.TrimSuffix(k.noun, " server"), change.Text(stored["id"]), field)
-	}
-	if k.hasSecretURL(stored) {
-		out["url"] = variable("url")
 	}
 	for _, f := range k.declare().Fields {
 		switch shownBy := f.Tag("shownBy"); {
+		case f.SecretURL && secreturl.IsMasked(change.Text(stored[f.Name])):
+			out[f.Name] = variable(f.Name)
 		case !f.Secret || fileKey(f) == "":
 		case f.Shape == change.Map:
 			headers := map[string]string{}

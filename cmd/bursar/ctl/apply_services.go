@@ -55,9 +55,6 @@ func normalChannel(o change.Object) {
 	if slices.Equal(change.Texts(o["events"]), []string{"*"}) {
 		delete(o, "events")
 	}
-	if address := change.Text(o["url"]); o["type"] == "slack" {
-		o["url"] = address[:strings.LastIndexByte(address, '/')+1] + secretMask
-	}
 }
 
 func normalIdentityProvider(o change.Object) {

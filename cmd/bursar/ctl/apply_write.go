@@ -15,11 +15,13 @@ type fileWriter struct {
 	section
 	s    *Conn
 	done *applied
+
+	skippedGuardrails []string // see skipMasked
 }
 
 // apply writes first what others refer to. The file as a whole is not all or none, and can be applied again.
 func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error {
-	return (&fileWriter{sectionOf(f), s, done}).write(ctx)
+	return (&fileWriter{section: sectionOf(f), s: s, done: done}).write(ctx)
 }
 
 func (w *fileWriter) write(ctx context.Context) error {
@@ -40,11 +42,16 @@ func (w *fileWriter) write(ctx context.Context) error {
 
 func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 	stored, err := w.storedByName(ctx, k)
-	if err != nil {
+	writesBlindly := isHidden(err) && !w.s.dryRun // a token may be allowed to write what it cannot list
+	if err != nil && !writesBlindly {
 		return fmt.Errorf("%s: %w", change.Noun(k.key), err)
 	}
 	for _, entry := range w.entries(k) {
 		name := k.nameOf(w.account, entry)
+		if hasMask(entry) && stored[name] == nil && !writesBlindly {
+			w.skipMasked(k, name)
+			continue
+		}
 		complete, err := k.withSecrets(entry)
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", k.noun, name, err)
@@ -66,7 +73,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 
 func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any, error) {
 	byName := map[string]any{}
-	if k.previewed {
+	if k.previewed && !slices.ContainsFunc(w.entries(k), hasMask) {
 		return byName, nil
 	}
 	if w.s.comparison != nil && w.s.comparison.isBelowNew(accountPath(w.account)) {
@@ -75,9 +82,6 @@ func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any,
 	all, err := k.list(w.s, ctx, w.account)
 	for _, x := range all {
 		byName[k.nameOf(w.account, x)] = x
-	}
-	if isHidden(err) && !w.s.dryRun { // a token may be allowed to write what it cannot list
-		err = nil
 	}
 	return byName, err
 }
@@ -93,13 +97,7 @@ func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 	setting, given := k.declare(), change.ObjectOf(entry)
 	scope := change.Scope{Account: w.account, Numbered: true}
 	c.Fields = fieldChanges(scope, setting, before, k.normalized(change.ObjectOf(complete)))
-	hidesURL := k.hasSecretURL(given) || k.hasSecretURL(before)
-	for i, f := range c.Fields {
-		if f.Field == "url" && hidesURL {
-			c.Fields[i] = fieldChange{"url", "(secret)", "(new secret)"}
-		}
-	}
-	isUnknown := hidesURL || hasSecret(setting, given)
+	isUnknown := hasUncomparedSecret(setting, before, given)
 	if w.s.comparison != nil {
 		w.s.comparison.note(c, isUnknown)
 	}
@@ -108,7 +106,7 @@ func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 
 func (w *fileWriter) accounts(ctx context.Context, k *kind) error {
 	for _, entry := range w.entries(k) {
-		inner := &fileWriter{sectionOf(entry), w.s, w.done}
+		inner := &fileWriter{section: sectionOf(entry), s: w.s, done: w.done}
 		if a := inner.entry.Account; a != (client.Account{ID: a.ID}) {
 			if err := putAccount(ctx, w.s, a); err != nil {
 				return fmt.Errorf("account %s: %w", a.ID, err)

@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 // migration is one run of an import. compare finds what the cluster lacks and whatever would stop a write;
@@ -301,7 +302,7 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 		old, ok := have[g.ID]
 		if ok && len(old.Providers) > 0 && !containsAll(old.Providers, g.Providers) {
 			m.problem("guardrail "+g.ID, "exists for other providers, so calls would pass unscanned; give it the providers %s with `bursar guardrail set`", strings.Join(g.Providers, ", "))
-		} else if ok && (old.URL != g.URL || !sameJSON(old.Params, g.Params)) {
+		} else if ok && (!secreturl.MayBeSame(old.URL, g.URL) || !sameJSON(old.Params, g.Params)) {
 			m.note(litellm.Ignored, "guardrail "+g.ID, "exists with another address or other parameters, and stays as it is; change it with `bursar guardrail set`")
 		}
 	}

@@ -63,6 +63,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			checkCustomerKeys(ctx, r, admin, accounts)
 			checkCredits(ctx, r, admin, accounts)
 			checkPrices(ctx, r.Check("prices", ""), admin, accounts)
+			checkAuditedURLs(ctx, r, admin, accounts)
 			checkTokenExpiries(ctx, r, admin)
 			checkCapacity(ctx, r, admin)
 			if !cluster.Drill {

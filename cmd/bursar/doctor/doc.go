@@ -15,6 +15,7 @@
 //	credits.go   second budgets that stand in the way of credits
 //	credits_forfeited.go   credits that a forfeit has taken
 //	urls.go      the addresses that people and AI clients use
+//	audited_urls.go   URLs that may hold a token, and that old audit entries show
 //
 // Package main checks settings files, because it has the flags.
 package doctor

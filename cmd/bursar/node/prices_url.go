@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/input"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/secreturl"
 )
 
 // Bounds of refreshing prices.
@@ -109,15 +110,15 @@ func (p priceRefresh) withSetting() priceRefresh {
 
 // once refreshes the prices and writes the outcome to the audit trail.
 func (p priceRefresh) once(ctx context.Context, propose proposer) (ok bool) {
-	shown := url.URL{Scheme: p.url.Scheme, Host: p.url.Host, Path: p.url.Path} // the rest may be secret
-	detail := map[string]string{"url": fmt.Sprintf("%.200s", &shown)}
+	shown := secreturl.Mask(p.url.String())
+	detail := map[string]string{"url": fmt.Sprintf("%.200s", shown)}
 	note := fsm.Note{Action: actionRefresh, Target: "imported"}
 	summary, err := p.refresh(ctx, propose)
 	if ctx.Err() != nil {
 		return false
 	}
 	if err != nil {
-		p.log.Warn("the prices were not refreshed", "url", shown.String(), "error", err)
+		p.log.Warn("the prices were not refreshed", "url", shown, "error", err)
 		note.Reason, detail["cause"] = "not_refreshed", fmt.Sprintf("%.*s", maxCauseRunes, err)
 	} else if summary != "" {
 		p.log.Warn("the refresh of prices needs a look", "changes", summary)
