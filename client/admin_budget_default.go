@@ -26,7 +26,10 @@ type Default struct {
 
 	TeamLimits []TeamLimit `json:"team_limits,omitempty" since:"8" item:"per-member" nullable:"false" maxItems:"1000" doc:"with the subject member: teams whose members get another limit. A member keeps one budget, whose limit is their own exception, else their team's, else the default's"`
 
-	CustomerManaged bool `json:"customer_managed,omitempty" cleared:"Embedded views can no longer change it or go beyond it." doc:"embedded views at or above under may change it, and go beyond it. What a view writes always has it. Any other default is a ceiling for views"`
+	// False is not sent, so a put clears it only with WithKnownVersion(9) or later.
+	CustomerManaged bool `json:"customer_managed,omitempty" since:"9" cleared:"Embedded views can no longer change it or go beyond it." doc:"embedded views at or above under may change it, and go beyond it. What a view writes always has it. Any other default is a ceiling for views"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"only in the response to a write"`
 }
 
 // TeamLimit is the limit that one budget of a default has for each member of a team.

@@ -171,7 +171,8 @@ func (t *txn) checkBooking(tn *tenant, b *Booking) *Error {
 }
 
 func (t *txn) appendBooking(tn *tenant, b *Booking, names *Names) {
-	line := Line{Kind: b.Kind, Index: t.index, Settled: t.s.now, Corrects: b.Corrects, Correction: b.Key, Reason: b.Reason}
+	line := Line{Kind: b.Kind, Index: t.index, Settled: t.s.now, Corrects: b.Corrects, Correction: b.Key}
+	line.Reason = t.concealReason(tn, b.Reason)
 	line.Event = Event{
 		Account: tn.ID, Entities: b.Chain[:1], Chain: b.Chain, Member: b.Member, Model: b.Model, At: b.At, ReceivedAt: t.s.now,
 		Usage:    []Quantity{{CapBookedUSD, b.USD}, {CapUSD, b.USD}},

@@ -47,7 +47,7 @@ func (v *View) BookedPeriods(account string, b *Booking, member string) (all []B
 func (s *state) countsBooking(a *Assignment, b *Booking) bool {
 	countsModel := len(a.Models) == 0 || a.Models.Has(b.Model)
 	isOutOfScope := slices.ContainsFunc(a.Scope, func(id string) bool { return !slices.Contains(b.Chain, id) })
-	return isDollars(a.Capability) && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
+	return IsDollars(a.Capability) && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
 }
 
 // chargesOf returns what a booking asks of each budget. A person who has made no call gets their budgets now.
@@ -153,7 +153,7 @@ func (s *state) addBackfills(counted map[BudgetKey]int64, l *Line) {
 // AmountInPeriod returns how much of a sum counts in a new budget's period. Sums do not say which days a booking has, so a period
 // that is shorter than a month takes none.
 func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amount int64) {
-	takesBookings := HoldsAMonth(start, end) || !isDollars(capability)
+	takesBookings := HoldsAMonth(start, end) || !IsDollars(capability)
 	for _, q := range usage {
 		if q.Capability == capability {
 			amount += q.Amount
@@ -168,4 +168,5 @@ func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amou
 // HoldsAMonth reports whether a period is at least as long as some month.
 func HoldsAMonth(start, end int64) bool { return end-27*msPerDay > start }
 
-func isDollars(capability string) bool { return capability == CapUSD || capability == CapBookedUSD }
+// IsDollars reports whether a capability counts what providers cost.
+func IsDollars(capability string) bool { return capability == CapUSD || capability == CapBookedUSD }

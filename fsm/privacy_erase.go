@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -136,6 +137,22 @@ func (x *Erasure) Forget(step func(*Txn)) {
 func (x *Erasure) Keep(format string, args ...any) {
 	x.Remaining = append(x.Remaining, fmt.Sprintf(format, args...))
 }
+
+// KeepIfIn reports a setting that has the name in any of its texts, also as a part of a link.
+func (x *Erasure) KeepIfIn(what string, setting any) {
+	document, _ := json.Marshal(setting) // settings are audited as JSON, too
+	hasName := false
+	mapStrings(document, func(_, _, text string) string {
+		hasName = hasName || x.Mentions(text, querySeparators.Replace(text))
+		return text
+	})
+	if hasName {
+		x.Keep("%s: change it", what)
+	}
+}
+
+// querySeparators frees an address in a URL's query from its parameter, which would pass for a part of it.
+var querySeparators = strings.NewReplacer("=", " ", "&", " ", "%40", "@")
 
 // Rename plans that an entity's name becomes ErasedText.
 func (x *Erasure) Rename(entity string) { x.renamed[entity] = true }

@@ -37,6 +37,9 @@ func (m *Machine) PreviewErasure(ctx context.Context, c Erase) (p ErasurePreview
 		x.findInCreditGrants()
 		return x.err
 	})
+	if err == nil {
+		err = m.findInReasons(ctx, x)
+	}
 	if err != nil {
 		return p, err
 	}

@@ -197,13 +197,20 @@ func (n *Names) Alert(a *Alert) *Alert {
 	return named
 }
 
-// Statement returns a statement whose groups have names, and are in the order of those.
+// Statement returns a statement whose reasons and groups have names. The groups are in the order of those.
 func (n *Names) Statement(s *Statement) *Statement {
-	subject, bySubject := s.Layout.GroupBy.Subject()
-	if !n.Used() || !bySubject {
+	if !n.Used() {
 		return s
 	}
 	named := *s
+	named.Adjustments = slices.Clone(s.Adjustments)
+	for i, row := range s.Adjustments {
+		named.Adjustments[i].Reason = n.Reason(row.Reason)
+	}
+	subject, bySubject := s.Layout.GroupBy.Subject()
+	if !bySubject {
+		return &named
+	}
 	for _, rows := range []*[]StatementRow{&named.Usage, &named.Adjustments} {
 		*rows = slices.Clone(*rows)
 		for i := range *rows {

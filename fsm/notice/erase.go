@@ -12,6 +12,7 @@ var _ fsm.Eraser = (*State)(nil)
 // PlanErasure implements fsm.Eraser. Channels stop writing to the address, and deliveries lose the name.
 func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 	for _, l := range s.accounts[x.Account] {
+		x.KeepIfIn("the URL of channel "+l.channel.ID, l.channel.URL)
 		if old := l.channel; slices.ContainsFunc(old.To, x.Is) {
 			c := *old
 			c.To, c.UpdatedAt = slices.DeleteFunc(slices.Clone(c.To), x.Is), v.Now()

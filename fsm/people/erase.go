@@ -40,6 +40,7 @@ func (s *State) PersonBehind(id string) (email string, accounts []string) {
 // person without a name, whom nobody can sign in as or invite. The real person goes with their last account.
 func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 	m := s.MemberByAnyAddress(x.Account, x.Email())
+	s.reportMentions(x, m)
 	if m == nil || !strings.Contains(x.Email(), "@") {
 		return nil
 	}
@@ -61,6 +62,24 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 		t.TouchAccount(m.Account) // the address leaves StoppedNames
 	})
 	return nil
+}
+
+// reportMentions reports the settings, and the names of other members, that have the name. erased may be nil.
+func (s *State) reportMentions(x *fsm.Erasure, erased *Member) {
+	for _, role := range s.Roles(x.Account) {
+		x.KeepIfIn("the name of role "+role.ID, role.Name)
+	}
+	for _, provider := range s.Providers(x.Account) {
+		x.KeepIfIn("identity provider "+provider.ID, provider.document())
+	}
+	if d := s.Directory(x.Account); d != nil {
+		x.KeepIfIn("a group of the SCIM directory", []any{d.document(), s.listing(x.Account).groups})
+	}
+	for _, id := range s.MemberIDs(x.Account) {
+		if m := s.Member(x.Account, id); m != erased && x.Mentions(s.NameOf(m)) {
+			x.Keep("the name of member %s", id)
+		}
+	}
 }
 
 // detachPerson takes from a person all that belongs to a member's account, and deletes a person who has no other.

@@ -52,7 +52,7 @@ func (s *Screen) Hides(capability string) bool {
 	case len(s.named) > 0:
 		return !slices.Contains(s.named, capability)
 	}
-	return capability == fsm.CapUSD
+	return fsm.IsDollars(capability)
 }
 
 // LacksLedger reports whether the caller must learn no cost.

@@ -48,7 +48,7 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 		}
 	}
 	a.machine.View(func(v *fsm.View) {
-		isPersonal := func(by string) bool { return groupsByPerson(v, by, query.Get("entity_type")) }
+		isPersonal := func(by string) bool { return groupsByPerson(v, rights.Account, by, query.Get("entity_type")) }
 		if slices.ContainsFunc(groups, isPersonal) || filtersByPerson(v, rights.Account, query) {
 			err = Forbidden("sums of a person, a key or a session need ledger:read; group by model, or by a level such as team")
 		}
@@ -56,7 +56,13 @@ func (a *API) judgeSums(who *Identity, rights *people.Rights, rt Route, query ur
 	return err
 }
 
-func groupsByPerson(v *fsm.View, by, entityType string) bool {
+// isPersonalSubject reports whether a subject's values are people. An account says so of its own by pseudonymizing them.
+func isPersonalSubject(v *fsm.View, account, subject string) bool {
+	pseudonymized := cmp.Or(v.Account(account), new(fsm.Account)).Pseudonyms.Covered()
+	return slices.Contains(personalSubjects, subject) || slices.Contains(pseudonymized, subject)
+}
+
+func groupsByPerson(v *fsm.View, account, by, entityType string) bool {
 	if level, ok := strings.CutPrefix(by, "entity:"); ok {
 		by, entityType = string(fsm.ByEntity), level
 	}
@@ -69,14 +75,14 @@ func groupsByPerson(v *fsm.View, by, entityType string) bool {
 		return entityType == "" || slices.Contains(personalTypes, entityType) || isBelowPerson
 	}
 	subject, isSubject := fsm.Dimension(by).Subject()
-	return isSubject && slices.Contains(personalSubjects, subject)
+	return isSubject && isPersonalSubject(v, account, subject)
 }
 
 func filtersByPerson(v *fsm.View, account string, query url.Values) bool {
 	subject, _, _ := strings.Cut(query.Get("subject"), ":")
 	entity := cmp.Or(query.Get("entity"), account)
 	isUnknown := v.Entity(account, entity) == nil // it has sums too, and may be anybody's
-	if query.Get("member") != "" || slices.Contains(personalSubjects, subject) || isUnknown {
+	if query.Get("member") != "" || isPersonalSubject(v, account, subject) || isUnknown {
 		return true
 	}
 	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {

@@ -79,8 +79,12 @@ type putDefaultInput struct {
 	Body    client.Default
 }
 
+const keptForCustomer = "customer_managed was kept, because the request left it out. " +
+	"Embedded views can still change this default and go beyond it; to take it back, send false"
+
 func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Response[client.Default], error) {
 	x := &in.Body
+	asksForCustomer := x.CustomerManaged || api.Caller(ctx).IsView()
 	listsTeams := len(x.TeamLimits) > 0
 	var old *fsm.Default
 	_, err := h.View(func(v *fsm.View) error {
@@ -88,6 +92,10 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 			return nil
 		}
 		stored := wireDefault(v, old)
+		// Customers choose ids too. A vendor's default that takes such an id elsewhere must not become theirs to change.
+		staysInPlace := cmp.Or(x.Under, in.Account) == old.Under
+		hasVendorsFields := listsTeams || len(x.ApprovalLimits) > 0
+		stored.CustomerManaged = old.CustomerManaged && staysInPlace && !hasVendorsFields
 		if err := api.KeepUnknown(ctx, x, stored); err != nil {
 			return err
 		}
@@ -137,6 +145,9 @@ func (h *Handlers) putDefault(ctx context.Context, in *putDefaultInput) (*api.Re
 			return api.GoneAgain("default", in.ID)
 		}
 		out.Body = wireDefault(v, stored)
+		if stored.CustomerManaged && !asksForCustomer {
+			out.Body.Warnings = []string{keptForCustomer}
+		}
 		return nil
 	})
 	return &out, err

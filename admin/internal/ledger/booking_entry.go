@@ -55,7 +55,8 @@ func repeats(x, stored *client.ManualEntry) bool {
 	samePeople := strings.EqualFold(x.Member, stored.Member) && strings.EqualFold(x.FromMember, stored.FromMember)
 	samePlaces := fits(x.Entity, stored.Entity) && fits(x.FromEntity, stored.FromEntity) && isMove(x) == isMove(stored)
 	sameSpend := x.USD == stored.USD && x.Provider == stored.Provider && fits(x.Date, stored.Date)
-	return samePeople && samePlaces && sameSpend && x.Reason == stored.Reason
+	sameReason := strings.EqualFold(x.Reason, stored.Reason) // an address comes back from its pseudonym in lower case
+	return samePeople && samePlaces && sameSpend && sameReason
 }
 
 func isMove(x *client.ManualEntry) bool { return x.FromEntity != "" || x.FromMember != "" }
@@ -191,7 +192,7 @@ func (h *Handlers) readEntry(name costreport.Name) (x client.ManualEntry, lines 
 	names, b := h.Machine().Names(name.Account), lines[0].Booking()
 	x = client.ManualEntry{
 		ID: name.ID, Entity: b.Chain[0], Member: names.Name(fsm.SubjectMember, b.Member), Provider: b.Provider,
-		Date: b.Days.First, USD: b.USD, Reason: lines[0].Reason, Reversed: len(reversal) > 0,
+		Date: b.Days.First, USD: b.USD, Reason: names.Reason(lines[0].Reason), Reversed: len(reversal) > 0,
 	}
 	if len(lines) > 1 {
 		from := lines[1].Booking()
@@ -233,7 +234,7 @@ func (h *Handlers) reverseEntry(ctx context.Context, in *api.ObjectInput) (*api.
 			entry.Audit = entryDocument(v, in.Account, &x)
 			for _, l := range slices.Backward(lines) {
 				b := v.Rebook([]*fsm.Line{l}, -l.Booking().USD)
-				b.Reason = l.Reason
+				b.Reason = x.Reason
 				entry.Lines = append(entry.Lines, b)
 			}
 		})

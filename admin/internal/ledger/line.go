@@ -196,7 +196,7 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 		ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
 		At: api.Moment(e.At), ReceivedAt: api.Moment(e.ReceivedAt), SettledAt: api.Moment(l.Settled), Node: names.Name(e.Node), NodeNumber: int(e.Node), Index: l.Index,
 		Reservation: api.OrNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
-		Correction: api.OrNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfEvent(e),
+		Correction: api.OrNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(), Names: names.people.OfLine(l),
 		Charges: names.charges(e.Charges), BodyHash: hex.EncodeToString(e.Hash[:]),
 	}
 	if l.Hash != ([32]byte{}) {

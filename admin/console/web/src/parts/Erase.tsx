@@ -77,6 +77,7 @@ function Erase({ firstKind, close }: { firstKind: string; close: () => void }) {
 /** The kinds in an erasure's counts, for one thing and for several. */
 const kinds: Record<string, [string, string]> = {
   vendor_logins: ["login at a vendor", "logins at vendors"],
+  help_text: ["mention in the help text", "mentions in the help text"],
   members: ["membership", "memberships"], budgets: ["budget", "budgets"], pseudonyms: ["link to a pseudonym", "links to pseudonyms"],
   keys: ["key’s name", "keys’ names"], entities: ["mention in an entity", "mentions in entities"], policies: ["mention in a policy", "mentions in policies"],
   requests: ["request’s reason", "requests’ reasons"], raises: ["mention in a raise", "mentions in raises"], tokens: ["mention in a token’s name", "mentions in tokens’ names"],
