@@ -181,7 +181,7 @@ type Denial struct {
 	Decimals int   `json:"decimals,omitempty" doc:"of the capability's amounts"`
 
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
-	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
+	Subject string   `json:"subject,omitempty" address:"subject" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 
 	Unallocated bool `json:"unallocated,omitempty" doc:"the amounts are those of the unallocated rest of a budget that guarantees its allocations"`

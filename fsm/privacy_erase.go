@@ -138,17 +138,21 @@ func (x *Erasure) Keep(format string, args ...any) {
 	x.Remaining = append(x.Remaining, fmt.Sprintf(format, args...))
 }
 
-// KeepIfIn reports a setting that has the name in any of its texts, also as a part of a link.
+// KeepIfIn reports a setting that has the name.
 func (x *Erasure) KeepIfIn(what string, setting any) {
-	document, _ := json.Marshal(setting) // settings are audited as JSON, too
-	hasName := false
+	if x.isIn(setting) {
+		x.Keep("%s: change it", what)
+	}
+}
+
+// isIn reports whether any text of a setting has the name, also as a part of a link.
+func (x *Erasure) isIn(setting any) (hasName bool) {
+	document, _ := json.Marshal(setting) // settings are plain data
 	mapStrings(document, func(_, _, text string) string {
 		hasName = hasName || x.Mentions(text, querySeparators.Replace(text))
 		return text
 	})
-	if hasName {
-		x.Keep("%s: change it", what)
-	}
+	return hasName
 }
 
 // querySeparators frees an address in a URL's query from its parameter, which would pass for a part of it.

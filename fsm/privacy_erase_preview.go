@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"strings"
 )
@@ -59,7 +58,8 @@ func (m *Machine) PreviewErasure(ctx context.Context, c Erase) (p ErasurePreview
 func (x *Erasure) findInStatements() {
 	var settings InvoiceSettings
 	_, err := x.store.get(invoiceKey(x.Account), &settings)
-	if x.err = cmp.Or(x.err, err); x.Mentions(fmt.Sprintf("%q %q %q", settings.Seller, settings.Buyer, settings.TaxNote)) {
+	x.err = cmp.Or(x.err, err)
+	if x.isIn(settings) {
 		x.Keep("the invoice settings, and invoices that were finalized with them")
 	}
 	statements := 0

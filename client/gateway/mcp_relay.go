@@ -208,10 +208,12 @@ func (x *mcpExchange) withoutSecrets(text []byte, minHeader int) []byte {
 	}
 	_, query, _ := strings.Cut(x.server.URL, "?")
 	hide(query, minHeader)
-	if isResult := minHeader == minHeaderInResult; !isResult { // a path may be ordinary content, such as a repository's name
-		text = []byte(secreturl.Scrub(string(text), x.server.URL))
-	}
 	return text
+}
+
+// withoutURL hides the server's path and query in an error. Elsewhere a path may be content, such as a repository's name.
+func (x *mcpExchange) withoutURL(text []byte) []byte {
+	return []byte(secreturl.Scrub(string(text), x.server.URL))
 }
 
 // relay passes a response on. After an error the client has got nothing yet.
@@ -261,7 +263,7 @@ func (y *mcpRelay) relay(resp *http.Response) error {
 	case status/100 == 2, y.screen.Scans(guardrail.Response): // it is no message, and nobody has looked at it
 		body = nil
 	default:
-		body, contentType = y.withoutSecrets(body, minSecret), "text/plain; charset=utf-8"
+		body, contentType = y.withoutSecrets(y.withoutURL(body), minSecret), "text/plain; charset=utf-8"
 	}
 	y.end(toolUnknown)
 	y.respond(status, contentType, body)
@@ -296,6 +298,10 @@ func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, er
 	}
 	if masked != nil {
 		message, err = masked, y.copies.Resize(2*int64(len(masked)))
+	}
+	isErrorReply := reply == mcp.ToolError || reply == mcp.ProtocolError
+	if isErrorReply || status/100 != 2 {
+		message = y.withoutURL(message)
 	}
 	return y.withoutSecrets(message, minHeader), err // last, because the edits need valid JSON
 }

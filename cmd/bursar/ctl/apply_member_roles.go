@@ -176,7 +176,8 @@ func (w *fileWriter) member(ctx context.Context, m memberEntry, stored client.Me
 
 	var link string // each invitation replaces the one before
 	for _, x := range invitations {
-		x.Email, x.Name = m.Email, m.Name
+		x.Email = m.Email
+		x.Name = m.Name
 		if stored, err = w.s.InviteMember(ctx, w.account, x); err != nil {
 			return err
 		}

@@ -80,11 +80,11 @@ func refreshURL(admin *client.Admin) urlReader {
 	}
 }
 
-// exposedURLs returns the ids whose URLs a trail shows. Of a masked URL, it goes by whether it has changed since.
-func exposedURLs(account string, inUse map[string]string, oldestFirst iter.Seq2[client.AuditEntry, error]) (ids []string, _ error) {
+// exposedURLs returns the ids whose URLs a trail, oldest first, shows. Of a masked URL, it goes by whether it has changed since.
+func exposedURLs(account string, inUse map[string]string, trail iter.Seq2[client.AuditEntry, error]) (ids []string, _ error) {
 	isShown := map[string]bool{}     // by URL
 	isUnchanged := map[string]bool{} // by id, since an entry has shown its URL
-	for e, err := range oldestFirst {
+	for e, err := range trail {
 		if err != nil {
 			return nil, err
 		}
