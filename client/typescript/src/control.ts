@@ -646,6 +646,7 @@ export type Default = {
   "under"?: string;
   "updated_at"?: string;
   "values"?: Integer;
+  "warnings"?: Array<string> | null;
 };
 
 export type DefaultSimulation = {
@@ -1746,6 +1747,7 @@ export type Member = {
   "created_at"?: string;
   "email"?: string;
   "ends_at"?: string;
+  "former_emails"?: Array<string> | null;
   "id"?: string;
   "invitation"?: Invitation;
   "last_sign_in_at"?: string;

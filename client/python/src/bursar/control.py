@@ -957,6 +957,7 @@ Default = TypedDict("Default", {
     "under": NotRequired[str],
     "updated_at": NotRequired[str],
     "values": NotRequired[int],
+    "warnings": NotRequired[list[str] | None],
 })
 
 DefaultSimulation = TypedDict("DefaultSimulation", {
@@ -1887,6 +1888,7 @@ Member = TypedDict("Member", {
     "created_at": NotRequired[str],
     "email": NotRequired[str],
     "ends_at": NotRequired[str],
+    "former_emails": NotRequired[list[str] | None],
     "id": NotRequired[str],
     "invitation": NotRequired[Invitation],
     "last_sign_in_at": NotRequired[str],

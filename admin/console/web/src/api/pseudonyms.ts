@@ -9,7 +9,8 @@ export function namedLine(line: Schemas["LedgerLine"]): Schemas["LedgerLine"] {
   if (!names) return line;
   const name = (stored: string) => (Object.hasOwn(names, stored) ? names[stored]! : stored);
   const reason = line.reason?.replace(/\{(~\d+)\}/g, (stored, pseudonym: string) => names[pseudonym] ?? stored);
-  return { ...line, reason, member: line.member && name(line.member), subjects: Object.fromEntries(Object.entries(line.subjects ?? {}).map(([subject, value]) => [subject, name(value)])) };
+  const subjects = Object.fromEntries(Object.entries(line.subjects ?? {}).map(([subject, value]) => [subject, name(value)]));
+  return { ...line, reason, member: line.member && name(line.member), subjects };
 }
 
 export function namedEntry(entry: Schemas["AuditEntry"]): Schemas["AuditEntry"] {
