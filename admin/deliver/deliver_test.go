@@ -382,3 +382,17 @@ func TestOneAccountsAlertsDoNotPushAnothersOutOfAMail(t *testing.T) {
 		t.Errorf("a mail of %d bytes is not sent", len(text))
 	}
 }
+
+func TestAResponseThatQuotesTheURLIsStoredWithoutIt(t *testing.T) {
+	r := newRig(t)
+	quotes := receive(t, func(_ int, w http.ResponseWriter, asked *http.Request) {
+		http.Error(w, "Cannot POST "+asked.RequestURI, http.StatusNotFound)
+	})
+	r.channel(notice.Channel{ID: "hook", Type: notice.Webhook, URL: quotes.URL + "/hooks/x9f2?sig=abc"})
+	r.alert("key_1")
+	r.lead(nil, time.Hour)
+	r.eventually("an attempt", func() bool { return len(r.deliveries("hook")[0].Attempts) > 0 })
+	if got := r.deliveries("hook")[0].Attempts[0].Answer; got != "Cannot POST …?…\n" {
+		t.Errorf("the stored response is %q", got)
+	}
+}

@@ -518,3 +518,36 @@ func TestATokenMayHaveAllTheGroupsThatEntraIncludes(t *testing.T) {
 	}
 	r.accepts(r.issuer.Token(claims{"groups": groups}))
 }
+
+func TestAFormerAddressIdentifiesNobody(t *testing.T) {
+	for _, version := range []fsm.Version{fsm.Version9, fsm.LatestVersion} {
+		r := newRigAt(t, version)
+		r.invite("eve", people.Ordinary, true)
+		directory := [32]byte{9}
+		provider := people.Provider{Account: "acme", ID: "sso", Issuer: r.issuer.URL, Domains: []string{"acme.test"}}
+		r.must(r.put(byEmail))
+		known := r.issuer.Token(claims{"email": "eve@acme.test"})
+		r.accepts(known)
+		r.must(
+			people.Body(people.PutProvider{By: people.Cluster, Provider: provider}),
+			people.Body(people.PutDirectory{By: people.Cluster, Account: "acme", Digest: directory}),
+			people.Body(people.ChangeAddress{Person: "per_eve", From: "eve@acme.test", To: "king@acme.test"}),
+		)
+		r.refuses(known, "former address")
+		r.accepts(r.issuer.Token(claims{"email": "King@acme.test"}))
+
+		ends := r.clock().Add(time.Hour).UnixMilli()
+		for _, newcomer := range []people.Command{
+			people.SignInOIDC{
+				Account: "acme", Provider: "sso", Identity: people.Identity{Issuer: r.issuer.URL, Subject: "new"}, Email: "eve@acme.test",
+				Ceremony: people.Ceremony{Digest: [32]byte{1}, EndsAt: ends}, Session: people.Session{Digest: [32]byte{2}, ID: "ses_1", ExpiresAt: ends}, Person: "per_new", Member: "mem_new",
+			},
+			people.ListMember{Digest: directory, Member: "mem_new", Person: "per_new", Fresh: true, Set: people.ListedSet{UserName: new("Eve@acme.test")}},
+		} {
+			// Entries of version 9 have taken the address for the member, and must still apply so.
+			if err := r.apply(people.Body(newcomer)); (err == nil) != (version == fsm.Version9) {
+				t.Errorf("%T at version %d: %v", newcomer, version, err)
+			}
+		}
+	}
+}

@@ -152,3 +152,24 @@ func TestInventedMembersDoNotTakeARealOnesPlace(t *testing.T) {
 	}
 	wantBalances(f.Plane, "balances", "acme member:ada@acme.test 0/10 members", "acme member:invented 0/10 members")
 }
+
+func TestAnOlderProgramKeepsCustomerManagedOnlyInPlace(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	p.Company()
+	const path = planAccount + "/defaults/seats"
+	const body = `{"type":"user","budgets":[{"capability":"requests","limit":5,"cadence":"day"}]%s}`
+	for fields, isKept := range map[string]bool{
+		`,"under":"team-a"`:                                  true,
+		`,"under":"team-a","customer_managed":false`:         false,
+		`,"under":"team-a","approval_limits":{"requests":1}`: false,
+		`,"under":"team-b"`:                                  false,
+		``:                                                   false,
+	} {
+		p.Must("PUT", path, fmt.Sprintf(body, `,"under":"team-a","customer_managed":true`))
+		d := admintest.Decoded[client.Default](t, p.Must("PUT", path, fmt.Sprintf(body, fields)).Body)
+		if warns := len(d.Warnings) > 0; d.CustomerManaged != isKept || warns != isKept {
+			t.Errorf("with %s it is kept: %t, want %t; warnings %q", fields, d.CustomerManaged, isKept, d.Warnings)
+		}
+	}
+}

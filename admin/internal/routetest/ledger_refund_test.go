@@ -117,3 +117,33 @@ func TestOnlyAReaderOfEntitiesSearchesTheirMetadata(t *testing.T) {
 		}
 	}
 }
+
+func TestCreditGrantGivesAndRefundsNothingToItsHolder(t *testing.T) {
+	t.Parallel()
+	p, _ := planeWithJob(t)
+	p.Must("PUT", planAccount, peoplePseudonyms)
+	roles := []people.Grant{{Role: people.Support, Entity: "acme"}, {Role: people.Ordinary, Entity: "other"}}
+	sam := p.TokenOf("acme", p.NewMember("acme", roles...))
+	colleague := p.Holding(people.Support, "acme")
+	key := p.Call(sam, "POST", planAccount+"/keys", `{"name":"own","entity":"other"}`).JSON["id"].(string)
+	onlyByColleague := func(method, path, body string) {
+		t.Helper()
+		admintest.WantStatus(t, "sam: "+path, p.Call(sam, method, planAccount+path, body), 403)
+		admintest.WantStatus(t, "a colleague: "+path, p.Call(colleague, method, planAccount+path, body), 200)
+	}
+	for _, holder := range []string{`"acme","subject":"member:tester1@acme.test"`, `"other"`, `"` + key + `"`} {
+		r := p.Must("PUT", planAccount+"/assignments", `{"assignments":[{"capability":"credits","cadence":"never","limit":0,"entity":`+holder+`}]}`)
+		id := r.JSON["assignments"].([]any)[0].(object)["id"].(string)
+		onlyByColleague("PUT", "/assignments/"+id+"/credit-grants/gift", `{"amount":500}`)
+	}
+	at := time.Now().UnixMilli()
+	for member, chain := range map[string][]string{"tester1@acme.test": {"other", "acme"}, "": {key, "other", "acme"}} {
+		call := fsm.Event{
+			Account: "acme", ID: chain[0], Member: member, Entities: chain[:1], Chain: chain, At: at, ReceivedAt: at, Node: 1,
+			Usage:   []fsm.Quantity{{Capability: "credits", Amount: 100}},
+			Charges: []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: p.Assignment("other", "credits").Num}, Amount: 100}},
+		}
+		p.Apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{call}}}})
+		onlyByColleague("POST", "/refunds", fmt.Sprintf(`{"event_id":%q}`, call.ID))
+	}
+}

@@ -325,6 +325,8 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"allowance", "8", "policies/d", `{"name":"D"%s}`, `,"allowance":{"capability":"usd","amount":1,"cadence":"month"}`},
 		{"forbid_premium_tiers", "8", "policies/e", `{"name":"E"%s}`, `,"forbid_premium_tiers":true`},
 		{"max_key_days", "8", "policies/e", `{"name":"E"%s}`, `,"max_key_days":90`},
+		{"customer_managed", "8", "defaults/seats", `{"type":"user","budgets":[{"capability":"requests","limit":1,"cadence":"day"}]%s}`,
+			`,"customer_managed":true`},
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
 	}
 	p := newPlane(t)

@@ -64,3 +64,41 @@ func TestADirectoryChangesOnlyItsMemberAndErasureCoversBothAddresses(t *testing.
 		}
 	}
 }
+
+func TestARowWithAFormerAddressChangesNothingAndCountsAsListed(t *testing.T) {
+	t.Parallel()
+	p := admintest.NewPlane(t)
+	p.Company()
+	p.Ada(people.Ordinary, "team-a")
+	p.Must("PUT", planAccount+"/defaults/all", `{"subject":"member","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`)
+	p.Must("PUT", planAccount+"/defaults/all/subjects?value=ada@acme.test", "")
+	addresses := []string{"ada@acme.test", "byron@acme.test", "king@acme.test"}
+	for i, to := range addresses[1:] {
+		c := people.ChangeAddress{Person: "per_ada", From: addresses[i], To: to}
+		p.Machine.View(func(v *fsm.View) { c.Epoch = people.Of(v).Person(c.Person).Epoch })
+		p.Apply(people.Body(c))
+	}
+	for i, want := range []string{"unchanged", "unchanged", "moved"} {
+		sheet := fmt.Sprintf(`{"remove_missing":true,"members":[{"email":%q,"team":"team-b"}]}`, strings.ToUpper(addresses[i]))
+		r := p.Must("POST", planAccount+"/member-imports", sheet)
+		warns := strings.Contains(string(r.Body), people.FormerAddressAdvice)
+		if strings.Join(r.Items("action"), " ") != want || warns != (want == "unchanged") {
+			t.Errorf("%s: want %s in %s", addresses[i], want, r.Body)
+		}
+		found := p.Must("GET", planAccount+"/defaults/all/subjects?prefix="+addresses[i][:3], "").Items("value")
+		if strings.Join(found, " ") != addresses[0] {
+			t.Errorf("the beginning of %s finds %q", addresses[i], found)
+		}
+	}
+}
+
+func TestAnAddressThatADirectoryReplacedSignsInButResetsNoPassword(t *testing.T) {
+	f, mails := newMailingFront(t)
+	f.Join("ada@acme.test")
+	link := resetToken(f, mails, "ada@acme.test")
+	d := &admintest.SCIMClient{Plane: f.Plane, Token: f.Must("PUT", planAccount+"/scim", `{"roles":[]}`).JSON["token"].(string)}
+	ada := f.Must("GET", planAccount+"/members", "").Items("id")[0]
+	d.Patch("/Users/"+ada, `{"op":"replace","path":"emails[type eq \"work\"].value","value":"king@acme.test"}`)
+	admintest.WantStatus(t, "a link in the former mailbox", reset(f, link, nextPassword), 404)
+	f.NewBrowser().Must(0, "POST", "/v1/session", admintest.CredentialsOf("ada@acme.test", admintest.GoodPassword, ""))
+}

@@ -31,19 +31,19 @@ var writes = [][2]string{
 	{"every: never", `PUT /entities/TEAM/plan {"plan":"pro"<|,"overage_limit":50>}`},
 	{"leads_may_rotate:", `POST /keys {"name":"<ci|bot|cron>","entity":"TEAM","leads_may_rotate":<true|false>,"budgets":[{DAILY}]}`},
 	{"trusts:", `PUT /trusts/t {"issuer":"ISSUER","audience":"a","member_claim":"email","entity":"TEAM","jwks":JWKS}`},
-	{"guardrails:", `PUT /guardrails/<g1|g2> {"type":"http","url":"LOCAL/scan"<|,"credential":"hush">}`},
+	{"guardrails:", `PUT /guardrails/<g1|g2> {"type":"http","url":"LOCAL/scan<|?code=hush>"<|,"credential":"hush">}`},
 	{"markups:", `PUT /invoice {"seller":{"name":"S"},"buyer":{"name":"B"},"markups":[{"entity":"TEAM","percent":"<5|12.5>"}]}`},
 	{"buyers:", `PUT /buyers/TEAM {"name":"<Globex|Initech>"}`},
 	{"permissions:", `PUT /roles/viewer {"name":"Viewer","tier":"project","permissions":["key:read"<|,"entity:read">]}`},
 	{"members:", `POST /members {"email":"<ada|bo>@example.com","roles":[{"role":"member","entity":"TEAM"}]}`},
 	{"ends_at:", `POST /members {"email":"<ada|bo>@example.com","roles":[{"role":"viewer","entity":"shop"}],"ends_at":"LATER"}`},
 	{"$PROVIDER_", `PUT <|/v1>/providers/<a-b|a_b> {"kind":"openai","base_url":"LOCAL/v1","credential":"hush","models":["m"]}`},
-	{"$MCP_", `PUT <|/v1>/mcp-servers/m {"url":"LOCAL/mcp","headers":{"X-Key":"hush"},"prices":{"search":5000}}`},
+	{"$MCP_", `PUT <|/v1>/mcp-servers/m {"url":"LOCAL/mcp<|?key=hush>","headers":{"X-Key":"hush"},"prices":{"search":5000}}`},
 	{"$COST_REPORT_", `PUT <|/v1>/cost-reports/r {"kind":"openai","base_url":"LOCAL/v1","admin_key":"hush","models":["m"]}`},
 	{"input_cost_per_token:", `PUT /v1/prices/overrides/own/Llama {"input_cost_per_token":<2e-7|0.123456789012345678>,"output_cost_per_token":0}`},
 	{"alias_of:", `PUT /v1/prices/overrides/a-llama {"alias_of":"own/Llama"}`},
 	{"discounts:", `PUT /v1/prices/discounts/<anthropic|openai/gpt-*> {"percent":"<10|12.50>"}`},
-	{"price_refresh:", `PUT /v1/prices/refresh {"url":"LOCAL/prices.json"}`},
+	{"price_refresh:", `PUT /v1/prices/refresh {"url":"LOCAL/hush/prices.json"}`},
 	{"retention:", `PUT /retention {"days":<90|400>,"require_export":<true|false>}`},
 	{"type: email", `PUT /channels/mail {"type":"email","to":["ops@example.com"],"entity":"TEAM"<|,"events":["budget.*"]>}`},
 	{"type: webhook", `PUT /channels/hook {"type":"webhook","url":"LOCAL/hook<|?token=hush|/123456/hush>"<|,"status":"disabled">}`},
@@ -130,7 +130,7 @@ accounts:
 		if first[name] == "" {
 			continue
 		}
-		file := os.Expand(first[name], func(string) string { return local.URL + "/services/T/B/x?hush" })
+		file := os.Expand(first[name], func(string) string { return local.URL + "/services/T/B/hush" })
 		said := fresh.apply(4, file, "--dry-run", "--exit-code") + fresh.apply(0, file)
 		if strings.Contains(said, "hush") {
 			t.Errorf("applying %s prints a secret:\n%s", name, said)
@@ -187,4 +187,60 @@ func TestAnExportLeavesOutAGroupWhoseRoleWasDeleted(t *testing.T) {
 	file := s.export()["account.yaml"]
 	contains(t, file, "group: board")
 	s.apply(0, file)
+}
+
+func TestAnExportsMasksKeepURLsAndItsVariablesRestoreThem(t *testing.T) {
+	t.Parallel()
+	const address = "https://scan.example/hush"
+	old, fresh := start(t), start(t)
+	old.must(`PUT / {"name":"Acme"}`,
+		`PUT /guardrails/pii {"type":"http","url":"`+address+`","credential":"hush"}`,
+		`PUT /policies/scan {"guardrails":["pii"]}`)
+	files := old.export()
+	contains(t, files["account.yaml"], "https://scan.example/…")
+	old.hasNoDrift(files["account.yaml"])
+	old.apply(0, files["account.yaml"])
+
+	contains(t, fresh.apply(0, files["account.yaml"]), "guardrail pii is not created")
+	services := os.Expand(files["services.yaml"], func(string) string { return address })
+	fresh.apply(0, services)
+	for _, s := range []site{old, fresh} {
+		s.hasNoDrift(services)
+		contains(t, fmt.Sprint(s.must("GET /guardrails/pii")["url"]), address)
+		contains(t, fmt.Sprint(s.must("GET /policies/scan")["guardrails"]), "pii")
+	}
+	if said := old.apply(4, strings.ReplaceAll(services, "hush", "hush2"), "--dry-run", "--exit-code"); strings.Contains(said, "hush") {
+		t.Errorf("a dry run prints a token:\n%s", said)
+	}
+}
+
+func TestAFilesEntryWithAFormerAddressChangesNothing(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.must(`PUT / {"name":"Acme"}`)
+	member := s.must(`POST /members {"email":"ada@example.com","roles":[{"role":"finance","entity":"acme"}]}`)["id"].(string)
+	root := s.Token
+	s.Token = s.must(`PUT /scim {"roles":[]}`)["token"].(string)
+	for _, address := range []string{"byron@example.com", "king@example.com"} {
+		user := map[string]any{
+			"schemas": []string{"urn:ietf:params:scim:schemas:core:2.0:User"}, "userName": address, "emails": []any{map[string]any{"value": address}},
+		}
+		if status, body, err := s.Do(t.Context(), "PUT", "http://"+s.Nodes[0].Admin+"/scim/v2/Users/"+member, user); status != http.StatusOK {
+			t.Fatal(status, string(body), err)
+		}
+	}
+	s.Token = root
+	before := s.must("GET /members")
+	for _, address := range []string{"ada@example.com", "Byron@example.com"} {
+		for _, fields := range []string{"role: owner", "roles: [{role: owner}]", "ends_at: 2020-01-01"} {
+			file := fmt.Sprintf("accounts: [{id: acme, members: [{email: %s, %s}]}]", address, fields)
+			contains(t, s.apply(0, file), "former address")
+			s.hasNoDrift(file)
+		}
+		_, said, _ := s.run("member", "roles", "acme", address, "--role", "owner")
+		contains(t, said, "former address")
+	}
+	if diff := cmp.Diff(before, s.must("GET /members")); diff != "" {
+		t.Errorf("(-before +after):\n%s", diff)
+	}
 }

@@ -138,7 +138,14 @@ func TestAnExportLoadsIntoAnEmptyClusterAndHasNoSecrets(t *testing.T) {
 	// The recording's identity provider is gone, and only one that responds can be saved.
 	exported := string(readFile(t, filepath.Join(first, "services.yaml")))
 	writeFile(t, filepath.Join(first, "services.yaml"), regexp.MustCompile(`issuer: .*`).ReplaceAllString(exported, "issuer: "+e2e.Issuer(t)))
-	services := os.Expand(string(readFile(t, filepath.Join(first, "services.yaml"))), func(string) string { return "another-secret" })
+	// All of the recording's services are at one server.
+	origin := regexp.MustCompile(`url: (.*)/…`).FindStringSubmatch(string(readFile(t, filepath.Join(first, "account.yaml"))))[1]
+	services := os.Expand(string(readFile(t, filepath.Join(first, "services.yaml"))), func(name string) string {
+		if strings.HasSuffix(name, "_URL") {
+			return origin + "/another-secret"
+		}
+		return "another-secret"
+	})
 	fresh.MustBursar(0, "apply", "-f", writeFile(t, filepath.Join(t.TempDir(), "services.yaml"), services))
 	fresh.MustBursar(0, "account", "export", "north", second)
 	for _, name := range []string{"account.yaml", "services.yaml"} {

@@ -243,6 +243,7 @@ func (r *recorder) fillPseudonyms(north string) {
 	for _, customer := range []string{"c-1", "c-2"} {
 		r.run("ingest", "north", "ann", "--id", "for-"+customer, "--subject", "customer="+customer)
 	}
+	r.run("ledger", "adjust", "north", "for-c-2", "--usage", "input_tokens=5", "--reason", "asked by customer:c-2")
 	r.paths = append(r.paths, north+"ledger?subject=customer:c-1", north+"usage?bucket=month&group_by=subject:customer")
 }
 
