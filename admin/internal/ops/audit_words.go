@@ -52,6 +52,10 @@ func (h *Handlers) wordEntry(e *client.AuditEntry) {
 		return name
 	}
 	from, to := auditedResource(e.From), auditedResource(e.To)
+	if to["url_changed"] == true && to["url"] == from["url"] { // the masks are alike
+		to["url"] = "another at the same host"
+	}
+	delete(to, "url_changed")
 	budget := to
 	if budget == nil {
 		budget = from

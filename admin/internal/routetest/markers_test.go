@@ -250,7 +250,7 @@ func TestAMaskKeepsTheStoredURLAndStandsForNoOther(t *testing.T) {
 			return p.Call(p.Root, "PUT", path, string(change.Encode(resource)))
 		}
 		isAuditedAsNew := func() bool {
-			return strings.Contains(string(p.Must("GET", "/v1/audit?limit=1", "").Body), "url_changed")
+			return strings.Contains(string(p.Must("GET", "/v1/audit?limit=1", "").Body), "to another at the same host")
 		}
 		if r := put(path, "https://hooks.example/…"); r.JSON["url"] != markedURL || isAuditedAsNew() {
 			t.Errorf("%s after its mask: %s, audited as new: %t", path, r.Body, isAuditedAsNew())
