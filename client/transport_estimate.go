@@ -31,11 +31,13 @@ func (g *Governed) onExpiry(event string) *OnExpiry {
 // journalEstimate tells the journal what a running call has probably used. The caller has the turn.
 func (g *Governed) journalEstimate(a *provider.Answer) {
 	j, keeps := g.t.Journal.(crashJournal)
-	if !keeps || !g.meter.ReservesWorstCase() {
+	reservesFurtherModels := len(g.event.Parts) > 0 // a crash is charged them in every mode
+	chargesWorstCase := g.meter.ReservesWorstCase() || reservesFurtherModels
+	if !keeps || !chargesWorstCase {
 		return
 	}
 	probable := []meter.Usage{g.meter.EstimateIfCrashed(a)}
-	if len(g.event.Parts) > 0 {
+	if reservesFurtherModels {
 		probable = append(probable, usageByPart(g.event.Parts, g.furtherParts(a.Parts(g.request)[1:]))...)
 	}
 	j.Estimate(g.event.ID, estimate.Format(probable...))
