@@ -49,6 +49,7 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 	if expires := g.decision.ExpiresAt; expires != nil { // it is charged to the period that holds it
 		g.event.At = expires.Add(-aiHoldTTL).UTC()
 	}
+	g.journalReserved()
 	g.keepAlive(reservation.ID())
 	return ToolCall{g}, nil
 }

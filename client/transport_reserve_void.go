@@ -18,6 +18,8 @@ import (
 type crashJournal interface {
 	// Unsent has e, which has no amounts, recorded if this process ends before Begin or Drop.
 	Unsent(e Event)
+	// Reserved gives an unsent call its reservation.
+	Reserved(id, reservation string)
 	// Estimate replaces the estimate of a call that has begun.
 	Estimate(id, text string)
 }
@@ -29,6 +31,13 @@ func (t *Transport) journalUnsent(e Event) bool {
 		j.Unsent(withoutAmounts(e))
 	}
 	return keeps
+}
+
+// journalReserved tells the journal which reservation an unsent call has got.
+func (g *Governed) journalReserved() {
+	if j, keeps := g.t.Journal.(crashJournal); keeps {
+		j.Reserved(g.event.ID, g.event.Reservation)
+	}
 }
 
 // dropUnsent undoes journalUnsent, once no node can charge the call.

@@ -70,8 +70,8 @@ type entry struct {
 	plain   bool // it was last sent in the form of older nodes
 	waits   bool // an older node has refused it, and it is not on its way
 
-	estimated bool // the estimate of Event has changed since it was written
-	gathered  bool // it counts in gathered
+	changed  bool // Event has changed since it was written
+	gathered bool // it counts in gathered
 }
 
 // Open opens the journal in dir, which must be this process's alone. The calls that the process
@@ -194,7 +194,7 @@ func (j *Journal) Estimate(id, text string) {
 	defer j.mu.Unlock()
 	if e := j.calls[id]; e != nil && !e.Settled && e.Event.Metadata[estimate.Metadata] != text {
 		e.Event.Metadata = estimate.Noted(e.Event.Metadata, text)
-		e.estimated = true
+		e.changed = true
 	}
 }
 
@@ -358,12 +358,12 @@ func (j *Journal) run() {
 		j.mu.Lock()
 		for id, e := range j.calls {
 			switch {
-			case e.estimated:
+			case e.changed:
 				j.pending = appendEntry(j.pending, e)
 			case e.noted:
 				j.pending = appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer})
 			}
-			e.noted, e.estimated = false, false
+			e.noted, e.changed = false, false
 		}
 		live := int64(len(j.calls)) * 1024
 		err := j.flush()

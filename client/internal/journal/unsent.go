@@ -20,6 +20,17 @@ func (j *Journal) Unsent(e client.Event) {
 	j.keep(e)
 }
 
+// Reserved gives an unsent call its reservation, so that the next process frees that at once. Most calls go out before
+// the file gets this.
+func (j *Journal) Reserved(id, reservation string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if e := j.calls[id]; e != nil && !e.Settled {
+		e.Event.Reservation = reservation
+		e.changed = true
+	}
+}
+
 // judgeUnsent settles or forgets the unsent calls of the process before.
 func (j *Journal) judgeUnsent() {
 	for id, e := range j.calls {

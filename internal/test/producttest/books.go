@@ -110,13 +110,32 @@ func (t *tenant) noneReplaced(step) {
 	}
 }
 
+// noneReserved fails if a budget has a reservation.
+func (t *tenant) noneReserved(step) {
+	for budget, balance := range t.balances() {
+		if balance.Reserved != 0 {
+			t.fail(oracle.WrongBalance, "account %s: %v has %d reserved", t.name, budget, balance.Reserved)
+		}
+	}
+}
+
+// awaitExpiry waits until the reservation of a call has expired that its gateway's crash kept from being sent. Only
+// then does it show that the call costs nothing.
+func (c *chat) awaitExpiry() {
+	if c.gateway.crashedIn(c.span) && c.t.provider.books(c.prompt, nil).arrived == 0 {
+		time.Sleep(oracle.Time(c.gateway.crashed.Load()) + 70*time.Second - c.t.now())
+	}
+}
+
 // awaitLedger waits until the ledger has the lines that are due. The oracle names those that do not come.
 func (t *tenant) awaitLedger() {
 	const poll = 250 * time.Millisecond
 	for _, c := range t.chats {
+		c.awaitExpiry()
 		c.bill()
 	}
 	for _, c := range t.toolCalls {
+		c.awaitExpiry()
 		c.bill()
 	}
 	const batchPoll = time.Minute // how long a gateway takes to notice the end of a batch that nobody asks for

@@ -268,7 +268,7 @@ func (c *chat) complete(lines []ledgerLine) {
 		}
 		named(c.Call, fallback)
 	}
-	if t.faults.During(c.Admitted) || c.hungUp() && books.arrived == 0 {
+	if t.faults.During(c.Admitted) || c.mayHaveLeftItsCheck(books) {
 		c.Orphan = c.orphan()
 	}
 	if books.arrived == 0 {
@@ -304,6 +304,12 @@ func (c *chat) complete(lines []ledgerLine) {
 	case !t.faults.During(life): // otherwise it goes on for seconds without a growth
 		c.Grants = []oracle.Grant{{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Total: c.granted()}}
 	}
+}
+
+// mayHaveLeftItsCheck reports whether a call that was never sent may have ended before the response to its check.
+func (c *chat) mayHaveLeftItsCheck(books order) bool {
+	wasCutShort := c.hungUp() || c.gateway.crashedIn(c.span)
+	return wasCutShort && books.arrived == 0
 }
 
 // orphan returns what a check may have reserved whose response was lost.

@@ -99,7 +99,7 @@ func (c toolCall) complete(lines []ledgerLine) {
 	t, books := c.t, c.t.provider.books(c.prompt, nil)
 	c.Admitted = t.lastCheck(c.span.From, cmp.Or(books.arrived, c.span.To))
 	c.settles()
-	if t.faults.During(c.Admitted) || c.hungUp() && books.arrived == 0 {
+	if t.faults.During(c.Admitted) || c.mayHaveLeftItsCheck(books) {
 		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.Admitted.To + time.Minute)}, Total: c.price()}
 	}
 	life := oracle.Span{From: c.Admitted.From, To: c.Settled.To}

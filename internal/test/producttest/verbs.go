@@ -77,6 +77,7 @@ var verbs = map[string]verb{
 	"finish": {"NAME", "", (*tenant).finishBatch},
 
 	// books.go
+	"none_reserved": {"", "", (*tenant).noneReserved},
 	"none_replaced": {"", "", (*tenant).noneReplaced},
 
 	// gateways.go and faults.go
