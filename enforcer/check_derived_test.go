@@ -61,7 +61,7 @@ func TestCreditsAreHeldAndChargedAlike(t *testing.T) {
 		}
 		again := line.Event
 		n.m.View(func(v *fsm.View) {
-			if amount, _ := again.Derive(v.Capability("credits")); amount != c.want {
+			if amount, _ := again.Derive(v.Capability("credits"), nil); amount != c.want {
 				t.Errorf("%s derived twice: %d", c.call, amount)
 			}
 		})
