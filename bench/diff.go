@@ -46,8 +46,8 @@ func Compare(before, after *LoadReport) *Diff {
 	d.row("all calls", "calls/s", before.PerSecond, after.PerSecond)
 	d.row("all calls", "errors", float64(before.Errors), float64(after.Errors))
 	d.row("generator", "processors", before.Generator.CPU, after.Generator.CPU)
-	for _, b := range before.Kinds {
-		for _, a := range after.Kinds {
+	for _, b := range before.timed() {
+		for _, a := range after.timed() {
 			if a.Kind != b.Kind {
 				continue
 			}

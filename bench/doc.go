@@ -26,7 +26,7 @@
 //
 // An account that it made, named by the report, with its entities, budgets and ledger lines; the
 // entity types bench_group and bench_caller (Load) or org, project, team, user and agent (Replay). In
-// an account of the user's own (Load.Callers) it sets up nothing, and writes ledger lines only with
+// an account of the user's own (Load.Callers, Load.Checks) it sets up nothing, and uses up budgets and rate limits only with
 // Load.Spend.
 //
 // Map of the files:
@@ -34,6 +34,7 @@
 //	load.go          a load: account, loop, counting
 //	workload.go      what calls do; skew.go: who makes them; ladder.go: the tree
 //	everyday.go      ordinary callers with small budgets, credits or rate limits
+//	checks_file.go   the user's own checks; settlement.go: settling reservations, and timing that
 //	sender.go        bodies and answers on the wire
 //	slo.go           objectives; rate_search.go: the highest rate that meets one
 //	side_load.go     events and calls of a bare handler beside a load; floor.go: that handler

@@ -52,8 +52,8 @@ func (l *Load) everydayCallers() int {
 func (l *Load) validateEveryday() error {
 	switch {
 	case !l.Workload.Everyday():
-	case len(l.Callers) > 0:
-		return fmt.Errorf("--workload %s makes its own callers: leave out --entity", l.Workload)
+	case l.usesOwnSetup():
+		return fmt.Errorf("--workload %s makes its own callers: leave out --entity and --checks", l.Workload)
 	case l.Skew == SkewZipf || l.Skew == SkewHot:
 		return fmt.Errorf("--workload %s has its callers take turns: leave out --skew", l.Workload)
 	case l.Rate == 0:

@@ -37,7 +37,7 @@ const (
 )
 
 func (r *LoadReport) curves(suffix string) (all []curve) {
-	for _, k := range r.Kinds {
+	for _, k := range r.timed() {
 		all = append(all, distribution(string(k.Kind)+suffix, k.Curve))
 	}
 	return all

@@ -20,12 +20,13 @@ import (
 // Without Callers the run makes an account of its own with a Ladder of entities,
 // or uses one that an earlier run has made. It stays when the run ends, with its
 // entities, budgets and ledger lines: an account cannot be deleted, only frozen.
-// With Callers, Account is the user's own: nothing is set up there, and a
-// workload that writes to its ledger needs Spend.
+// With Callers or Checks, the account is the user's own: nothing is set up there, and
+// without Spend nothing is used up.
 type Load struct {
 	Workload Workload
 	Account  string
 	Callers  []string
+	Checks   []client.CheckRequest // sent in place of generated ones
 	Spend    bool
 	Ladder   Ladder
 	Skew     Skew
@@ -43,6 +44,8 @@ type Load struct {
 	Events    int           // recorded a second beside the calls, in batches of Batch; 0: none
 	RoundTrip time.Duration // that was put between the nodes; for the report
 	Floor     *Floor        // timed beside the calls; nil: none
+
+	SampleSettlements bool // time some settlements of generated calls; those of Checks are all timed
 
 	Endpoints []string // data plane base URLs, called in turn
 	Admins    []string // control plane base URLs of all nodes, to read metrics from; may be empty
@@ -70,6 +73,7 @@ const (
 
 // Validate names the flag that is wrong.
 func (l *Load) Validate() error {
+	sendsBatches := l.Events > 0 || l.Workload.has(KindIngest)
 	switch {
 	case l.Rate < 0 || l.Rate > maxRate:
 		return fmt.Errorf("--rate %d: want 1 to %d calls a second, or 0 for a closed loop", l.Rate, maxRate)
@@ -87,7 +91,11 @@ func (l *Load) Validate() error {
 		return fmt.Errorf("--hot-every %s: want at least 1s", l.HotEvery)
 	case len(l.Callers) > 0 && l.Account == "":
 		return errors.New("--entity needs --account: say whose entities these are")
-	case len(l.Callers) > 0 && l.Workload.spends() && !l.Spend:
+	case len(l.Checks) > 0 && len(l.Callers) > 0:
+		return errors.New("--checks names the callers: leave out --entity")
+	case len(l.Checks) > 0 && sendsBatches:
+		return errors.New("--checks sends checks and their settlements: leave out --events, and give --workload check or reserve")
+	case l.isDryRun() && l.Workload.spends():
 		return fmt.Errorf("--workload %s writes to the ledger of %s and uses up its budgets: give --spend if that is meant, or --workload check", l.Workload, l.Account)
 	case l.Account == "":
 		return errors.New("--account is empty")
@@ -114,6 +122,7 @@ type loadRun struct {
 	*Load
 	id      string
 	sender  *sender
+	bodies  []checkBodies // of Checks
 	workers []loadWorker
 	record  *client.Recorder
 	begin   time.Time // of the calls that count
@@ -122,6 +131,8 @@ type loadRun struct {
 	second *Latency // of all kinds
 	errors atomic.Int64
 	sent   atomic.Int64 // events
+
+	nextSample atomic.Int64 // when a settlement is timed next, in nanoseconds from begin
 }
 
 // kindStats are the figures of one kind.
@@ -187,7 +198,7 @@ func (l *Load) run(ctx context.Context, callers []string) (*LoadReport, error) {
 
 // callers returns who makes the calls, and makes them if need be.
 func (l *Load) callers(ctx context.Context) ([]string, error) {
-	if len(l.Callers) > 0 {
+	if l.usesOwnSetup() {
 		return l.Callers, nil
 	}
 	if l.Workload.Everyday() {
@@ -244,12 +255,15 @@ func (l *Load) newRun(callers []string) (*loadRun, error) {
 	if r.sender, err = newSender(l, callers); err != nil {
 		return nil, err
 	}
-	for _, k := range kinds {
+	if r.bodies, err = l.encodeChecks(); err != nil {
+		return nil, err
+	}
+	for _, k := range timedKinds {
 		r.stats[k] = &kindStats{latency: NewLatency(), turned: NewLatency(), taken: NewLatency(), decided: map[string]int{}}
 	}
 	for w := range uint64(l.InFlight) {
 		r.workers = append(r.workers, loadWorker{
-			rng: rand.New(rand.NewPCG(^l.Seed, w)), pick: newPicker(l.Skew, len(callers), l.HotEvery, l.Seed, w),
+			rng: rand.New(rand.NewPCG(^l.Seed, w)), pick: newPicker(l.Skew, len(callers)+len(l.Checks), l.HotEvery, l.Seed, w),
 		})
 	}
 	return r, nil
@@ -274,39 +288,43 @@ func (r *loadRun) loop(ctx context.Context, start time.Time) (Lateness, error) {
 func (r *loadRun) call(ctx context.Context, worker, i int, intended time.Time, after time.Duration) {
 	w := &r.workers[worker]
 	kind := r.Workload.pick(w.rng)
-	node, used := i, r.encode(w, kind, i, after)
+	node, used := i, int64(0)
+	if len(r.Checks) > 0 {
+		w.call.caller = w.pick.pick(after)
+		kind = r.encodeOwnCheck(&w.call, kind)
+	} else {
+		used = r.encode(w, kind, i, after)
+	}
 	if r.Workload.Everyday() { // or each caller might always meet the same node
 		node = w.rng.IntN(len(r.Endpoints))
 	}
-	var (
-		out     outcome
-		retried int
-	)
-	for try := range r.Retries + 1 {
-		out = r.sender.send(&w.call, kind, node+try)
-		if !out.retryable() || try == r.Retries {
-			break
-		}
-		retried++
-	}
+	out, retried := r.sendWithRetries(&w.call, kind, node)
 	took := time.Since(intended)
 	if r.Rate == 0 && out.code == turnedAway {
 		defer w.rest(ctx)
 	}
+	if !intended.Before(r.begin) {
+		r.count(kind, out, retried, took)
+		r.second.Record(took)
+		r.sent.Add(int64(out.events))
+	}
 	if out.reservation != "" {
-		usage := client.Usage{"requests": 1, "tokens": loadCallTokens / 2}
-		if r.Workload.Everyday() {
-			usage = client.Usage{"requests": 1, "usd": used}
+		r.settle(ctx, &w.call, r.settlementOf(w.call.caller, out.reservation, used), node+retried, intended)
+	}
+}
+
+// sendWithRetries sends a request to a node, and to the next if that could not take it.
+func (r *loadRun) sendWithRetries(c *call, kind Kind, node int) (out outcome, retried int) {
+	for ; ; retried++ {
+		out = r.sender.send(c, kind, node+retried)
+		if !out.retryable() || retried == r.Retries {
+			return out, retried
 		}
-		// The recorder blocks when it is full. What it cannot send is an error of Close.
-		_ = r.record.Record(ctx, client.Event{
-			Account: r.Account, Entities: []string{r.sender.callers[w.call.caller]}, Reservation: out.reservation,
-			Usage: usage,
-		})
 	}
-	if intended.Before(r.begin) {
-		return
-	}
+}
+
+// count adds a request to the figures of its kind.
+func (r *loadRun) count(kind Kind, out outcome, retried int, took time.Duration) {
 	s := r.stats[kind]
 	s.latency.Record(took)
 	if out.code == turnedAway {
@@ -314,11 +332,9 @@ func (r *loadRun) call(ctx context.Context, worker, i int, intended time.Time, a
 	} else {
 		s.taken.Record(took)
 	}
-	r.second.Record(took)
 	if out.failed() {
 		r.errors.Add(1)
 	}
-	r.sent.Add(int64(out.events))
 	s.mu.Lock()
 	s.decided[out.code]++
 	s.retried += retried
@@ -393,8 +409,8 @@ func (r *loadRun) watch(start time.Time) (stop func() []Second) {
 
 // worstP99 is the highest p99 of the kinds.
 func (r *loadRun) worstP99() (p time.Duration) {
-	for _, s := range r.stats {
-		p = max(p, s.latency.At(99))
+	for _, k := range kinds {
+		p = max(p, r.stats[k].latency.At(99))
 	}
 	return p
 }

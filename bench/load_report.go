@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -27,6 +28,10 @@ type LoadReport struct {
 	Local     *float64     `json:"local"` // share of decided checks that nodes answered from memory; null: their metrics could not be read
 	Generator Generator    `json:"generator"`
 	SLO       []Verdict    `json:"slo,omitempty"`
+
+	Ungoverned int64       `json:"ungoverned"`           // checks that met no budget
+	Settlement *KindReport `json:"settlement,omitempty"` // those that were timed; their failures are among Errors
+	Warnings   []string    `json:"warnings,omitempty"`   // why the figures may not be those of real calls
 
 	Baseline     *SideLoad   `json:"baseline,omitempty"`      // calls of a bare handler, at the same time
 	EventsBeside *SideLoad   `json:"events_beside,omitempty"` // batches of events, at the same time
@@ -77,7 +82,8 @@ func (r *loadRun) report(elapsed time.Duration, seconds []Second, g Generator) *
 	for _, k := range kinds {
 		s := r.stats[k]
 		q := s.latency.Quantiles()
-		if q.Count == 0 && !r.Workload.has(k) {
+		isExpected := r.Workload.has(k) && len(r.Checks) == 0 // a file's lines may all reserve
+		if q.Count == 0 && !isExpected {
 			continue
 		}
 		rep.Calls += q.Count
@@ -88,23 +94,75 @@ func (r *loadRun) report(elapsed time.Duration, seconds []Second, g Generator) *
 				rep.Refused += int64(n)
 			}
 		}
-		rep.Kinds = append(rep.Kinds, KindReport{
-			Kind: k, PerSecond: float64(q.Count) / elapsed.Seconds(), Decided: s.decided, Latency: q, Curve: s.latency.Curve(),
-		})
+		if !r.Workload.Everyday() { // one of those has a rate limit and no budget
+			rep.Ungoverned += int64(s.decided[string(client.CodeUngoverned)])
+		}
+		rep.Kinds = append(rep.Kinds, s.report(k, elapsed))
+	}
+	if settled := r.stats[KindSettle].report(KindSettle, elapsed); settled.Latency.Count > 0 {
+		rep.Settlement = &settled
 	}
 	rep.PerSecond = float64(rep.Calls) / elapsed.Seconds()
+	rep.Warnings = r.warnings(rep)
 	return rep
+}
+
+func (s *kindStats) report(k Kind, elapsed time.Duration) KindReport {
+	q := s.latency.Quantiles()
+	return KindReport{Kind: k, PerSecond: float64(q.Count) / elapsed.Seconds(), Decided: s.decided, Latency: q, Curve: s.latency.Curve()}
+}
+
+func (l *Load) warnings(r *LoadReport) (all []string) {
+	if r.Errors > 0 {
+		all = append(all, fmt.Sprintf("%d requests failed: check the endpoints, the token and the account", r.Errors))
+	}
+	if r.Ungoverned > 0 {
+		all = append(all, fmt.Sprintf("%d of %d calls were ungoverned: no budget applies to their entities and usage. For dollars or credits, give a model and its tokens with --checks", r.Ungoverned, r.Calls))
+	}
+	if r.Refused > 0 {
+		all = append(all, fmt.Sprintf("%d of %d calls were refused, and the latencies include them", r.Refused, r.Calls))
+	}
+	if l.isDryRun() {
+		all = append(all, "without --spend, reservations, rate limits and concurrency limits are not measured")
+	}
+	return all
+}
+
+// timed returns the kinds of calls, and the settlements after them.
+func (r *LoadReport) timed() []KindReport {
+	if r.Settlement == nil {
+		return r.Kinds
+	}
+	return append(slices.Clip(r.Kinds), *r.Settlement)
+}
+
+// lacksGovernedCalls reports whether checks were decided, and no budget has admitted one. Refusals are enough for an
+// objective with a term for them.
+func (r *LoadReport) lacksGovernedCalls(s SLO) bool {
+	others := r.Ungoverned
+	if !s.has("refused") {
+		others += r.Refused
+	}
+	var decided int64
+	for _, k := range r.Kinds {
+		for code, n := range k.Decided {
+			if k.Kind != KindIngest && !(outcome{code: code}).failed() {
+				decided += int64(n)
+			}
+		}
+	}
+	return decided > 0 && decided == others
 }
 
 func (l *Load) settings() LoadSettings {
 	s := LoadSettings{
 		Workload: l.Workload.String(), Loop: "open", Rate: l.Rate, Duration: l.Duration, WarmUp: l.WarmUp, InFlight: l.InFlight, Retries: l.Retries,
-		Entities: len(l.Callers), Skew: l.Skew, Endpoints: len(l.Endpoints), Account: l.Account, Events: l.Events, RoundTrip: l.RoundTrip,
+		Entities: len(l.Callers) + len(l.Checks), Skew: l.Skew, Endpoints: len(l.Endpoints), Account: l.Account, Events: l.Events, RoundTrip: l.RoundTrip,
 	}
 	if l.Rate == 0 {
 		s.Loop = "closed"
 	}
-	if len(l.Callers) == 0 {
+	if !l.usesOwnSetup() {
 		s.Entities, s.Depth = l.Ladder.Entities, l.Ladder.Depth
 	}
 	if l.Skew == SkewHot {
@@ -119,8 +177,14 @@ func (l *Load) settings() LoadSettings {
 // Judge holds an objective against the report and keeps the verdicts in it. It
 // reports whether all terms were met.
 func (r *LoadReport) Judge(s SLO) bool {
-	r.SLO = s.judge(r, func(k Kind, percent float64) time.Duration { return r.stats[k].latency.At(percent) })
-	if r.EventsBeside != nil && len(r.SLO) > 0 {
+	if len(s.terms) == 0 {
+		return true
+	}
+	r.SLO = s.withErrors().judge(r, func(k Kind, percent float64) time.Duration { return r.stats[k].latency.At(percent) })
+	if r.lacksGovernedCalls(s) {
+		r.SLO = append(r.SLO, Verdict{Term: "governed calls", Got: fmt.Sprintf("none was admitted: %d ungoverned, %d refused", r.Ungoverned, r.Refused)})
+	}
+	if r.EventsBeside != nil {
 		r.SLO = append(r.SLO, r.EventsBeside.keptUp(r.Settings))
 	}
 	for _, v := range r.SLO {
@@ -136,14 +200,14 @@ func (r *LoadReport) WriteText(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(tw, "%s\n\n", r.Settings)
 	fmt.Fprint(tw, "latency (ms)\tcalls\tcalls/s\tp50\tp90\tp99\tp99.9\tmax\t\n")
-	for _, k := range r.Kinds {
+	for _, k := range r.timed() {
 		q := k.Latency
 		fmt.Fprintf(tw, "%s\t%d\t%.0f\t%s\t%s\t%s\t%s\t%s\t\n", k.Kind, q.Count, k.PerSecond, millis(q.P50), millis(q.P90), millis(q.P99), millis(q.P999), millis(q.Max))
 	}
 	r.Baseline.writeRow(tw, "a bare handler")
 	r.EventsBeside.writeRow(tw, "batches of events")
 	fmt.Fprintln(tw)
-	for _, k := range r.Kinds {
+	for _, k := range r.timed() {
 		for _, code := range sortedKeys(k.Decided) {
 			fmt.Fprintf(tw, "%s: %s\t%d\t\n", k.Kind, strings.ReplaceAll(code, "_", " "), k.Decided[code])
 		}
@@ -161,6 +225,9 @@ func (r *LoadReport) WriteText(w io.Writer) error {
 	r.Generator.writeText(w)
 	if n := r.Generator.Lateness.Starved; n > 0 {
 		fmt.Fprintf(w, "%d calls started late because all %d in flight were waiting for answers: the cluster did not keep up with the rate, or --in-flight is too small\n", n, r.Settings.InFlight)
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 	if len(r.SLO) > 0 {
 		fmt.Fprintln(w)

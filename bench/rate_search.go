@@ -68,11 +68,7 @@ func (l *Load) FindRate(ctx context.Context, slo SLO) (*LoadReport, error) {
 }
 
 func searchRate(rate int, slo SLO, run func(rate int) (*LoadReport, error)) (best *LoadReport, err error) {
-	if !slo.has("errors") { // calls that fail are fast
-		if err := slo.UnmarshalText([]byte(slo.text + ",errors=0")); err != nil {
-			return nil, err
-		}
-	}
+	slo = slo.withErrors()
 	search := &RateSearch{SLO: slo.text}
 	for missed := 0; rate != 0; rate = nextRate(search.Highest, missed) {
 		rep, err := run(rate)

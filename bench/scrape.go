@@ -14,7 +14,7 @@ import (
 // maxScrapeBytes bounds one node's metrics.
 const maxScrapeBytes = 16 << 20
 
-// locality is how many checks nodes have decided, and how many of them from their own memory.
+// locality is how many admissions nodes have decided, and how many of them from their own memory.
 // entries is the sum of their commit indexes.
 type locality struct{ decided, local, entries float64 }
 
@@ -58,7 +58,7 @@ func (l *locality) read(r io.Reader) error {
 	for lines.Scan() {
 		name, text, _ := strings.Cut(lines.Text(), " ")
 		name, _, _ = strings.Cut(name, "{")
-		to := map[string]*float64{"bursar_checks_total": &l.decided, "bursar_checks_local_total": &l.local, "bursar_raft_commit_index": &l.entries}[name]
+		to := map[string]*float64{"bursar_checks_slow_total": &l.decided, "bursar_checks_local_total": &l.local, "bursar_raft_commit_index": &l.entries}[name]
 		if to == nil {
 			continue
 		}
@@ -67,6 +67,9 @@ func (l *locality) read(r io.Reader) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		*to += v
+		if to == &l.local {
+			l.decided += v
+		}
 	}
 	return lines.Err()
 }

@@ -24,6 +24,7 @@ type sender struct {
 	callers []string
 	quoted  [][]byte // callers as JSON
 	holdMS  int64    // of reservations
+	dryRun  bool     // checks are marked as repeated, so that no rate limit counts them
 	parsers fastjson.ParserPool
 }
 
@@ -64,7 +65,7 @@ func newSender(l *Load, callers []string) (*sender, error) {
 			MaxConnsPerHost: l.InFlight, ReadTimeout: loadTimeout, WriteTimeout: loadTimeout,
 			NoDefaultUserAgentHeader: true, DisablePathNormalizing: true,
 		},
-		bearer: "Bearer " + l.Token, callers: callers, holdMS: reserveTTL.Milliseconds(),
+		bearer: "Bearer " + l.Token, callers: callers, holdMS: reserveTTL.Milliseconds(), dryRun: l.isDryRun(),
 	}
 	for _, e := range l.Endpoints {
 		check, err := url.JoinPath(e, "/v1/check")
@@ -118,6 +119,9 @@ func (s *sender) checkDollars(c *call, amount int64, reserve bool) {
 // endCheck completes a body that ends with the last amount of its usage.
 func (s *sender) endCheck(c *call, b []byte, reserve bool) {
 	b = append(b, '}')
+	if s.dryRun {
+		b = append(b, `,"repeated":true`...)
+	}
 	if reserve {
 		b = append(b, `,"reserve_ttl_ms":`...)
 		b = strconv.AppendInt(b, s.holdMS, 10)
@@ -182,6 +186,8 @@ func (s *sender) read(kind Kind, body []byte) outcome {
 	v, err := p.ParseBytes(body)
 	switch {
 	case err != nil:
+		return outcome{code: noAnswer}
+	case kind != KindIngest && len(v.GetStringBytes("code")) == 0: // some other server's JSON
 		return outcome{code: noAnswer}
 	case kind != KindIngest:
 		return outcome{code: string(v.GetStringBytes("code")), reservation: string(v.GetStringBytes("reservation"))}

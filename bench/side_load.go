@@ -26,7 +26,7 @@ func (l *Load) validateEvents() error {
 	case l.Events == 0:
 	case l.Events < 0 || l.Events > maxRate || l.Events%l.Batch != 0:
 		return fmt.Errorf("--events %d: want a multiple of --batch %d, at most %d", l.Events, l.Batch, maxRate)
-	case len(l.Callers) > 0 && !l.Spend:
+	case l.isDryRun():
 		return fmt.Errorf("--events writes to the ledger of %s and uses up its budgets: give --spend if that is meant", l.Account)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 //
 //	pN=1ms        N percent of the calls within a time, of every kind that is made
 //	check.pN=1ms  of one kind (check, reserve, ingest)
+//	settle.pN=9ms of the settlements, which no other percentile covers
 //	errors=0      calls that came to nothing, at most; errors=0.1% of all calls
 //	refused=0     calls that were decided and not granted, at most; also in percent
 //	rate=5000     calls a second, at least
@@ -53,6 +54,15 @@ func (s *SLO) UnmarshalText(b []byte) error {
 // String returns it as it was given.
 func (s SLO) String() string { return s.text }
 
+// withErrors adds errors=0 to an objective without a term for errors, because calls that fail are fast.
+func (s SLO) withErrors() SLO {
+	const none = "errors=0"
+	if s.has("errors") {
+		return s
+	}
+	return SLO{text: s.text + "," + none, terms: append(slices.Clip(s.terms), sloTerm{text: none, what: "errors"})}
+}
+
 const percentile = "percentile"
 
 var errTerm = errors.New("want terms such as p99=1ms, check.p99.9=5ms, errors=0, refused=0.1%, rate=5000 or local=99%")
@@ -63,7 +73,7 @@ func parseTerm(text string) (t sloTerm, err error) {
 	if !found {
 		return t, errTerm
 	}
-	if kind, rest, ok := strings.Cut(name, ".p"); ok && slices.Contains(kinds, Kind(kind)) {
+	if kind, rest, ok := strings.Cut(name, ".p"); ok && slices.Contains(timedKinds, Kind(kind)) {
 		t.kind, name = Kind(kind), "p"+rest
 	}
 	if n, ok := strings.CutPrefix(name, "p"); ok {
@@ -109,7 +119,11 @@ func (s SLO) judge(r *LoadReport, at func(k Kind, percent float64) time.Duration
 		case percentile:
 			v.Met = true
 			var got []string
-			for _, k := range r.Kinds {
+			judged := r.Kinds
+			if t.kind == KindSettle {
+				judged = r.timed()
+			}
+			for _, k := range judged {
 				if t.kind != "" && t.kind != k.Kind {
 					continue
 				}

@@ -17,10 +17,14 @@ const (
 	KindCheck   Kind = "check"   // POST /v1/check without a reservation
 	KindReserve Kind = "reserve" // with one, settled later by an event of half its amount
 	KindIngest  Kind = "ingest"  // POST /v1/ingest of a batch
+	KindSettle  Kind = "settle"  // POST /v1/ingest of the event of one KindReserve; no call of its own
 )
 
 // kinds in the order that reports have them.
 var kinds = []Kind{KindCheck, KindReserve, KindIngest}
+
+// timedKinds are the kinds that have latencies.
+var timedKinds = []Kind{KindCheck, KindReserve, KindIngest, KindSettle}
 
 // Mixed is short for the weights of an application that checks more often than it calls.
 const (
