@@ -26,33 +26,14 @@ func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Ti
 	c.needed, c.stands = neededNobody, len(c.Standing) > 0 && e.keepsStanding()
 	c.headroom, c.gathers = 0, false
 	err := e.checkAnew(ctx, c, d, at)
-	if err == nil || errors.Is(err, ErrUnavailable) {
-		e.count(c.needed, err == nil)
+	switch {
+	case err == nil:
+		e.countCheck(c, d)
+	case errors.Is(err, ErrUnavailable):
+		c.needs(neededAnswer) // a check that was not decided is never local
+		e.countCheck(c, d)
 	}
 	return err
-}
-
-// needed is the most that a check has needed of other nodes.
-type needed uint8
-
-const (
-	neededNobody needed = iota
-	neededAnswer        // it has waited: in a queue, for the log, or for the leader's word on a rate limit
-	neededEntry         // it has asked the log for its reservation
-)
-
-func (c *Call) needs(n needed) { c.needed = max(c.needed, n) }
-
-// count counts a check that has ended. One that was not decided is never local.
-func (e *Enforcer) count(n needed, decided bool) {
-	switch {
-	case n == neededEntry:
-		e.counters.Drawn.Add(1)
-	case n == neededAnswer || !decided:
-		e.counters.Waited.Add(1)
-	default:
-		e.counters.Local.Add(1)
-	}
 }
 
 // checkAnew decides a call, and again if the configuration has changed while it waited.

@@ -124,6 +124,8 @@ type ExtendRequest struct {
 	Begun       bool           `msgpack:"b,omitempty"` // the reservation stands no longer; none does before Version7
 	Wait        int64          `msgpack:"w,omitempty"` // as in Call; an older origin ignores it
 	Estimate    string         `msgpack:"e,omitempty"` // that replaces the call's when it grows
+
+	forwarded bool // it has come through another node
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.
@@ -191,6 +193,7 @@ func (e *Enforcer) Handle(ctx context.Context, _ fsm.NodeNum, method Method, bod
 			if !ok || id.Node != e.c.Node {
 				return &ExtendReply{Code: CodeReservationUnknown}, nil
 			}
+			req.forwarded = true
 			reply, err := e.extendHere(ctx, id, req)
 			return &reply, err
 		})

@@ -294,11 +294,17 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 	}
 	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, Wait: g.wait, growth: g}
 	d := &Decision{Code: CodeOK, Index: e.applied.Load()}
+	event := caller(g.was.Caller).event()
+	e.noteGrowthBegins(c.Account, event)
 	var bad *RequestError
 	err = cmp.Or(e.growCall(c, g, req), errOutdated)
 	for err == errOutdated { // as it is: nobody wraps it
 		err = e.decideGrowth(ctx, c, d, at)
 	}
+	if req.forwarded || errors.Is(err, ErrUnavailable) {
+		c.needs(neededAnswer)
+	}
+	e.noteGrowthEnds(c.Account, event, c.needed)
 	switch {
 	case errors.As(err, &bad):
 		return &ExtendReply{Field: strings.Replace(bad.Field, "usage.", "add.", 1), Message: bad.Message}, nil

@@ -34,8 +34,8 @@ const (
 )
 
 var (
-	descSlow       = describe("checks_slow_total", "Checks that could not be decided from this node's memory, by what they needed: an entry of the log for their reservation (drawn), or any other answer of another node (waited).", "path")
-	descLocal      = describe("checks_local_total", "Checks decided from this node's memory.")
+	descSlow       = describe("checks_slow_total", "Admissions that could not be decided from this node's memory, by the slowest thing that they needed: an entry of the log for their reservation (drawn), or any other answer of another node (waited).", "path")
+	descLocal      = describe("checks_local_total", "Admissions decided from this node's memory. A gateway's checks and growths before it sends a call are one admission.")
 	descAsks       = describe("lease_asks_total", "Times this node asked for more of a budget.")
 	descReleases   = describe("lease_releases_total", "Times this node gave part of a budget back.")
 	descExpired    = describe("reservations_expired_total", "Reservations that expired.")
@@ -177,9 +177,10 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 	}
 	stats := m.e.Stats()
-	counter(descSlow, stats.Waited.Load(), "waited")
-	counter(descSlow, stats.Drawn.Load(), "drawn")
-	counter(descLocal, stats.Local.Load())
+	local, waited, drawn := m.e.Admissions()
+	counter(descSlow, waited, "waited")
+	counter(descSlow, drawn, "drawn")
+	counter(descLocal, local)
 	counter(descAsks, stats.Asks.Load())
 	counter(descReleases, stats.Releases.Load())
 	counter(descExpired, stats.Expired.Load())

@@ -95,7 +95,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http
 		Vault:     n.Vault,
 		Tokens:    tokens,
 		Ready:     n.Ready,
-		Checks:    e.Stats().Local.Load,
+		Checks:    func() uint64 { return e.Stats().Local.Load() + e.Stats().Steps.Load() },
 		Gatherer:  prometheus.GathererFunc(n.gather),
 		Engine:    n.C.Engine,
 		Cache:     n.cache,
