@@ -58,6 +58,8 @@ type Call struct {
 	needed   needed // so far
 	probe    bool   // it leaves out values of subjects that have no place yet; see tryWithoutPlace
 
+	lastReport uint64 // the node's latest report on rate limits when the call came to them
+
 	noUsage bool // its caller has given none; see DefaultUsage
 }
 

@@ -293,6 +293,7 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 		return nil
 	}
 	batch, began := &shipBatch{stored: make(chan struct{}), admission: admitted}, time.Now()
+	limited := e.limitedSettlements(items)
 	recs, err := e.claim(items, batch)
 	var outage error
 	if err == nil {
@@ -324,15 +325,14 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 			}
 		}
 	}
+	e.returnPermits(limited)
 	if quorum {
 		e.awaitQuorum(ctx, recs)
 	}
 	if err := e.ship.secure(recs); err != nil {
 		return err
 	}
-	if quorum {
-		e.awaitPermits(ctx)
-	}
+	e.awaitHandBack(ctx, limited)
 	for _, r := range recs {
 		if err := e.conclude(ctx, r, began); err != nil {
 			return err
@@ -435,15 +435,6 @@ func (e *Enforcer) awaitQuorum(ctx context.Context, recs []recording) {
 	case <-timeout.C:
 	case <-ctx.Done():
 	}
-}
-
-// permitWait bounds how long an answer waits for the leader to know of the permits that have come back.
-const permitWait = 500 * time.Millisecond
-
-func (e *Enforcer) awaitPermits(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, afar(e.peers, permitWait))
-	defer cancel()
-	e.rates.arrived(ctx)
 }
 
 // conclude notes on the item what is known of its shipment.

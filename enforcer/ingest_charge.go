@@ -138,6 +138,7 @@ func (e *Enforcer) unclaimReservation(account, event, named string) {
 		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 			if r != nil && r.event == event && r.account == account {
 				r.event = ""
+				r.report = e.rates.retakePermits(r.ties)
 				if sh.expiry.push(r); r.closed {
 					e.endSoon(sh, r, &ending{settled: true})
 				}

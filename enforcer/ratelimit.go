@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/amount"
 )
 
 // limiter is one rate limit of a bound policy, or the policy's cap on concurrent calls.
@@ -174,12 +175,20 @@ func (e *Enforcer) decideLimited(ctx context.Context, c *Call, d *Decision, sc *
 	if len(sc.claims)+len(sc.watched) == 0 {
 		return e.decide(ctx, c, d, sc, ap, at)
 	}
+	c.lastReport = e.rates.node.Asked()
+	if len(sc.watched) > 0 {
+		e.rates.askAlong(c, sc.watched, at)
+		defer e.rates.node.Withdraw(sc.watched)
+	}
 	refused, wait, err := e.rates.take(ctx, c, sc.claims, at, at.Add(e.wait(c)))
 	if err != nil {
 		return err
 	}
 	if refused >= 0 {
 		e.limited(d, &sc.claims[refused], sc.claimed[refused], wait)
+		if c.needed != neededNobody { // otherwise nothing was drawn for it
+			e.handBackClaims(ctx, c, sc.claims, at)
+		}
 		return nil
 	}
 	e.observeLimits(ctx, c, sc, at)
@@ -187,12 +196,32 @@ func (e *Enforcer) decideLimited(ctx context.Context, c *Call, d *Decision, sc *
 		rate.Return(sc.claims)
 		return errOutdated
 	}
-	if err := e.decide(ctx, c, d, sc, ap, at); err != nil || !d.Allowed || c.asked {
-		rate.Return(sc.claims)
-		return err
+	err = e.decide(ctx, c, d, sc, ap, at)
+	if err == nil && d.Allowed && !c.asked {
+		rate.Spend(sc.claims)
+		return nil
 	}
-	rate.Spend(sc.claims)
-	return nil
+	rate.Return(sc.claims)
+	passesProbe := c.probe && d.Allowed
+	if takesThemAgain := passesProbe || err == errOutdated; !takesThemAgain {
+		e.handBackClaims(ctx, c, sc.claims, at)
+	}
+	return err
+}
+
+// handBackClaims gives the leader what this node has drawn for a call that is not made, within the time that the call may wait.
+func (e *Enforcer) handBackClaims(ctx context.Context, c *Call, claims []rate.Claim, at time.Time) {
+	var report uint64
+	for i := range claims {
+		report = max(report, e.rates.handBack(claims[i].Pool))
+	}
+	if report == 0 {
+		return
+	}
+	c.needs(neededAnswer)
+	ctx, cancel := context.WithDeadline(ctx, at.Add(e.tripWait(c)))
+	defer cancel()
+	e.rates.awaitReport(ctx, report)
 }
 
 // limitPatience is how long a call waits for the leader's word on a rate limit that cannot change
@@ -212,14 +241,17 @@ func (e *Enforcer) limitedBefore(ctx context.Context, c *Call, d *Decision, sc *
 	if err := e.countLimits(c, sc); err != nil || len(sc.claims) == 0 {
 		return err
 	}
+	c.lastReport = e.rates.node.Asked()
 	refused, wait, err := e.rates.take(ctx, c, sc.claims, at, at.Add(e.patienceFor(c)))
 	switch {
 	case err != nil:
+		return nil
 	case refused >= 0:
 		e.limited(d, &sc.claims[refused], sc.claimed[refused], wait)
 	default:
 		rate.Return(sc.claims)
 	}
+	e.handBackClaims(ctx, c, sc.claims, at)
 	return nil
 }
 
@@ -232,10 +264,12 @@ func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at t
 			return
 		}
 		claim, by := sc.watched[i:i+1], sc.watchedBy[i]
-		switch refused, _, err := e.rates.take(ctx, c, claim, at, at.Add(e.patienceFor(c))); {
+		refused, _, err := e.rates.take(ctx, c, claim, at, at.Add(e.patienceFor(c)))
+		e.rates.node.Withdraw(claim)
+		switch {
 		case err != nil:
 		case refused >= 0:
-			e.observed(c, sc, Refusal{Code: CodeRateLimited, Policy: by.bound.rules.ID, BoundTo: by.bound.to, Detail: by.limiter.reached(&claim[0])})
+			e.observed(c, sc, Refusal{Code: CodeRateLimited, Policy: by.bound.rules.ID, BoundTo: by.bound.to, Detail: by.limiter.reached(e, &claim[0])})
 		default:
 			sc.claims, sc.claimed = append(sc.claims, claim[0]), append(sc.claimed, by)
 		}
@@ -245,21 +279,25 @@ func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at t
 // limited fills the answer to a call that a rate limit has no room for.
 func (e *Enforcer) limited(d *Decision, c *rate.Claim, by claimed, wait int64) {
 	p, l := by.bound.rules, by.limiter
-	d.Code, d.RetryAfter, d.Policy, d.BoundTo, d.Detail = CodeRateLimited, wait, p.ID, by.bound.to, l.reached(c)
+	d.Code, d.RetryAfter, d.Policy, d.BoundTo, d.Detail = CodeRateLimited, wait, p.ID, by.bound.to, l.reached(e, c)
 	if l.rule == nil {
 		d.RetryAfter, d.ConcurrencyLimited = concurrentRetry, true
 	}
 }
 
 // reached says in words why the limit has no room for a claim.
-func (l *limiter) reached(c *rate.Claim) string {
-	switch {
-	case l.rule == nil:
+func (l *limiter) reached(e *Enforcer, c *rate.Claim) string {
+	if l.rule == nil {
 		return fmt.Sprintf("the concurrency limit of %d calls is reached", l.limit.Burst)
-	case c.Amount > l.limit.Burst:
+	}
+	if c.Amount > l.limit.Burst { // only requests can: an estimate takes the burst at most
 		return fmt.Sprintf("%d %s exceed the rate limit's burst of %d", c.Amount, l.rule.Capability, l.limit.Burst)
 	}
-	return fmt.Sprintf("the limit of %d %s %s is reached", l.rule.Limit, l.rule.Capability, everyWords[l.rule.Every])
+	decimals := 0
+	if !l.request {
+		decimals = int(e.decimals([]byte(l.rule.Capability)))
+	}
+	return fmt.Sprintf("the limit of %s %s is reached", amount.Words(l.rule.Capability, l.rule.Limit, decimals), everyWords[l.rule.Every])
 }
 
 // concurrentRetry is how many milliseconds a caller should wait for other calls to end. Nobody knows

@@ -20,8 +20,6 @@ type rates struct {
 
 	mu   sync.Mutex
 	next chan struct{} // closed when the next report has ended
-	told uint64        // number of the last report that was answered
-	gave uint64        // number of the report that returns the latest permit
 }
 
 const (
@@ -76,22 +74,21 @@ func (r *rates) report(ctx context.Context, tick bool) (again bool, rest time.Du
 	answer, err := r.e.peers.Rates(wait, report)
 	if err != nil {
 		r.node.Lost()
-		r.over(0)
+		r.over()
 		return false, ratesRetry
 	}
 	again = r.node.Answered(r.at(time.Now()), answer)
-	r.over(report.Seq)
+	r.over()
 	if slices.ContainsFunc(answer.Items, func(g rate.Grant) bool { return !g.Known }) {
 		return again, ratesRetry
 	}
 	return again, ratesRest
 }
 
-// over wakes the calls that wait for the end of a report. told is its number, if it was answered.
-func (r *rates) over(told uint64) {
+// over wakes the calls that wait for the end of a report.
+func (r *rates) over() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.told = max(r.told, told)
 	close(r.next)
 	r.next = make(chan struct{})
 }
@@ -107,43 +104,75 @@ func (r *rates) onReport() <-chan struct{} {
 // will have room (0: unknown). Otherwise refused is −1. Errors: ErrUnavailable if the leader does
 // not answer before until, or the context's.
 func (r *rates) take(ctx context.Context, call *Call, claims []rate.Claim, came, until time.Time) (refused int, wait int64, err error) {
-	asked := r.node.Asked()
-	i := r.node.Take(claims, asked, r.at(came))
-	if i < 0 {
+	if r.node.Take(claims, call.lastReport, r.at(came)) < 0 {
 		return -1, 0, nil
 	}
-	timer := time.NewTimer(time.Until(until))
-	defer timer.Stop()
+	defer r.node.Withdraw(claims)
+	var timeout <-chan time.Time
 	for {
-		c := &claims[i]
-		if c.Pool.Gone() {
-			if pool := r.node.Pool(c.Pool.Key(), *c.Pool.Limit()); pool != nil {
-				c.Pool = pool
-			}
-		}
-		if wait, no := c.Pool.Refused(c, asked, r.at(time.Now())); no {
-			return i, wait, nil
+		over := r.onReport()
+		verdict, refused, wait := r.node.Decide(claims, call.lastReport, r.at(time.Now()))
+		if verdict != rate.Undecided {
+			return refused, wait, nil
 		}
 		if r.node.Alone() && !r.e.heardLately() { // its own share is used up, which proves nothing of the limit
 			return -1, 0, errLeaderless
 		}
 		call.needs(neededAnswer)
-		over := r.onReport()
-		r.node.Want(c)
 		kickOn(r.wake)
+		if timeout == nil {
+			timeout = time.After(time.Until(until))
+		}
 		select {
 		case <-over:
-		case <-timer.C:
-			err = r.e.unlessLeaderless(errRateUnknown)
+		case <-timeout:
+			return -1, 0, r.e.unlessLeaderless(errRateUnknown)
 		case <-ctx.Done():
-			err = ctx.Err()
+			return -1, 0, ctx.Err()
 		}
-		if err == nil {
-			i = r.node.Take(claims, asked, r.at(time.Now()))
+	}
+}
+
+// askAlong has the next report ask for claims that are taken later, unless the pools have them. Withdraw ends that.
+func (r *rates) askAlong(call *Call, claims []rate.Claim, came time.Time) {
+	if r.node.Take(claims, call.lastReport, r.at(came)) < 0 {
+		rate.Return(claims)
+		return
+	}
+	for i := range claims {
+		r.node.Want(&claims[i])
+	}
+}
+
+// handBack sends the leader what a pool may not keep. It returns the report to wait for, or 0.
+func (r *rates) handBack(p *rate.Pool) (report uint64) {
+	if report = r.node.HandBack(p); report != 0 {
+		kickOn(r.wake)
+	}
+	return report
+}
+
+// handBackWait bounds how long an answer waits for the leader to have what was handed back.
+const handBackWait = 500 * time.Millisecond
+
+// awaitReport waits until the leader has a report, so that the caller's next call finds what this one has handed back,
+// on any node. It does not wait for a leader that is absent.
+func (r *rates) awaitReport(ctx context.Context, report uint64) {
+	if report == 0 {
+		return
+	}
+	timeout := time.After(afar(r.e.peers, handBackWait))
+	for {
+		over := r.onReport()
+		if r.node.Told() >= report || !r.e.heardLately() {
+			return
 		}
-		r.node.Unwant(c)
-		if i < 0 || err != nil {
-			return -1, 0, err
+		select {
+		case <-over:
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
 		}
 	}
 }

@@ -25,22 +25,14 @@ func tied(ties []hold.Tie, claims []rate.Claim) []hold.Tie {
 // untie settles the ties of a reservation that has ended: it returns permits, and charges the
 // difference between estimates and usage. used is what the settling event costs. It is empty if the
 // reservation was released or has expired, or if another node has recorded the event and charges
-// it.
-func (r *rates) untie(ties []hold.Tie, used []rate.Claim) {
+// it. It returns the report that tells the leader, or 0 if no caller has to wait for one.
+func (r *rates) untie(ties []hold.Tie, used []rate.Claim) (report uint64) {
 	for i := range ties {
 		t := &ties[i]
 		if t.Permit {
-			r.permitBack(t)
-			continue
-		}
-		charge, pool := -t.Amount, t.Pool
-		for j := range used {
-			if u := &used[j]; u.Amount != 0 && u.Pool.Key() == t.Key {
-				charge, pool, u.Amount = charge+u.Amount, u.Pool, 0
-			}
-		}
-		if pool != nil {
-			pool.Charge(charge)
+			report = max(report, r.permitBack(t))
+		} else {
+			report = max(report, r.correctEstimate(t, used))
 		}
 		if t.Pool != nil {
 			t.Pool.Untie()
@@ -51,44 +43,105 @@ func (r *rates) untie(ties []hold.Tie, used []rate.Claim) {
 			u.Pool.Charge(u.Amount)
 		}
 	}
+	return report
 }
 
-// permitBack returns a permit. If another node may be waiting for it, the leader is told at once;
-// see arrived.
-func (r *rates) permitBack(t *hold.Tie) {
-	if t.Pool == nil {
-		return // the node has more buckets in use than it keeps
+// correctEstimate charges or refunds the difference between an estimate and its part of used, which it sets to 0.
+func (r *rates) correctEstimate(t *hold.Tie, used []rate.Claim) (report uint64) {
+	charge, pool := -t.Amount, t.Pool
+	for j := range used {
+		if u := &used[j]; u.Amount != 0 && u.Pool.Key() == t.Key {
+			charge, pool, u.Amount = charge+u.Amount, u.Pool, 0
+		}
 	}
+	if pool == nil {
+		return 0
+	}
+	pool.Charge(charge)
+	if charge >= 0 {
+		return 0
+	}
+	return r.handBack(pool)
+}
+
+// permitBack returns a permit, once. It has no pool if the node has more buckets in use than it keeps.
+func (r *rates) permitBack(t *hold.Tie) (report uint64) {
+	if !t.Permit || t.Returned || t.Pool == nil {
+		return 0
+	}
+	t.Returned = true
 	rate.Return([]rate.Claim{{Pool: t.Pool, Amount: t.Amount}})
-	t.Pool.Untie()
-	if t.Pool.Scarce() {
-		seq := r.node.Attend(t.Pool)
-		r.mu.Lock()
-		r.gave = max(r.gave, seq)
-		r.mu.Unlock()
-		kickOn(r.wake)
+	return r.handBack(t.Pool)
+}
+
+// retakePermits gives a reservation its permits again, because the ledger has refused its event.
+func (r *rates) retakePermits(ties []hold.Tie) (report uint64) {
+	for i := range ties {
+		if t := &ties[i]; t.Returned {
+			t.Returned = false
+			report = r.node.Retake(t.Pool, t.Amount)
+			kickOn(r.wake)
+		}
+	}
+	return report
+}
+
+// limitedSettlement is an event for a reservation of this node that has taken from rate or concurrency limits.
+type limitedSettlement struct {
+	reservation hold.ID
+	event       string
+}
+
+func (e *Enforcer) limitedSettlements(items []*IngestItem) (all []limitedSettlement) {
+	for _, it := range items {
+		id, own := e.ownReservation(it.Event)
+		if !own {
+			continue
+		}
+		e.table.with(id, func(_ *tableShard, r *reservation, past *ending) {
+			isTied := r != nil && len(r.ties) > 0
+			wasTied := past != nil && past.report != 0
+			if isTied || wasTied {
+				all = append(all, limitedSettlement{id, it.Event.ID})
+			}
+		})
+	}
+	return all
+}
+
+// returnPermits returns the permits of calls whose events were accepted, so that they travel beside the events' entry.
+func (e *Enforcer) returnPermits(settlements []limitedSettlement) {
+	for _, s := range settlements {
+		e.table.with(s.reservation, func(_ *tableShard, r *reservation, _ *ending) {
+			if r == nil || r.event != s.event {
+				return
+			}
+			for i := range r.ties {
+				r.report = max(r.report, e.rates.permitBack(&r.ties[i]))
+			}
+		})
 	}
 }
 
-// arrived waits until the leader knows every permit that has been returned here, or ctx ends. A
-// caller that has been told that its call is over may let the next one go on, on any node.
-func (r *rates) arrived(ctx context.Context) {
-	r.mu.Lock()
-	gave := r.gave
-	r.mu.Unlock()
-	for {
-		r.mu.Lock()
-		told, over := r.told, r.next
-		r.mu.Unlock()
-		if told >= gave {
-			return
-		}
-		select {
-		case <-over:
-		case <-ctx.Done():
-			return
-		}
+// awaitHandBack waits until the leader has what these settlements have handed back, and for nothing of other calls.
+func (e *Enforcer) awaitHandBack(ctx context.Context, settlements []limitedSettlement) {
+	var report uint64
+	for _, s := range settlements {
+		report = max(report, e.reportOf(s.reservation))
 	}
+	e.rates.awaitReport(ctx, report)
+}
+
+// reportOf returns the report that has what a reservation has handed back, or 0.
+func (e *Enforcer) reportOf(id hold.ID) (report uint64) {
+	e.table.with(id, func(_ *tableShard, r *reservation, past *ending) {
+		if r != nil {
+			report = r.report
+		} else if past != nil {
+			report = past.report
+		}
+	})
+	return report
 }
 
 // lengthen tells the leader that permits are held for longer.

@@ -26,6 +26,7 @@ type reservation struct {
 	expires int64 // Unix milliseconds
 	holds   []holdOf
 	ties    []hold.Tie
+	report  uint64 // that tells the leader of its permits, while it lives; 0: none
 	caller  caller
 	event   string        // id of the event that is settling it; empty: none is
 	over    *ending       // it was released or has expired, and its end is on its way; nil: neither
@@ -103,6 +104,7 @@ type ending struct {
 	code     string         // CodeReservationExpired, or empty: released or settled
 	settled  bool           // an event settled it, so a release finds nothing left
 	released []fsm.Quantity // what a release has freed
+	report   uint64         // that hands its permits and refunds to the leader; 0: none
 }
 
 const (
@@ -122,7 +124,7 @@ type table struct {
 	seq    atomic.Uint64
 	count  atomic.Int64
 	shards [tableShards]tableShard
-	untie  func(ties []hold.Tie, used []rate.Claim) // called under a shard's lock
+	untie  func(ties []hold.Tie, used []rate.Claim) (report uint64) // called under a shard's lock
 }
 
 type tableShard struct {
@@ -135,7 +137,7 @@ type tableShard struct {
 	spare   []*reservation
 }
 
-func newTable(node fsm.NodeNum, untie func([]hold.Tie, []rate.Claim)) *table {
+func newTable(node fsm.NodeNum, untie func([]hold.Tie, []rate.Claim) uint64) *table {
 	t := &table{node: node, untie: untie}
 	for i := range t.shards {
 		t.shards[i].byID = make(map[hold.ID]*reservation)
@@ -216,7 +218,7 @@ func (t *table) with(id hold.ID, f func(sh *tableShard, r *reservation, past *en
 // end removes a reservation and remembers how it ended. The caller must have freed its holds.
 // used is what the settling event costs of each rate limit, if this node has recorded that event.
 func (t *table) end(sh *tableShard, r *reservation, how ending, used ...rate.Claim) {
-	t.untie(r.ties, used)
+	how.report = max(r.report, t.untie(r.ties, used))
 	how.account = r.account
 	if r.ended != nil {
 		close(r.ended)

@@ -146,7 +146,7 @@ func (e *Enforcer) awaitEnd(ctx context.Context, id hold.ID) error {
 	if e.m.WaitApplied(ctx, index) != nil {
 		return errNotEnded
 	}
-	e.rates.arrived(ctx)
+	e.rates.awaitReport(ctx, e.reportOf(id))
 	return nil
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func TestReservationsExpireInOrder(t *testing.T) {
-	tb := newTable(1, func([]hold.Tie, []rate.Claim) {})
+	tb := newTable(1, func([]hold.Tie, []rate.Claim) uint64 { return 0 })
 	tb.boot.Store(1)
 	rng := rand.New(rand.NewPCG(1, 1))
 	ids := make(map[hold.ID]int64)

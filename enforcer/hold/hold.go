@@ -17,8 +17,9 @@ type Placed struct {
 // reservation ends, or an estimate, which is corrected by what was used. Ties are in the journal
 // with the reservation, so a crash loses no permit.
 type Tie struct {
-	Key    rate.Key
-	Amount int64
-	Permit bool
-	Pool   *rate.Pool // nil: an estimate from before a restart; the event's own cost names the pool
+	Key      rate.Key
+	Amount   int64
+	Permit   bool
+	Returned bool       // the permit has gone back ahead of its event; not journaled
+	Pool     *rate.Pool // nil: an estimate from before a restart; the event's own cost names the pool
 }

@@ -15,9 +15,6 @@ type bucket struct {
 	out      int64 // the sum of the accounts
 	accounts []account
 
-	waived      int64 // what was used beyond the debt that a cut may leave; a raise counts it again (R9)
-	waivedUntil int64
-
 	began     int64  // when this leader first heard of the bucket
 	first     int64  // its level then
 	copyTerm  uint64 // term of the copy that gave the level; 0: there was no copy, and the bucket was full
@@ -33,6 +30,7 @@ type account struct {
 	unused          int64
 	out             int64
 	askedAt         int64
+	returned        bool  // its latest report has put tokens back
 	life            int64 // permits: life of the longest reservation that may hold one
 }
 
@@ -42,6 +40,11 @@ func (b *bucket) left() int64 {
 		return b.limit.Burst - b.out
 	}
 	return max(b.level, -b.limit.Amount) // more is owed only until nodes have reported on a cut (R9)
+}
+
+// awaitsRefunds reports whether the bucket lacks tokens that an estimate may have taken.
+func (b *bucket) awaitsRefunds() bool {
+	return !b.limit.Permits() && b.level+b.out < b.limit.Burst
 }
 
 // refill adds the tokens that have come back, up to a full bucket (R2).
@@ -68,15 +71,7 @@ func (b *bucket) edit(l *Limit) {
 		return
 	}
 	growth := l.Burst - b.limit.Burst
-	if b.at >= b.waivedUntil {
-		b.waived = 0
-	}
-	if growth < 0 {
-		b.waivedUntil = b.at + b.limit.Every
-	}
-	counted := max(0, min(growth, b.waived))
-	b.waived -= counted
-	b.level += growth - counted
+	b.level += growth
 	b.first += growth
 	b.limit, b.part = *l, 0
 }
@@ -85,7 +80,6 @@ func (b *bucket) edit(l *Limit) {
 // of a limit that was cut below what was used (R9).
 func (b *bucket) trim() {
 	b.level = min(b.level, max(0, b.limit.Burst-b.out))
-	b.waived += max(0, -b.limit.Amount-b.out-b.level)
 	b.level = max(b.level, -b.limit.Amount-b.out)
 }
 
@@ -151,6 +145,7 @@ func (l *Leader) take(now int64, m *reporter, node fsm.NodeNum, it *Item) {
 		a.used, a.back, a.unused = it.Used, it.Back, it.Unused
 		a.move(b, -gone)
 		b.add(back)
+		a.returned = back > 0 && !b.limit.Permits()
 	}
 	if a.out < 0 && !b.limit.Permits() { // the pool is in debt, and the bucket pays
 		b.level = max(b.level+a.out, -b.limit.Amount)
@@ -184,7 +179,7 @@ func (l *Leader) grant(now int64, node fsm.NodeNum, it *Item, all bool) (g Grant
 	}
 	// What lost answers have granted comes with this one. It is not granted again, and still needs its copy (R8).
 	unseen := max(0, a.out-max(0, it.Got-it.Used-it.Back))
-	granted = unseen > 0
+	granted = unseen > 0 || a.returned // without a copy, the next leader would count returned tokens as used
 	known := l.opened && (all || !b.limit.Permits())
 	if left := b.left(); known && left > 0 {
 		need := max(0, it.Need-unseen)

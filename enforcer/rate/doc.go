@@ -23,20 +23,25 @@
 //	    undecided count as out.
 //	R2  The leader refills a bucket only while level + out < B. So at most B tokens exist, and
 //	    no period lets more than A + B through.
-//	R3  A node reports totals that only grow. A message that is lost, late or repeated makes no
+//	R3  A node reports totals. A message that is lost, late or repeated makes no
 //	    token and loses none.
 //	R4  A node uses a pool for at most aloneAfter without an answer. The leader counts a silent
 //	    node's tokens as used after lapseAfter, which is longer.
 //	R5  A new leader hands out nothing until every live node has reported what it has. It stops
 //	    waiting for a silent one after openAfter. For permits it never stops waiting.
 //	R6  A node forgets a pool only when the leader knows that it is empty. The leader forgets a
-//	    node's account only when it is empty.
+//	    node's account only when it is empty and the bucket is full, so that a refund still finds it.
+//	    A node sends a refund only to a leader that has the account.
 //	R7  A dead node's permits stay out until the last reservation that may hold one has ended. A
 //	    node tells the leader how long reservations live before it takes a permit for one.
 //	R8  Before a bucket gets emptier, a process other than the leader's knows it. So the next
 //	    leader knows what was used. See copy.go.
 //	R9  An edit moves level by the change of B, so what was used stays used. After a cut below that,
-//	    the bucket owes A at most. The same leader counts the rest again if B is raised within a period.
+//	    the bucket owes A at most. So R2 holds between two edits.
+//	R10 A call is refused only if a report that was made after it arrived has found too little. For
+//	    wordLasts after that, a limit on requests refuses without asking.
+//	R11 Before a caller hears that its call is over or refused, the leader has all that the node may
+//	    not keep (Pool.keep). So the caller's next call finds it, on any node.
 //
 // Two things go beyond R2:
 //
@@ -61,7 +66,7 @@
 //
 //	claims = append(claims, rate.Claim{Pool: pool, Amount: 1})
 //	if i := node.Take(claims, asked, now); i >= 0 {
-//		// Nothing was taken, because claims[i] has no room on this node. Refused knows more.
+//		// Nothing was taken, because claims[i] has no room on this node. Decide asks for all claims at once.
 //	}
 //	rate.Spend(claims)  // the call is admitted
 //	rate.Return(claims) // or something else has refused it
@@ -71,6 +76,7 @@
 //	limit.go     Limit, Key
 //	pool.go      a node's tokens of one bucket: what a call touches
 //	node.go      all pools of a node, and its reports
+//	wait.go      a call that needs the leader, and what goes back before its caller is answered
 //	look.go      what a node keeps, asks for and gives back
 //	message.go   Report, Answer
 //	leader.go    one term of a leader

@@ -149,11 +149,14 @@ func (l *Leader) sweep(now int64) {
 	for key, b := range l.buckets {
 		b.refill(now)
 		b.lapse(func(a *account) bool {
+			if a.out == 0 { // a new account would take a refund for its starting point (R6)
+				return now-a.askedAt > claimLasts && !b.awaitsRefunds()
+			}
 			silence := now - l.began
 			if m := l.known[a.node]; m != nil {
 				silence = now - m.heard
 			}
-			return a.out == 0 && now-a.askedAt > claimLasts || silence >= lapseAfter+a.life
+			return silence >= lapseAfter+a.life
 		})
 		if l.opened {
 			b.trim()

@@ -6,6 +6,9 @@ package rate
 // a 20th of the bucket, so one node alone still gets 95 of 100.
 const idleShare = 20
 
+// share returns how much of a bucket a node may keep for its next call.
+func (l *Limit) share(nodes int64) int64 { return l.Burst / (idleShare * nodes) }
+
 // idleLife returns how long a pool keeps its share without being used. Tokens stay for a caller who comes back now
 // and then, unless another node may need them, or other names may need the pool's place. That holds for requests alone:
 // one large call elsewhere could need the last of any other tokens, and would be refused.
@@ -20,7 +23,7 @@ func (n *Node) idleLife(p *Pool) int64 {
 // no room to refill (R2).
 func (n *Node) adopt(p *Pool, newer Limit) {
 	if old := p.limit.Swap(&newer); newer.Burst < old.Burst && !p.permits && !n.alone {
-		p.giveBack(newer.Burst / (idleShare * n.nodes))
+		p.giveBack(newer.share(n.nodes))
 	}
 }
 
@@ -33,9 +36,15 @@ func (p *Pool) keep(l *Limit, pace, now, nodes, idleLife int64) int64 {
 		if p.Scarce() {
 			return 0
 		}
-		return l.Burst / (idleShare * nodes)
+		return l.share(nodes)
 	}
-	return min(l.Burst, max(2*pace, l.Burst/(idleShare*nodes)))
+	// A pace above the limit's cannot last, and would draw the whole bucket to one node.
+	refill, _ := l.made(2*Tick, 0)
+	ahead := min(2*pace, refill)
+	if p.low || p.largeCalls { // another node may need the share, or it would admit no call here
+		return ahead
+	}
+	return max(ahead, l.share(nodes))
 }
 
 // look gives back idle tokens and returns what to report of the pool.
@@ -49,10 +58,12 @@ func (p *Pool) look(now int64, tick bool, nodes, idleLife int64, alone bool) Ite
 		p.movedAt = now
 	}
 	keep := p.keep(l, pace, now, nodes, idleLife)
-	if !waits && !alone {
-		p.giveBack(keep)
+	p.kept.Store(keep)
+	if !alone {
+		p.giveBack(keep + wanted)
 	}
-	free := max(0, p.free.Load())
+	p.freeThen, p.wantedThen = p.free.Load(), wanted
+	free := max(0, p.freeThen)
 	it := Item{
 		Key: p.key, Limit: *l, First: p.first, Got: p.got, Used: used, Back: p.back, Unused: p.unused.Load(),
 		Need: max(0, wanted-free), Life: p.longer.Load(),
@@ -65,7 +76,7 @@ func (p *Pool) look(now int64, tick bool, nodes, idleLife int64, alone bool) Ite
 
 // news reports whether the leader has to know about the pool.
 func (p *Pool) news(it *Item) bool {
-	if p.unsure || it.Ahead > 0 || p.waits.Load() > 0 {
+	if p.unsure || p.awaited || it.Ahead > 0 || p.waits.Load() > 0 {
 		return true
 	}
 	if p.first {
@@ -82,6 +93,7 @@ func (p *Pool) giveBack(keep int64) {
 		if free <= keep {
 			return
 		}
+		p.returning.Store(true)
 		if p.free.CompareAndSwap(free, keep) {
 			p.back += free - keep
 			if w := p.word.Load(); w != nil { // tokens on their way to the bucket are not missing there
@@ -97,14 +109,22 @@ func (p *Pool) giveBack(keep int64) {
 // granted takes in the answer to an item. Its total includes what an earlier answer granted that
 // was lost (R3).
 func (p *Pool) granted(g *Grant, told *Item, seq uint64, now int64) {
-	if more := g.Got - p.got; more > 0 {
-		p.got += more
-		p.free.Add(more)
-	}
+	more := max(0, g.Got-p.got)
+	p.got += more
+	p.free.Add(more)
+	p.expected.Store(0)
+	p.refundsSent = told.Unused
+	p.refunded.Store(told.Unused)
+	p.returning.Store(p.back > told.Back)
 	p.told, p.first, p.unsure = *told, false, false
 	p.life.Store(g.Life)
 	if g.Known {
-		p.word.Store(&word{level: g.Level, seq: seq, at: now, since: now - g.Part})
+		free := p.freeThen + more
+		p.word.Store(&word{level: g.Level, room: free + g.Level, short: free < p.wantedThen, seq: seq, at: now, since: now - g.Part})
+	}
+	fewPermits := p.permits && p.Scarce()
+	if p.low || fewPermits { // the next look will keep no share
+		p.kept.Store(0)
 	}
 }
 

@@ -50,6 +50,7 @@ type Node struct {
 	trust   atomic.Int64  // the pools may be used until this time (R4)
 	permits atomic.Int64  // and those of permits until this one
 	asked   atomic.Uint64 // the number of the last report
+	told    atomic.Uint64 // see Told
 	table   [places]atomic.Pointer[Pool]
 
 	mu      sync.Mutex // guards everything below, and writes to the table
@@ -60,6 +61,7 @@ type Node struct {
 	telling bool  // the leader of this term does not know all pools yet
 	heardAt int64 // when a leader has last answered; at first, the time of the first report
 	alone   bool
+	unheard bool  // the last report was lost
 	madeAt  int64 // while alone: up to when the pools are refilled
 	from    int   // index in pools at which the next report begins
 	flight  flight
@@ -72,12 +74,13 @@ type Node struct {
 
 // flight is the report on its way.
 type flight struct {
-	on     bool
-	at     int64
-	whole  bool
-	pools  []*Pool
-	items  []Item
-	copies []Copy
+	on      bool
+	at      int64
+	whole   bool
+	partial bool // it leaves out something that was handed back
+	pools   []*Pool
+	items   []Item
+	copies  []Copy
 }
 
 // NewNode makes the half of one process. process distinguishes it from earlier ones of the same
@@ -106,6 +109,10 @@ func (n *Node) pool(key Key, limit Limit, own bool) *Pool {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.poolLocked(key, limit, own)
+}
+
+func (n *Node) poolLocked(key Key, limit Limit, own bool) *Pool {
 	p, newer := n.find(key), limit // a copy, because what is stored is allocated
 	if p == nil {
 		if _, known := n.copies[key]; own && !known && n.buckets[key.tenant()] >= MaxOwn {
@@ -194,7 +201,7 @@ func (n *Node) Restore(key Key, amount, life int64) *Pool {
 }
 
 // Take takes all claims or none. It returns −1, or the index of the first claim without room on
-// this node. Pool.Refused then tells whether the cluster has room. asked is the result of Asked
+// this node. Decide then tells whether the cluster has room. asked is the result of Asked
 // when the call arrived.
 func (n *Node) Take(claims []Claim, asked uint64, now int64) int {
 	for i := range claims {
@@ -221,36 +228,19 @@ func (n *Node) Alone() bool {
 	return n.alone
 }
 
-// Want makes the next report ask for a claim that a call waits for. Call Unwant when the call no
-// longer waits.
-func (n *Node) Want(c *Claim) {
-	c.Pool.wanted.Add(c.Amount)
-	c.Pool.waits.Add(1)
-	n.Lengthen(c.Pool, c.Life)
-}
-
 // Lengthen makes the next report say that a pool's permits may be held for life milliseconds.
 func (n *Node) Lengthen(p *Pool, life int64) {
-	for old := p.longer.Load(); life > old && !p.longer.CompareAndSwap(old, life); old = p.longer.Load() {
-	}
-	n.Attend(p)
-}
-
-// Unwant ends Want.
-func (n *Node) Unwant(c *Claim) {
-	c.Pool.wanted.Add(-c.Amount)
-	c.Pool.waits.Add(-1)
-}
-
-// Attend makes the next report mention a pool, even between two ticks, and returns the report's
-// number.
-func (n *Node) Attend(p *Pool) (seq uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.attend(p)
-	return n.asked.Load() + 1
+	n.lengthen(p, life)
 }
 
+func (n *Node) lengthen(p *Pool, life int64) {
+	p.longer.Store(max(p.longer.Load(), life))
+	n.attend(p)
+}
+
+// attend makes the next report look at a pool, even between two ticks. mu is held.
 func (n *Node) attend(p *Pool) {
 	if !p.urgent {
 		p.urgent = true
@@ -258,8 +248,7 @@ func (n *Node) attend(p *Pool) {
 	}
 }
 
-// Scarce reports whether another node may be waiting for a returned permit. The leader is then told
-// at once, before the caller is told that the permit is free.
+// Scarce reports whether half of the bucket may be gone, so that another node may soon need what this one has.
 func (p *Pool) Scarce() bool {
 	w := p.word.Load()
 	return w == nil || w.level <= p.Limit().Burst/2
@@ -284,6 +273,7 @@ func (n *Node) Report(now int64, nodes int, tick bool) *Report {
 	}
 	f := &n.flight
 	f.pools, f.items, f.whole = f.pools[:0], f.items[:0], true
+	f.partial = false
 	if tick || n.telling {
 		n.lookAtAll(now, tick)
 	} else {
@@ -339,11 +329,21 @@ func (n *Node) tell(p *Pool, now int64, tick bool) bool {
 		return true
 	}
 	if len(n.flight.items) == maxItems {
+		n.flight.partial = true
 		return false
 	}
-	if it := p.look(now, tick, n.nodes, n.idleLife(p), n.alone); p.news(&it) {
-		n.flight.items, n.flight.pools = append(n.flight.items, it), append(n.flight.pools, p)
+	it := p.look(now, tick, n.nodes, n.idleLife(p), n.alone)
+	if !p.news(&it) {
+		return true
 	}
+	// A leader takes the first totals that it sees for its starting point. So a refund waits until it has seen some (R6).
+	mayLackAccount := p.first || n.unheard
+	if mayLackAccount && it.Unused > p.refundsSent {
+		it.Unused, n.flight.partial = p.refundsSent, true
+	}
+	p.awaited = false
+	p.expected.Store(it.Need)
+	n.flight.items, n.flight.pools = append(n.flight.items, it), append(n.flight.pools, p)
 	return true
 }
 
@@ -360,7 +360,7 @@ func (n *Node) Answered(now int64, a *Answer) (again bool) {
 	if a.Term < n.term {
 		return false // an earlier leader, which does not know yet that it no longer leads
 	}
-	n.heardAt = now
+	n.heardAt, n.unheard = now, false
 	if n.alone {
 		n.alone = false
 		n.each((*Pool).repay)
@@ -379,8 +379,15 @@ func (n *Node) Answered(now int64, a *Answer) (again bool) {
 		n.permits.Store(f.at + aloneAfter)
 	}
 	for i := range min(len(a.Items), len(f.pools)) {
-		p := f.pools[i]
-		p.granted(&a.Items[i], &f.items[i], a.Seq, now)
+		p, g := f.pools[i], a.Items[i]
+		if f.partial && p.unused.Load() > f.items[i].Unused { // the level lacks a refund, so it may refuse no call
+			g.Known = false
+			n.attend(p)
+		}
+		p.granted(&g, &f.items[i], a.Seq, now)
+	}
+	if !n.telling && !f.partial {
+		n.told.Store(a.Seq)
 	}
 	return n.telling || len(n.urgent) > 0
 }
@@ -390,7 +397,9 @@ func (n *Node) Answered(now int64, a *Answer) (again bool) {
 func (n *Node) Lost() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, p := range n.flight.pools {
+	n.unheard = true
+	for i, p := range n.flight.pools {
+		p.refundsSent = n.flight.items[i].Unused // the leader may have counted them, so its successor must not
 		p.unsure = true
 		n.attend(p)
 	}

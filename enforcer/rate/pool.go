@@ -25,6 +25,12 @@ type Pool struct {
 	longer atomic.Int64 // permits: the same, as the leader has to learn
 	counts atomic.Bool  // its tokens are requests, so no call needs many
 
+	kept         atomic.Int64 // how much of free the last look has allowed to lie idle
+	expected     atomic.Int64 // what the report on its way asks for waiting calls
+	refunded     atomic.Int64 // the part of unused that a leader has confirmed
+	returning    atomic.Bool  // tokens were given back, and no leader has confirmed that
+	refusesUntil atomic.Int64 // wordLasts after the leader's word has last refused a call
+
 	// Node.mu guards the rest.
 	index     int // in Node.pools
 	got, back int64
@@ -39,21 +45,31 @@ type Pool struct {
 	movedAt   int64 // when something was last used or wanted
 	lent      int64 // tokens that the node has made itself, without a leader
 	lentPart  uint64
+
+	awaited              bool  // a caller waits for the next report to mention the pool
+	largeCalls           bool  // the last call that waited needed more than the node's share
+	refundsSent          int64 // the part of unused that a leader may have counted
+	freeThen, wantedThen int64 // when the last report was made
 }
 
 // word is what the leader has said about a bucket, and when.
 type word struct {
 	level int64
+	room  int64  // what the bucket and the pool had together, before any waiting call took its part
+	short bool   // that was less than the waiting calls needed
 	seq   uint64 // number of the report that it answered
 	at    int64  // when the answer arrived
 	since int64  // since when tokens have come back that are not in level
 }
 
+// isAfter reports whether the word answers a report that was made after a call arrived. w may be nil.
+func (w *word) isAfter(asked uint64) bool { return w != nil && w.seq > asked }
+
 const (
 	// gone is the value of free in a forgotten pool. Nothing that is added later brings it near
 	// zero.
 	gone = math.MinInt64 / 2
-	// wordLasts is how long a node may refuse calls because of what the leader has said, in
+	// wordLasts is how long a node may decide calls by what the leader has said, in
 	// milliseconds. For a bucket in use, the leader answers on each tick.
 	wordLasts = 250
 	// askPause is how long a node waits before it asks again for tokens of an empty bucket, in
@@ -73,6 +89,9 @@ type Claim struct {
 	// Final says that an admitted call costs this in any case, as a request does. Otherwise it is
 	// an estimate or a permit, and something has to be settled when the call is over.
 	Final bool
+
+	waits bool  // it counts in Pool.waits
+	wants int64 // and with this amount in Pool.wanted
 }
 
 // Gone reports whether the node has forgotten the pool because it was idle. Node.Pool then returns
@@ -87,8 +106,7 @@ func (p *Pool) Key() Key { return p.key }
 
 func (p *Pool) take(c *Claim, asked uint64, now int64) bool {
 	if c.Amount == 0 {
-		level, known := p.level(asked, now)
-		return known && level > 0 || p.free.Load() > 0
+		return p.free.Load() > 0 || p.hasSomething(asked, now)
 	}
 	if c.Life > 0 && c.Life > p.life.Load() {
 		return false
@@ -154,43 +172,59 @@ func (p *Pool) Charge(amount int64) bool {
 	}
 }
 
-// level returns what the pool and the bucket have together, if what the leader has said last is
-// still good. asked is the result of Node.Asked when the call arrived.
-//
-// For permits, the leader must have said it after the call arrived. So a permit that a caller was
-// told is free is never refused.
-func (p *Pool) level(asked uint64, now int64) (tokens int64, known bool) {
-	l, w := p.limit.Load(), p.word.Load()
-	if w == nil || w.seq <= asked && (l.Permits() || now-w.at > wordLasts) {
-		return 0, false
-	}
-	back, _ := l.made(now-w.since, 0)
-	return max(p.free.Load(), gone/2) + w.level + back, true
+// level returns what the pool and the bucket have together, going by a word of the leader.
+func (p *Pool) level(w *word, now int64) int64 {
+	back, _ := p.Limit().made(now-w.since, 0)
+	return max(p.free.Load(), gone/2) + w.level + back
 }
 
-// Refused reports whether the bucket surely cannot cover a claim. wait is the number of
+// hasSomething reports whether the leader has lately shown the bucket above zero.
+func (p *Pool) hasSomething(asked uint64, now int64) bool {
+	w := p.word.Load()
+	if w == nil {
+		return false
+	}
+	isRecent := w.isAfter(asked) || now-w.at <= wordLasts
+	return isRecent && p.level(w, now) > 0
+}
+
+// probablyRefuses reports whether the bucket has just refused a call, and is not known to have room for this claim.
+func (p *Pool) probablyRefuses(c *Claim, now int64) bool {
+	if c.Amount > p.Limit().Burst {
+		return true
+	}
+	w := p.word.Load()
+	return w != nil && now < p.refusesUntil.Load() && p.level(w, now) < max(c.Amount, 1)
+}
+
+// Refused reports whether the bucket surely cannot cover a claim (R10). wait is the number of
 // milliseconds until it can (0: unknown). If it returns false, the leader has to be asked.
 func (p *Pool) Refused(c *Claim, asked uint64, now int64) (wait int64, refused bool) {
-	l := p.limit.Load()
+	l, w := p.limit.Load(), p.word.Load()
 	if c.Amount > l.Burst {
 		return 0, true
 	}
-	tokens, known := p.level(asked, now)
-	w := p.word.Load()
-	if !known || w == nil || c.Life > p.life.Load() {
+	if w == nil || c.Life > p.life.Load() {
 		return 0, false
 	}
-	if need := max(c.Amount, 1); tokens < need {
-		lack := need - w.level - max(p.free.Load(), gone/2) // what was missing at w.since
-		if l.Permits() {
-			return 0, true
-		}
-		return max(1, min(maxWait, l.until(lack)-(now-w.since))), true
+	need := max(c.Amount, 1)
+	// Requests are never refunded, so a caller who has just passed their limit costs no further message.
+	isStillOver := c.Final && now < p.refusesUntil.Load()
+	if p.level(w, now) >= need {
+		// The leader has room again. A node that has just been told that there is none does not ask at once.
+		pause := min(askPause, l.until(l.Burst/4)) - (now - w.at)
+		pauses := isStillOver && w.level <= 0 && pause > 0 && p.free.Load() < need
+		return max(0, pause), pauses
 	}
-	// The leader has room again. A node that has just been told that there is none does not ask at
-	// once.
-	if pause := min(askPause, l.until(l.Burst/4)) - (now - w.at); w.level <= 0 && pause > 0 {
-		return pause, true
+	wasExhausted := w.short || w.room < need // otherwise a later call has taken what was granted for this one
+	if w.isAfter(asked) && wasExhausted {
+		p.refusesUntil.Store(w.at + wordLasts)
+	} else if !isStillOver {
+		return 0, false
 	}
-	return 0, false
+	if l.Permits() {
+		return 0, true
+	}
+	lack := need - w.level - max(p.free.Load(), gone/2) // what was missing at w.since
+	return max(1, min(maxWait, l.until(lack)-(now-w.since))), true
 }

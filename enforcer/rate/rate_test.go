@@ -150,7 +150,7 @@ func TestAnEditedLimitKeepsWhatWasUsed(t *testing.T) {
 	}
 }
 
-func TestUndoingACutKeepsWhatWasUsed(t *testing.T) {
+func TestUndoingACutKeepsWhatTheCutHasCounted(t *testing.T) {
 	dice := rand.New(rand.NewPCG(1, 1))
 	for range 30 {
 		limit := Limit{Amount: 100, Every: 86_400_000, Burst: 100, Version: 1}
@@ -165,7 +165,8 @@ func TestUndoingACutKeepsWhatWasUsed(t *testing.T) {
 		w.run(2*copyEvery, nil)
 		limit.Version = 3
 		w.limits[0] = limit
-		if got := w.drain(2, 0) + w.drain(1, 0); got != 100-used {
+		counted := min(used, 2*cut) // its burst, and a debt of one period
+		if got := w.drain(2, 0) + w.drain(1, 0); got != 100-counted {
 			t.Errorf("%d of 100 were used; after a cut to %d and back, %d are admitted", used, cut, got)
 		}
 	}

@@ -57,7 +57,6 @@ type call struct {
 	claims []Claim
 	asked  uint64
 	until  int64
-	waits  int // 1 + the claim that it waits for
 	holds  int64
 	done   func(result string)
 }
@@ -137,7 +136,7 @@ func (w *world) call(i int, holds int64, done func(string), limits ...int) {
 	}
 	c := &call{limits: limits, asked: h.node.Asked(), until: w.now + callWait, holds: holds, done: done}
 	for _, l := range limits {
-		claim := Claim{Pool: w.pool(i, l), Amount: 1}
+		claim := Claim{Pool: w.pool(i, l), Amount: 1, Final: !w.limits[l].Permits()}
 		if w.limits[l].Permits() {
 			claim.Life = holds
 		}
@@ -150,12 +149,8 @@ func (w *world) call(i int, holds int64, done func(string), limits ...int) {
 
 // try reports whether the call is decided.
 func (w *world) try(h *host, c *call) bool {
-	at := h.node.Take(c.claims, c.asked, w.now)
-	if c.waits > 0 {
-		h.node.Unwant(&c.claims[c.waits-1])
-		c.waits = 0
-	}
-	if at < 0 {
+	verdict, _, _ := h.node.Decide(c.claims, c.asked, w.now)
+	if verdict == Taken {
 		Spend(c.claims)
 		for _, l := range c.limits {
 			w.admitted[l] = append(w.admitted[l], w.now)
@@ -168,16 +163,15 @@ func (w *world) try(h *host, c *call) bool {
 		w.end(c, "ok")
 		return true
 	}
-	if _, refused := c.claims[at].Pool.Refused(&c.claims[at], c.asked, w.now); refused {
+	if verdict == Refused {
 		w.end(c, "refused")
 		return true
 	}
 	if w.now >= c.until {
+		h.node.Withdraw(c.claims)
 		w.end(c, "unavailable")
 		return true
 	}
-	h.node.Want(&c.claims[at])
-	c.waits = at + 1
 	h.again = true
 	return false
 }
@@ -247,8 +241,7 @@ func (w *world) endCalls(i int) {
 		if h.alive {
 			p := w.pool(i, x.limit)
 			Return([]Claim{{Pool: p, Amount: 1}})
-			if p.Scarce() {
-				h.node.Attend(p)
+			if h.node.HandBack(p) != 0 {
 				h.again = true
 			}
 		}
