@@ -109,7 +109,8 @@ func (r *loadRun) report(elapsed time.Duration, seconds []Second, g Generator) *
 
 func (s *kindStats) report(k Kind, elapsed time.Duration) KindReport {
 	q := s.latency.Quantiles()
-	return KindReport{Kind: k, PerSecond: float64(q.Count) / elapsed.Seconds(), Decided: s.decided, Latency: q, Curve: s.latency.Curve()}
+	perSecond := float64(q.Count) / elapsed.Seconds()
+	return KindReport{Kind: k, PerSecond: perSecond, Decided: s.decided, Latency: q, Curve: s.latency.Curve()}
 }
 
 func (l *Load) warnings(r *LoadReport) (all []string) {
@@ -182,7 +183,8 @@ func (r *LoadReport) Judge(s SLO) bool {
 	}
 	r.SLO = s.withErrors().judge(r, func(k Kind, percent float64) time.Duration { return r.stats[k].latency.At(percent) })
 	if r.lacksGovernedCalls(s) {
-		r.SLO = append(r.SLO, Verdict{Term: "governed calls", Got: fmt.Sprintf("none was admitted: %d ungoverned, %d refused", r.Ungoverned, r.Refused)})
+		got := fmt.Sprintf("none was admitted: %d ungoverned, %d refused", r.Ungoverned, r.Refused)
+		r.SLO = append(r.SLO, Verdict{Term: "governed calls", Got: got})
 	}
 	if r.EventsBeside != nil {
 		r.SLO = append(r.SLO, r.EventsBeside.keptUp(r.Settings))

@@ -106,7 +106,8 @@ func (e *Enforcer) countCheck(c *Call, d *Decision) {
 		a.needed = neededEntry
 	}
 	a.needed = max(a.needed, c.needed)
-	a.reserved, a.lastStep = d.ReservationN > 0, e.now()
+	a.reserved = d.ReservationN > 0
+	a.lastStep = e.now()
 }
 
 // noteGrowthBegins keeps an admission from being counted until noteGrowthEnds, if the growth is one of its steps.
@@ -123,7 +124,8 @@ func (e *Enforcer) noteGrowthEnds(account, event []byte, n needed) {
 	defer set.mu.Unlock()
 	if a, found := set.find(name); found && a.growing {
 		a.needed = max(a.needed, n)
-		a.growing, a.lastStep = false, e.now()
+		a.growing = false
+		a.lastStep = e.now()
 	}
 }
 

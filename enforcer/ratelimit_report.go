@@ -146,7 +146,8 @@ func (r *rates) askAlong(call *Call, claims []rate.Claim, came time.Time) {
 
 // handBack sends the leader what a pool may not keep. It returns the report to wait for, or 0.
 func (r *rates) handBack(p *rate.Pool) (report uint64) {
-	if report = r.node.HandBack(p); report != 0 {
+	report = r.node.HandBack(p)
+	if report != 0 {
 		kickOn(r.wake)
 	}
 	return report

@@ -163,3 +163,17 @@ func (r *rates) restoreTies(ties []hold.Tie, expires int64) {
 		}
 	}
 }
+
+// restoreEstimates finds the pools for estimates from before a restart, so that a release can refund them.
+func (r *rates) restoreEstimates(ties []hold.Tie) {
+	for i := range ties {
+		t := &ties[i]
+		if t.Permit || t.Pool != nil {
+			continue
+		}
+		t.Pool = r.node.PoolOfCopy(t.Key)
+		if t.Pool != nil {
+			t.Pool.Tie()
+		}
+	}
+}

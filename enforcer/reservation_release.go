@@ -69,6 +69,9 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 			if len(r.caller.event()) > 0 {
 				over = &journal.Reservation{ID: id, Account: r.account, Expires: journal.Over, Holds: placed(r.holds), Logged: r.logged}
 			}
+			if e.mayGive(e.now()) { // after a crash of the machine, the journal may lack an end that was refunded
+				e.rates.restoreEstimates(r.ties)
+			}
 			e.endSoon(sh, r, &ending{released: reply.Released})
 		}
 	})

@@ -93,6 +93,17 @@ func (n *Node) keep(now int64, copies []Copy) {
 	}
 }
 
+// PoolOfCopy returns the pool of a bucket whose limit the caller does not know. It is nil if the node has no copy, as of a full bucket.
+func (n *Node) PoolOfCopy(key Key) *Pool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	c, known := n.copies[key]
+	if !known {
+		return nil
+	}
+	return n.poolLocked(key, c.Limit, false)
+}
+
 // dropCopies forgets copies that equal a new bucket. mu is held.
 func (n *Node) dropCopies(now int64) {
 	if now-n.droppedAt < dropCopiesEvery {

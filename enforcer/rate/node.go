@@ -339,7 +339,8 @@ func (n *Node) tell(p *Pool, now int64, tick bool) bool {
 	// A leader takes the first totals that it sees for its starting point. So a refund waits until it has seen some (R6).
 	mayLackAccount := p.first || n.unheard
 	if mayLackAccount && it.Unused > p.refundsSent {
-		it.Unused, n.flight.partial = p.refundsSent, true
+		it.Unused = p.refundsSent
+		n.flight.partial = true
 	}
 	p.awaited = false
 	p.expected.Store(it.Need)
@@ -360,7 +361,8 @@ func (n *Node) Answered(now int64, a *Answer) (again bool) {
 	if a.Term < n.term {
 		return false // an earlier leader, which does not know yet that it no longer leads
 	}
-	n.heardAt, n.unheard = now, false
+	n.heardAt = now
+	n.unheard = false
 	if n.alone {
 		n.alone = false
 		n.each((*Pool).repay)

@@ -85,7 +85,8 @@ func (n *Node) Want(c *Claim) {
 
 func (n *Node) want(c *Claim, amount int64) {
 	p := c.Pool
-	c.waits, c.wants = true, amount
+	c.waits = true
+	c.wants = amount
 	p.wanted.Add(amount)
 	p.waits.Add(1)
 	p.largeCalls = c.Amount > p.Limit().share(n.nodes)
