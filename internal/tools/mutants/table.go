@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // bugs are the planted bugs, by the promise that they break.
-var bugs = slices.Concat(coreBugs, localBugs, sellerBugs, carrierBugs, vendorErrorBugs, bookingBugs, conversationBugs, insightBugs, admissionBugs, nameBugs, defaultBugs, planBugs, ruleBugs, rowBugs, copyBugs, reservationBugs, waitBugs, savingBugs, productBugs, teamBugs, backupBugs, restoreBugs, purgeBugs, pruneBugs, shortcutBugs, erasureBugs, authorityBugs, leadBugs, boundaryBugs, modelBugs, chargeBugs, creditBugs, allowanceBugs, applicationBugs, healingBugs, restartBugs, reportBugs, yearBugs)
+var bugs = slices.Concat(coreBugs, localBugs, limitBugs, sellerBugs, carrierBugs, vendorErrorBugs, bookingBugs, conversationBugs, insightBugs, admissionBugs, nameBugs, defaultBugs, planBugs, ruleBugs, rowBugs, copyBugs, reservationBugs, waitBugs, savingBugs, productBugs, teamBugs, backupBugs, restoreBugs, purgeBugs, pruneBugs, shortcutBugs, erasureBugs, authorityBugs, leadBugs, boundaryBugs, modelBugs, chargeBugs, creditBugs, allowanceBugs, applicationBugs, healingBugs, restartBugs, reportBugs, yearBugs)
 
 var coreBugs = []bug{
 	// Never overspend.
@@ -956,9 +956,9 @@ var coreBugs = []bug{
 	{
 		name:   "permits: a caller hears that a call is over before the leader does",
 		breaks: "the next call, on another node, is refused for one that is no more",
-		file:   "enforcer/ratelimit_reservation.go",
-		old:    "		if told >= gave {",
-		new:    "		if told >= gave || true {",
+		file:   "enforcer/ratelimit_report.go",
+		old:    "r.node.Told() >= report",
+		new:    "true",
 		test:   "TestAPermitComesBackHoweverItsCallEnds",
 	},
 	{

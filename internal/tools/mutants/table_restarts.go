@@ -78,7 +78,7 @@ var restartBugs = []bug{
 		name:   "restarts, rate: an edit keeps what is left",
 		breaks: "R9: a raise gives nothing, and a cut takes nothing",
 		file:   "enforcer/rate/bucket.go",
-		old:    "\tb.level += growth - counted\n",
+		old:    "\tb.level += growth\n",
 		new:    "",
 		test:   "TestAnEditedLimitKeepsWhatWasUsed",
 	},
