@@ -81,6 +81,7 @@
 //	err = rec.Record(ctx, r.Event(used))
 //
 // Its memory is bounded. When it is full, Record waits (Block) or returns ErrRecorderFull (Refuse).
+// Under a concurrency limit use Commit, because a call keeps its place until its event is sent.
 // So you learn of every event that was not taken.
 //
 // # What is retried, and why nothing is charged twice
