@@ -437,3 +437,18 @@ func TestAnIdleNodeKeepsOnlyItsShareOfALimitThatWasCut(t *testing.T) {
 		t.Errorf("after a cut from 6000 to 300, the idle node keeps %d, want %d", kept, share)
 	}
 }
+
+func TestABucketDoesNotRefillWhatANodeStillHas(t *testing.T) {
+	w := newWorld(t, 1, 3, Limit{Amount: 1_000, Every: 1_000, Burst: 100, Version: 1})
+	w.run(300, nil)
+	n, claims := w.hosts[1].node, []Claim{{Pool: w.pool(1, 0), Amount: 100}}
+	n.Want(&claims[0])
+	w.run(3*Tick, nil)
+	if verdict, _, _ := n.Decide(claims, 0, w.now); verdict != Taken {
+		t.Fatal("a full bucket was refused")
+	}
+	Spend(claims)
+	if ok, _ := w.take(1, 0, 50); ok {
+		t.Error("150 pass at once, and the burst is 100")
+	}
+}

@@ -903,14 +903,14 @@ var coreBugs = []bug{
 		file:   "enforcer/rate/bucket.go",
 		old:    "b.limit.Burst-b.out-b.level",
 		new:    "b.limit.Burst+b.out-b.level",
-		test:   "TestWhateverDiesNoRateIsPassedAndNoPermitLost",
+		test:   "TestABucketDoesNotRefillWhatANodeStillHas",
 	},
 	{
 		name:   "rate: a node that was alone goes on by its own word",
 		breaks: "it refuses calls although the bucket is full",
 		file:   "enforcer/rate/look.go",
 		old:    "p.word.Store(nil)",
-		new:    "p.word.Store(&word{at: 1 << 60, since: 1 << 60})",
+		new:    "p.word.Store(&word{seq: 1 << 60, at: 1 << 60, since: 1 << 60})",
 		test:   "TestANodeThatWasAloneAsksTheLeaderAgain",
 	},
 	{
