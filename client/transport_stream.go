@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/sequence"
 	"github.com/bursar-dev/bursar/client/internal/vendorerror"
@@ -41,6 +42,7 @@ type governedStream struct {
 	closed atomic.Bool
 	ending func() meter.Ending // of a stream that has broken off
 
+	silence *failover.Silence
 	numbers sequence.Counter
 
 	withholding bool              // see transport_stream_failover.go
@@ -48,7 +50,7 @@ type governedStream struct {
 }
 
 func newGovernedStream(ctx context.Context, g *Governed, stream *provider.Stream, from io.ReadCloser) *governedStream {
-	s := &governedStream{g: g, from: from, stream: stream}
+	s := &governedStream{g: g, from: from, stream: stream, silence: failover.SilenceOf(ctx)}
 	s.ending = func() meter.Ending { return brokenOff(ctx, meter.ProviderFailed) }
 	g.lock()
 	defer g.unlock()
@@ -127,6 +129,12 @@ func (s *governedStream) fill(more []byte, err error) {
 	if !g.meter.Begun() && len(s.ready) > 0 {
 		g.meter.Begin(time.Now())
 		g.learnServed(g.answer) // the calls that start while this one runs are checked against its model
+	}
+	if len(more) > 0 && s.hasOutput() {
+		s.silence.End(time.Now())
+	}
+	if s.brokeAfterOpening(err) {
+		err = io.EOF
 	}
 	if err == nil && malformed == nil {
 		err = s.coverEvent()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/failover"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/internal/vendorerror"
 )
 
@@ -47,6 +48,23 @@ func (s *governedStream) failEarly(r vendorerror.Reading, otherwise error) error
 	return earlyError(r)
 }
 
+// hasOutput reports whether the stream has had more than an opening, so that a failure would now be charged.
+func (s *governedStream) hasOutput() bool {
+	if s.stream.Made() > 0 {
+		return true
+	}
+	failed := s.stream.Answer
+	failed.Failed = true
+	return !failed.Unbilled()
+}
+
+// brokeAfterOpening reports whether the provider has broken its connection after an opening. That counts as if it had closed
+// the stream, unless it bills a response that nobody reads.
+func (s *governedStream) brokeAfterOpening(err error) bool {
+	isBroken := err != nil && s.g.stopped == nil && s.ending() == meter.ProviderFailed
+	return isBroken && s.g.meter.Begun() && !s.g.meter.Unstoppable() && !s.hasOutput()
+}
+
 // readResult is what one read of a provider's stream has returned.
 type readResult struct {
 	bytes []byte
@@ -70,7 +88,7 @@ func (s *governedStream) withhold(ctx context.Context, resp *http.Response) erro
 			if events = append(events, s.ready...); timeout == nil && len(events) > 0 {
 				timeout = time.After(max(failover.Usually, failover.Withheld(ctx)))
 			}
-			s.withholding = s.err == nil && len(events) < maxWithheld && s.stream.Made() == 0 && !s.stream.Thinking && !s.stream.Failed
+			s.withholding = s.err == nil && len(events) < maxWithheld && !s.hasOutput() && !s.stream.Failed
 		case <-timeout:
 			s.withholding = false
 		}

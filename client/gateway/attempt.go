@@ -46,6 +46,8 @@ type providerAttempt struct {
 	external    bool // a proxy has made it, so it says nothing about the gateway's own providers
 	drains      bool // its response is read to the end even if the client leaves
 
+	isJudged bool // the provider's health has its outcome
+
 	key, requestID string // by which a failure is listed
 }
 
@@ -64,7 +66,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 		c.record, c.recorded = g.beginRecord(c.r, c.exported(), c.governed.Event()), true
 	}
 	a := &providerAttempt{
-		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target()},
+		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target(), Request: c.retryKey},
 		governed: c.governed, record: c.record, memory: g.bodies.Lease(c.who.Account, responsePatience),
 		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), dropped: to.dropped, screen: c.screen,
 		external: to.external, key: c.who.KeyID, requestID: c.requestID(),
@@ -72,8 +74,14 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	if a.record != nil || a.reply != nil { // a sink or a translation outlasts the request, and may refer to its body
 		c.buffer.Keep()
 	}
+	firstByte := to.firstByteTimeout()
+	isHurried := to.isDispensable && c.request.Stream
+	if isHurried {
+		firstByte = min(firstByte, failover.InSearch)
+	}
+	givenUp := func(waited time.Duration) { g.noteSilence(a, waited) }
 	var ctx context.Context
-	ctx, a.watchdog = newWatchdog(c.r.Context(), c.buffer.Watching(g.baseFor(c, to)), to.firstByteTimeout(), to.silenceAfterLeaving(c.request.Stream))
+	ctx, a.watchdog = newWatchdog(c.r.Context(), c.buffer.Watching(g.baseFor(c, to)), firstByte, to.silenceAfterLeaving(c.request.Stream), givenUp)
 	defer context.AfterFunc(c.r.Context(), a.watchdog.clientLeft)()
 	g.metrics.running.Inc()
 
@@ -82,6 +90,13 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	a.Latency, a.FirstByte = time.Since(began), c.governed.Age()
 	if err != nil {
 		a.classifyError(err, to)
+		hasTimedOut := a.watchdog.expiry() == noFirstByte
+		if hasTimedOut && a.Latency >= failover.InSearch {
+			givenUp(a.Latency)
+		}
+		if hasTimedOut && isHurried { // any caller can start a search, so it pauses no other account
+			a.Result = attempt.Unanswered
+		}
 		a.mayFailOver = a.mayFailOver && !(a.charged && (c.request.Background || c.r.Context().Err() != nil))
 		if a.Result == attempt.Failed || a.Result == attempt.Unanswered {
 			g.log.Warn("a provider has failed", "provider", to.ID, "cause", a.Cause, "error", err)
@@ -95,7 +110,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 
 // send returns the provider's response once a first piece of it can be passed on.
 func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare bool) (*http.Response, error) {
-	if to.mayBeIssuer {
+	if to.mayBeIssuer || to.isSubstitute {
 		ctx = failover.Withhold(ctx, failover.InSearch)
 	} else if !spare && c.mayResend(to) {
 		ctx = failover.Withhold(ctx, failover.Usually)
@@ -138,6 +153,9 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		vendor := vendorerror.GoogleService(out.URL.Hostname(), to.billing().CloudPrefixes)
 		a.reading = new(readError(resp, vendor))
 	}
+	if resp.StatusCode == http.StatusTooManyRequests {
+		a.readRateLimit(resp, spare)
+	}
 	hideInFailure(resp, c.governed)
 	if a.reading != nil && resp.StatusCode/100 == 2 && resp.ContentLength < 0 {
 		peekUpTo(resp, maxTranslatedError) // credentials are hidden as it is read, which must be before the next attempt
@@ -163,9 +181,9 @@ func (a *providerAttempt) classifyError(err error, to route) {
 		a.Result, a.Cause, a.refusal = attempt.Unanswered, causeOf(context.DeadlineExceeded), err
 	case errors.Is(err, client.ErrStopped):
 		a.Result, a.refusal = attempt.Canceled, err
-	case expired == canceledByClient:
+	case expired == canceledByClient && !a.watchdog.wasSilent.Load():
 		a.Result, a.Failure, a.refusal = attempt.Canceled, client.FailureCanceled, context.Canceled
-	case expired == silentAfterLeaving:
+	case expired == silentAfterLeaving, expired == canceledByClient:
 		a.providerFault(context.DeadlineExceeded, to)
 		a.Result, a.Failure = attempt.Unanswered, client.FailureTimeout
 	case expired == noFirstByte:
@@ -204,6 +222,10 @@ func (a *providerAttempt) classifyResponse(resp *http.Response, request *provide
 		a.Result, a.Cause = attempt.Failed, cause
 	}
 	anotherMayHaveIt := a.reading.LacksSomething() && !namesObjects(request)
+	if anotherMayHaveIt {
+		a.Lacks = true
+		a.Cause = cause + ": the provider has rejected the request"
+	}
 	anotherMayServe := a.reading.FailsOver() || anotherMayHaveIt
 	charged := resp.Header.Get(client.HeaderEvent) != ""
 	a.mayFailOver = anotherMayServe && !charged
@@ -228,7 +250,7 @@ func (a *providerAttempt) classifyEnd() {
 	case a.Failure == "":
 	case a.reply != nil && a.reply.Finished() && !a.ClientLeft: // only the end of the connection was missing
 		a.Failure = ""
-	case a.watchdog.expiry() == silentAfterLeaving:
+	case a.watchdog.expiry() == silentAfterLeaving, a.watchdog.wasSilent.Load():
 		a.Result, a.Failure, a.Cause = attempt.Unanswered, client.FailureTimeout, causeOf(context.DeadlineExceeded)
 	case a.Failure == client.FailureProvider && a.governed.RequestWasRejected():
 		a.Result = attempt.Rejected

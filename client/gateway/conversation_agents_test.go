@@ -3,7 +3,10 @@ package gateway
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,7 +18,7 @@ const agentTurns = 20
 // converse holds one conversation. before returns the base URL of each turn.
 func (a codingAgent) converse(t *testing.T, turns int, before func(turn int) string) {
 	program, home, project, temp := a.installed(t), t.TempDir(), t.TempDir(), t.TempDir()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
 	for turn := range turns {
 		args, env := a.start(before(turn), a.known)
@@ -54,8 +57,8 @@ func TestCodingAgentsHoldTwentyTurnsAcrossAFailure(t *testing.T) {
 		served, refused int // by the spare
 		change          func(*Provider)
 	}{
-		// Codex keeps both providers' reasoning, so both refuse each later turn before it goes without.
-		"codex": {"codex", KindOpenAI, 2, 10, nil},
+		// Codex keeps both providers' reasoning, and the gateway remembers that nobody reads it.
+		"codex": {"codex", KindOpenAI, 2, 2, nil},
 		// Claude Code removes the first provider's reasoning once, and then stays where its new reasoning is read.
 		"claude-code": {"claude-code", KindAnthropic, 10, 1, nil},
 		"claude-code-translated": {"claude-code", KindOpenAI, 2, 0, func(p *Provider) {
@@ -124,5 +127,47 @@ func TestCodingAgentsKeepTheirReasoningAfterARefusal(t *testing.T) {
 				t.Errorf("the spare has seen %v thoughts and refused %d requests, want %s and %d", thoughts, refused, c.thoughts, c.refused)
 			}
 		})
+	}
+}
+
+// The agents wait as long as they do by default, so this takes a quarter of an hour.
+//
+//	BURSAR_AGENTS_DIR=/tmp/agents go test ./client/gateway -run PastABadProvider -parallel 4 -timeout 30m -v
+func TestCodingAgentsGetPastABadProvider(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		kind    string
+		curable int
+	}{"codex": {KindOpenAI, 503}, "claude-code": {KindAnthropic, 429}} {
+		for fault, firstHangs := range map[string]bool{"the first hangs": true, "the second has no credit": false} {
+			t.Run(name+"/"+fault, func(t *testing.T) {
+				t.Parallel()
+				codingAgents[name].installed(t)
+				var atFirst atomic.Int64
+				sound := &mock.Tenant{Name: "sound"}
+				url := ports{}.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+					id, path, _ := strings.Cut(q.URL.Path[1:], "/")
+					q.URL.Path = "/" + path
+					switch {
+					case id == "main" && atFirst.Add(1) == 1 && !firstHangs:
+						w.WriteHeader(c.curable)
+					case id == "main" && firstHangs:
+						io.Copy(io.Discard, q.Body)
+						hangs(w, q, "")
+					case id == "spare" && !firstHangs:
+						failsWith(400, "Your credit balance is too low.")(w, q, "")
+					default:
+						sound.ServeHTTP(w, q)
+					}
+				}))
+				r := newTwoTenants(t, ports{}, c.kind, func(p *Provider) {
+					p.BaseURL = url + "/" + p.ID + map[string]string{KindOpenAI: "/v1"}[c.kind]
+				})
+				codingAgents[name].converse(t, 1, func(int) string { return r.url })
+				if want := map[bool]int64{true: 1, false: 2}[firstHangs]; atFirst.Load() != want {
+					t.Errorf("the first provider has had %d requests, want %d", atFirst.Load(), want)
+				}
+			})
+		}
 	}
 }

@@ -1,9 +1,10 @@
 package gateway
 
 import (
-	"cmp"
+	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/attempt"
@@ -22,6 +23,9 @@ var errIssuerFailed = &badProviderError{message: "A provider has failed, and no 
 type issuerSearch struct {
 	failover.Search[route]
 	first *providerAttempt // the first refusal, which stays open in case all attempts fail; nil: there is no search
+
+	isBySubstitute bool   // the first refusal was not that of the provider which the call would have alone
+	digest         uint64 // of the request's encrypted content
 }
 
 func (s *issuerSearch) begun() bool { return s.first != nil }
@@ -58,18 +62,27 @@ func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerS
 		if a.isUnexplained() {
 			g.beginSearch(c, a, routes, s)
 		}
-		return s.begun() || a.mayFailOver
+		// What a substitute refuses for no known reason, another provider may take.
+		isDisputed := to.isSubstitute && a.isUnexplained() && a.Status != http.StatusUnavailableForLegalReasons
+		return s.begun() || a.mayFailOver || isDisputed
+	}
+	if a.Result == attempt.Served {
+		g.searches.Put(c.who.Account, s.digest, searchResult{to.target(), to.lacksReasoning, s.Incomplete()}, searchesKept)
 	}
 	// A limit or a parameter of this provider alone must not keep the call from the one that has refused it.
 	unfit := a.reading != nil && a.reading.Cause == vendorerror.RequestFault && !to.lacksReasoning && !s.Essential
 	// Nor must its timeout, or a 404 for an id that it has never seen.
 	cannotHelp := a.isTimeoutOrNotFound() && !to.lacksReasoning && !a.isRecorded()
-	failsAnyway := a.mayFailOver && to.lacksReasoning
+	failsAnyway := to.lacksReasoning && (a.mayFailOver || s.isBySubstitute)
 	switch {
 	case a.isUnexplained() && !failsAnyway:
 		s.Refused(to)
-	case a.mayFailOver, unfit, cannotHelp:
+	case a.mayFailOver, a.isUnexplained(), unfit, cannotHelp:
 		s.Failed()
+		a.mayFailOver = true
+		if to.isDispensable && a.Result == attempt.Unanswered { // it may only be slow, and the only one that is up
+			s.Add(to, false, false)
+		}
 	default:
 		return false
 	}
@@ -86,18 +99,57 @@ func (g *Gateway) beginSearch(c *call, refusal *providerAttempt, routes []route,
 		return
 	}
 	by.request.Rewrite = nil // each attempt sets its own
-	s.Content = translate.EncryptedContent(by.request.PlainBody(by.model))
+	body := by.request.PlainBody(by.model)
+	s.Content = translate.EncryptedContent(body)
 	if s.Content == (failover.Content{}) {
 		return
 	}
 	s.first, s.ClientRepairs = refusal, c.repairsHistory(by)
+	s.isBySubstitute = by.isSubstitute
 	refusal.Result = attempt.Rejected
 	failsOver := refusal.mayFailOver && !s.Resends() // no later attempt could show that the error is an outage
 	for _, to := range routes[1:] {
 		sameModel := to.api == by.api && to.resolvedModel(c.said) == by.resolvedModel(c.said)
-		s.Add(to, sameModel || failsOver, g.health.Paused(c.who.Account, to.target()))
+		s.Add(to, sameModel || failsOver, g.health.Paused(c.who.Account, c.retryKey, to.target()))
 	}
 	s.Refused(by)
+	g.recallSearch(c, s, routes, translate.EncryptedDigests(body))
+}
+
+// searchesKept is how long a conversation may pause before its next turn searches again.
+const searchesKept = time.Hour
+
+// searchResult is how a search has been served.
+type searchResult struct {
+	by               attempt.Target
+	withoutReasoning bool
+	isIncomplete     bool // a provider that was down may be the issuer
+}
+
+// recallSearch has a search begin with what has served the latest turn of its conversation.
+func (g *Gateway) recallSearch(c *call, s *issuerSearch, routes []route, digests []uint64) {
+	s.digest = digests[len(digests)-1]
+	for _, digest := range slices.Backward(digests) {
+		known, found := g.searches.Get(c.who.Account, digest)
+		if !found {
+			continue
+		}
+		if known.withoutReasoning && !s.Essential { // any provider can read the rest
+			known.by = routes[0].target()
+		}
+		hasServed := func(to route) bool { return to.target() == known.by }
+		at := slices.IndexFunc(routes, hasServed)
+
+		// Once another provider has added its reasoning, the issuer of the older part cannot read the history either.
+		issuerMayBeBack := known.isIncomplete && digest == s.digest
+		switch {
+		case !known.withoutReasoning:
+			s.AskFirst(hasServed)
+		case at >= 0 && s.Resends() && !issuerMayBeBack:
+			s.ResendFirst(routes[at], hasServed)
+		}
+		return
+	}
 }
 
 // resolvedModel returns the maker's name for a route's model. A deployment or a profile whose name says nothing is taken
@@ -125,6 +177,7 @@ func (g *Gateway) routesAfter(c *call, routes []route, s *issuerSearch) []route 
 			return nil
 		}
 		to.mayBeIssuer = !withoutReasoning
+		to.isDispensable = to.mayBeIssuer && s.CanDoWithout()
 		if withoutReasoning {
 			if to, ok = c.withoutReasoning(to); !ok {
 				continue
@@ -137,19 +190,21 @@ func (g *Gateway) routesAfter(c *call, routes []route, s *issuerSearch) []route 
 }
 
 // endSearch returns the result of a search without success. failed is a later attempt that is still open, or nil.
-func (g *Gateway) endSearch(c *call, s *issuerSearch, failed *providerAttempt, outage bool) (*providerAttempt, error) {
+func (g *Gateway) endSearch(c *call, s *issuerSearch, kept *keptFailure, failed *providerAttempt, outage bool) (*providerAttempt, error) {
 	if failed != nil {
-		g.failOver(failed)
+		kept.passOver(g, failed)
 	}
 	first := s.first
 	if outage && s.NeedsIssuer() {
+		namesAWait := kept.attempt != nil && kept.attempt.RetryAfter > 0
+		kept.yields = !namesAWait
 		return first, errIssuerFailed
 	}
 	s.first = nil
-	// An attempt that was charged has taken the first reservation and record with it.
-	c.governed = cmp.Or(c.governed, first.governed)
-	first.governed, first.record = c.governed, c.record
-	return first, nil
+	clientRepairs := s.ClientRepairs && s.Reasoning
+	noIssuerCouldHelp := kept.ofSearch && s.RequestIsWrong()
+	kept.yields = clientRepairs || noIssuerCouldHelp
+	return c.resumeWith(first), nil
 }
 
 // repairsHistory reports whether the client removes its reasoning by itself when this provider refuses it.

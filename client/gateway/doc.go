@@ -20,6 +20,7 @@
 //     What needs a secret that a restore has discarded is refused (discarded.go).
 //  5. Attempt. The journal has the call, and then the provider gets it, with its credential and only the client's
 //     headers that are on a list (attempt.go, outgoing.go, headers.go). A silent provider is given up (watchdog.go).
+//     If all fail, the client gets an error that a retry can cure (call_failure.go).
 //     Each attempt ends in one attempt.Outcome, which says whether the next provider is tried.
 //  6. Settle. Events pass as they come (passing.go, answer.go), and the cost is recorded under the id that the
 //     journal has. outcome.go alone tells metrics, providers' health, log exports and the journal.

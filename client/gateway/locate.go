@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/attempt"
 	"github.com/bursar-dev/bursar/client/internal/routing"
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -47,7 +48,8 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, who owner, t
 		return nil, err
 	}
 	spreadByConversation(to, account, r, request)
-	routing.PausedLast(g.health, to, route.target, account)
+	markFirstChoice(to)
+	routing.PausedLast(g.health, to, route.target, account, attempt.Request{})
 	if request.Previous != "" {
 		ref := previousOf(request)
 		before, err := g.responses.of(r.Context(), who, ref)
@@ -63,6 +65,13 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, who owner, t
 		request.Past = before.Tokens
 	}
 	return g.locate(r.Context(), who, refs, to)
+}
+
+// markFirstChoice marks the first of some routes, before pauses change their order.
+func markFirstChoice(to []route) {
+	for i := range to {
+		to[i].isFirstChoice = i == 0
+	}
 }
 
 // previousOf returns the response or the conversation that a request continues.
@@ -128,9 +137,10 @@ func (g *Gateway) narrow(k *known, account string, refs []provider.Reference, al
 		}
 	}
 	// Only the provider that has made an item is sure to accept it again.
-	if i := slices.IndexFunc(to, func(t route) bool { return t.is(last.Provider, last.Scope) }); i > 0 && !g.health.Paused(account, to[i].target()) {
+	if i := slices.IndexFunc(to, func(t route) bool { return t.is(last.Provider, last.Scope) }); i > 0 && !g.health.Paused(account, attempt.Request{}, to[i].target()) {
 		first := to[i]
 		to = slices.Insert(slices.Delete(to, i, i+1), 0, first)
+		markFirstChoice(to)
 	}
 	return to, nil
 }

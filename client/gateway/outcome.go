@@ -3,6 +3,7 @@ package gateway
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/attempt"
@@ -31,15 +32,35 @@ func (g *Gateway) responded(o *attempt.Outcome) {
 func (g *Gateway) ended(a *providerAttempt) {
 	o := &a.Outcome
 	o.Took = a.governed.Age()
-	if !a.external {
-		g.health.Record(o)
-	}
+	g.judge(a)
 	g.requestAfterCut(a.governed)
 	a.record.End(o)
 	if o.ClientLeft {
 		g.metrics.hangups.WithLabelValues(providerLabel(o.Provider, o.Own)).Inc()
 	}
 	g.metrics.running.Dec()
+}
+
+// judge tells a provider's health of an attempt, once.
+func (g *Gateway) judge(a *providerAttempt) {
+	if a.external || a.isJudged {
+		return
+	}
+	a.isJudged = true
+	g.health.Record(&a.Outcome)
+	hasTimedOut := a.reading != nil && a.reading.MayStillRun()
+	hasFailed := a.Result == attempt.Failed || hasTimedOut
+	if hasFailed && !a.mayFailOver {
+		g.health.LostTry(a.Account, a.Request, a.Target)
+	}
+}
+
+// noteSilence has the retry of a call, and for a while its account's other calls, avoid a provider that seems to hang.
+func (g *Gateway) noteSilence(a *providerAttempt, waited time.Duration) {
+	if !a.external {
+		g.health.Silent(a.Account, a.Target, waited)
+		g.health.LostTry(a.Account, a.Request, a.Target)
+	}
 }
 
 // refusedHandshake reports a provider through whose fault a session has not opened. No attempt follows that would.

@@ -191,6 +191,9 @@ type route struct {
 	path        string        // of endpoint
 	translation *translate.Call
 
+	isFirstChoice  bool // the call would go here first if no provider were paused
+	isSubstitute   bool // the first choice is still to come, or a provider has asked for a retry
+	isDispensable  bool // it is asked in a search that can end well without it
 	mayBeIssuer    bool // it is asked because another provider has refused the encrypted content
 	lacksReasoning bool // request is the second that the provider gets
 }

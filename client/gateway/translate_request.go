@@ -53,7 +53,10 @@ func (g *Gateway) routeAll(c *call, native, translated []route) (_ []route, err 
 	spreadByConversation(translated, c.who.Account, c.r, c.asked)
 	all := append(native, translated...)
 	slices.SortStableFunc(all, compareResorts)
-	routing.PausedLast(g.health, all, route.target, c.who.Account)
+	if beginsTranslated := all[0].request == nil; beginsTranslated {
+		markFirstChoice(all)
+	}
+	routing.PausedLast(g.health, all, route.target, c.who.Account, c.retryKey)
 	return g.usable(c, all)
 }
 

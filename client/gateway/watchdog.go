@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/failover"
 	"github.com/bursar-dev/bursar/client/internal/meter"
 )
 
@@ -72,6 +73,9 @@ type watchdog struct {
 	cancel       context.CancelCauseFunc
 	afterLeaving time.Duration
 	idle         atomic.Bool // the response has begun and the client is there, so bytes need no attention
+	silence      *failover.Silence
+	givenUp      func(waited time.Duration) // is told at once of a silence after which the client has left
+	wasSilent    atomic.Bool                // the client has left after a long silence
 
 	mu        sync.Mutex
 	timer     *time.Timer
@@ -83,11 +87,13 @@ type watchdog struct {
 }
 
 // newWatchdog returns the context of a request that outlives its client's, and the watchdog that ends it.
-func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afterLeaving time.Duration) (context.Context, *watchdog) {
+func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afterLeaving time.Duration, givenUp func(time.Duration)) (context.Context, *watchdog) {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(client), maxCall)
 	ctx, end := context.WithCancelCause(ctx)
 	cancel := func(cause error) { end(cause); stop() }
 	w := &watchdog{base: base, cancel: cancel, afterLeaving: afterLeaving, firstByte: time.Now().Add(firstByte), pending: noFirstByte}
+	ctx, w.silence = failover.MeasureSilence(ctx, time.Now())
+	w.givenUp = givenUp
 	w.timer = time.AfterFunc(firstByte, w.expire)
 	return ctx, w
 }
@@ -136,6 +142,10 @@ func (w *watchdog) clientLeft() {
 	}
 	w.left = true
 	w.idle.Store(false)
+	if waited := w.silence.Length(time.Now()); waited >= meter.HangsAfter { // the retry may come before this attempt ends
+		w.wasSilent.Store(true)
+		w.givenUp(waited)
+	}
 	switch {
 	case w.afterLeaving == 0:
 		w.end(canceledByClient)

@@ -41,7 +41,7 @@ type Answer struct {
 
 	reported
 	tools      toolUse
-	hasOutput  bool  // a choice, an item or a block has come, even one without text
+	hasOutput  bool  // more than an empty opening has come: text, reasoning, a tool's use or a stop reason
 	onlyOpened bool  // Usage is that of message_start, which Anthropic does not bill if the request fails
 	least      int64 // output tokens that a usage object without input has reported
 
@@ -138,6 +138,32 @@ func (a *Answer) Unbilled() bool { return a.Failed && a.hasCostNothing() }
 func (a *Answer) hasCostNothing() bool {
 	noUsage := a.Total() == (Usage{}) || a.onlyOpened
 	return !a.hasOutput && a.made == 0 && a.Cost == 0 && noUsage && a.report.marks == nil
+}
+
+// isOpening reports whether a delta, a block or a list of parts has nothing but its role, its type and empty values.
+func isOpening(value []byte) bool {
+	empty := true
+	switch {
+	case isEmpty(value), string(value) == `""`:
+	case value[0] == '[':
+		_ = elements(value, func(element []byte) bool {
+			empty = isFlatOpening(element)
+			return empty
+		})
+	default:
+		empty = isFlatOpening(value)
+	}
+	return empty
+}
+
+func isFlatOpening(object []byte) bool {
+	empty := true
+	err := members(object, func(name, value []byte) bool {
+		isTypeOfText := string(name) == "type" && string(value) == `"text"`
+		empty = isTypeOfText || string(name) == "role" || isEmpty(value) || string(value) == `""`
+		return empty
+	})
+	return empty && err == nil
 }
 
 // envelope has the members of a response, or of one event of a chat, that are read further.

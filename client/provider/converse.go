@@ -100,20 +100,21 @@ func (converse) open(a *Answer, body []byte) (output []byte, err error) {
 func (c converse) readEvent(s *Stream, name, d []byte) {
 	r := s.request
 	switch string(name) {
-	case "messageStart":
-		s.hasOutput = true
 	case "contentBlockStart":
+		s.hasOutput = s.hasOutput || !isOpening(member(d, "start"))
 		s.sayConverse(member(d, "start"))
 		if s.readToolUse(at(d, "start", "toolUse")) {
 			s.compose(r)
 		}
 	case "contentBlockDelta":
 		delta := member(d, "delta")
-		s.hasOutput, s.Thinking = true, bytes.Contains(delta, []byte(`"reasoningContent"`))
+		s.hasOutput = s.hasOutput || !isOpening(delta)
+		s.Thinking = bytes.Contains(delta, []byte(`"reasoningContent"`))
 		s.sayConverse(delta)
 	case "contentBlockStop":
 		s.Thinking = false
 	case "messageStop":
+		s.hasOutput = true
 		s.readStopReason(member(d, "stopReason"))
 		s.Final = true // only the usage follows, and a budget must not cut that off
 	case "metadata":

@@ -210,7 +210,7 @@ func (s *Stream) noteGeminiUsage() {
 
 // readCandidate reports whether the candidate is finished. count: its output is measured.
 func (a *Answer) readCandidate(r *Request, candidate []byte, count bool) (finished bool) {
-	a.hasOutput = true
+	a.hasOutput = a.hasOutput || !isOpening(at(candidate, "content", "parts")) || !isEmpty(member(candidate, "finishReason"))
 	_ = members(candidate, func(name, value []byte) bool {
 		switch string(name) {
 		case "content":

@@ -29,7 +29,8 @@ func (f interactions) readInteraction(a *Answer, object []byte) (usage []byte) {
 
 // readStep reads a step, a piece of one, or a part of its content.
 func (f interactions) readStep(a *Answer, step []byte) {
-	a.hasOutput = true
+	isEmptyStep := string(typeOf(step)) == "model_output" && isOpening(member(step, "content"))
+	a.hasOutput = a.hasOutput || !isEmptyStep
 	if string(typeOf(step)) == "model_output" {
 		_ = elements(member(step, "content"), func(part []byte) bool { f.readPart(a, part); return true })
 		return

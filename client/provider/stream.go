@@ -85,7 +85,9 @@ func (s *Stream) chunk(event, d []byte) []byte {
 	_ = elements(e.output, func(choice []byte) bool {
 		var usage []byte
 		delta, usage = s.choice(choice)
-		choices, s.hasOutput = choices+1, true
+		choices++
+		hasStopped := s.Finished && !s.Failed
+		s.hasOutput = s.hasOutput || s.made > 0 || hasStopped || !isOpening(member(choice, "delta"))
 		if isNull(e.usage) && r.Choices == 1 { // Moonshot
 			e.usage = usage
 		}
@@ -94,6 +96,7 @@ func (s *Stream) chunk(event, d []byte) []byte {
 	s.closingUsage = choices == 0 && s.hasOutput && !isNull(e.usage)
 	if !isNull(e.usage) {
 		s.readUsage(r, e)
+		s.hasOutput = s.hasOutput || choices > 0
 		valid := (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})
 		total := s.Finished && (r.Choices == 1 || choices == 0) // beside a choice, vLLM reports only that one's
 		s.noteUsage(valid, total || s.Failed || r.Endpoint.Media())
@@ -148,7 +151,8 @@ func (s *Stream) choice(choice []byte) (delta, usage []byte) {
 func (s *Stream) response(d []byte) {
 	r, kind := s.request, typeOf(d)
 	if bytes.HasSuffix(kind, []byte(".delta")) {
-		if s.hasOutput = true; !bytes.Contains(kind, []byte("audio")) {
+		s.hasOutput = s.hasOutput || string(member(d, "delta")) != `""`
+		if !bytes.Contains(kind, []byte("audio")) {
 			s.Thinking = bytes.Contains(kind, []byte("reasoning"))
 			s.say(inner(member(d, "delta")))
 		}
@@ -181,7 +185,8 @@ func (s *Stream) response(d []byte) {
 // item reads an item of the Responses API when it begins, and when it is done.
 func (s *Stream) item(item []byte, done bool) {
 	kind := typeOf(item)
-	s.hasOutput, s.Thinking = true, !done && string(kind) == "reasoning"
+	s.hasOutput = s.hasOutput || done || string(kind) != "message"
+	s.Thinking = !done && string(kind) == "reasoning"
 	if done {
 		s.tools.readItem(s.request, item)
 	}
@@ -206,7 +211,8 @@ func (s *Stream) message(d []byte) {
 		s.compose(r)
 	case "content_block_start":
 		block := member(d, "content_block")
-		s.hasOutput, s.Thinking = true, bytes.HasSuffix(typeOf(block), []byte("thinking"))
+		s.hasOutput = s.hasOutput || !isOpening(block)
+		s.Thinking = bytes.HasSuffix(typeOf(block), []byte("thinking"))
 		if !bytes.HasSuffix(typeOf(block), []byte("_tool_result")) { // a hosted tool or an advisor has made that
 			s.sayAll(block)
 		}

@@ -12,6 +12,13 @@ type Target struct {
 	BaseURL, Credential string
 }
 
+// Request is what a client's retry has in common with its first try. Another request that is alike only tries its
+// providers in another order.
+type Request struct {
+	Key, Model string
+	Bytes      int
+}
+
 // Result says who is responsible for how an attempt has ended.
 type Result int
 
@@ -36,6 +43,10 @@ type Outcome struct {
 	// siblings. Cause says in words why the provider has failed, and has no text that the provider chose.
 	Failure, Cause string
 	ClientLeft     bool // before the end of a successful response
+
+	Request    Request
+	RetryAfter time.Duration // of a rate limit; 0: it names none
+	Lacks      bool          // it is rejected for what this provider lacks, such as the model
 
 	Latency         time.Duration // from the request to the start of its response
 	FirstByte, Took time.Duration // from the call's admission to the start of the response, and to its end

@@ -7,4 +7,5 @@
 //
 //	search.go   the order and the number of the attempts
 //	early.go    an error that comes with success, before the client has seen anything
+//	silence.go  how long a provider has sent no output
 package failover

@@ -18,6 +18,7 @@ func (*EarlyError) Error() string { return "the provider's response is an error"
 const (
 	Usually = 2 * time.Second
 	// InSearch is for a provider that is only asked whether it can read a conversation. Another one is known to be up.
+	// It also bounds the wait for the first byte of such a stream.
 	InSearch = 20 * time.Second
 )
 

@@ -1,6 +1,8 @@
 package failover
 
-// MaxProviders is how many providers a search asks. Each gets at most two requests.
+import "slices"
+
+// MaxProviders is how many providers a search asks. Each answers at most two requests.
 const MaxProviders = 8
 
 // Content is what a request has in encrypted form.
@@ -24,6 +26,11 @@ type Search[R any] struct {
 	spares   []R  // are asked only after an outage, as in any failover
 	asked    int  // providers
 	stripped bool // the current attempt has no reasoning
+
+	resendsFirst bool // see ResendFirst
+	needsSpares  bool // the providers that have refused are down
+	incomplete   bool // a provider that may be the issuer has given no verdict
+	wrong        bool // the request was refused without any encrypted content
 }
 
 // Resends reports whether the search ends with a request without reasoning.
@@ -32,6 +39,9 @@ func (s *Search[R]) Resends() bool { return s.Reasoning && !s.ClientRepairs }
 // Add takes in a provider that has not been asked.
 func (s *Search[R]) Add(to R, sameModel, paused bool) {
 	worthAsking := !paused || s.Essential
+	if sameModel && !worthAsking {
+		s.incomplete = true
+	}
 	if sameModel && worthAsking {
 		s.issuers = append(s.issuers, to)
 	} else {
@@ -48,7 +58,8 @@ func (s *Search[R]) Refused(by R) {
 			s.refusers = append(s.refusers, by)
 		}
 	case !s.Essential: // nothing encrypted was left, so the request itself is wrong
-		s.refusers, s.issuers = nil, nil
+		s.refusers, s.issuers, s.spares = nil, nil, nil
+		s.wrong = true
 	}
 }
 
@@ -57,18 +68,50 @@ func (s *Search[R]) Failed() {
 	switch {
 	case !s.stripped:
 		s.asked++
+		s.incomplete = true
 	case len(s.refusers) == 0:
-		s.issuers, s.spares = s.spares, nil
+		s.needsSpares = true
 	}
 }
 
+// ResendFirst begins with the request without reasoning at a provider, because an earlier search has ended so.
+func (s *Search[R]) ResendFirst(at R, isSame func(R) bool) {
+	s.issuers = slices.DeleteFunc(s.issuers, isSame)
+	s.refusers = slices.Insert(slices.DeleteFunc(s.refusers, isSame), 0, at)
+	s.resendsFirst = true
+}
+
+// AskFirst begins with the provider that an earlier search has found.
+func (s *Search[R]) AskFirst(isIssuer func(R) bool) {
+	if i := slices.IndexFunc(s.issuers, isIssuer); i > 0 {
+		issuer := s.issuers[i]
+		s.issuers = slices.Insert(slices.Delete(s.issuers, i, i+1), 0, issuer)
+	}
+}
+
+// CanDoWithout reports whether the call has another way if the provider that is being asked does not respond.
+func (s *Search[R]) CanDoWithout() bool {
+	hasWayWithoutReasoning := len(s.refusers) > 0 || s.ClientRepairs
+	return hasWayWithoutReasoning && !s.Essential
+}
+
+// Incomplete reports whether a provider that was down or paused may be the issuer.
+func (s *Search[R]) Incomplete() bool { return s.incomplete }
+
+// RequestIsWrong reports whether the request was also refused without its encrypted content.
+func (s *Search[R]) RequestIsWrong() bool { return s.wrong }
+
 // Next returns the next attempt. One that a policy forbids is skipped by calling Next again, and does not count.
 func (s *Search[R]) Next() (to R, withoutReasoning, ok bool) {
+	mayAsk := s.asked < MaxProviders && !s.resendsFirst
+	s.resendsFirst = false
 	switch {
-	case len(s.issuers) > 0 && s.asked < MaxProviders:
+	case len(s.issuers) > 0 && mayAsk:
 		to, s.issuers, s.stripped = s.issuers[0], s.issuers[1:], false
 	case len(s.refusers) > 0:
 		to, s.refusers, s.stripped = s.refusers[0], s.refusers[1:], true
+	case len(s.spares) > 0 && s.needsSpares && mayAsk:
+		to, s.spares, s.stripped = s.spares[0], s.spares[1:], false
 	default:
 		return to, false, false
 	}

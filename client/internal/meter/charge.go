@@ -54,7 +54,8 @@ func (c *Call) Stop(a *provider.Answer, ending Ending, now time.Time) {
 }
 
 // HangsAfter is how long a stream has had no byte of body when a provider that hangs is likelier than a model that reasons.
-const HangsAfter = 30 * time.Second
+// A client's timeout of 30 s begins before its call is admitted.
+const HangsAfter = 30*time.Second - 500*time.Millisecond
 
 func (c *Call) hangs(now time.Time) bool {
 	hasNothing := !c.hasBody && !c.Begun()

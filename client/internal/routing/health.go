@@ -40,8 +40,10 @@ type Health struct {
 	done    sync.WaitGroup
 
 	mu       sync.RWMutex
-	pauses   fair.Map[attempt.Target, pause] // without those whose last attempt succeeded
-	failures fair.Map[string, int]           // in a row, by provider; likewise
+	pauses   fair.Map[attempt.Target, pause]              // without those whose last attempt succeeded
+	failures fair.Map[string, int]                        // in a row, by provider; likewise
+	silences fair.Map[attempt.Target, pause]              // see Silent
+	retries  fair.Memo[attempt.Request, []attempt.Target] // see LostTry
 	unsent   map[reportKey]*client.ProviderReport
 }
 
@@ -50,6 +52,8 @@ type pause struct {
 	length   time.Duration
 	until    time.Time
 }
+
+func (p pause) next() time.Duration { return min(max(2*p.length, FirstPause), lastPause) }
 
 // NewHealth returns a Health that reports to the cluster until it is closed.
 func NewHealth(cluster Cluster) *Health {
@@ -80,7 +84,14 @@ func (h *Health) Record(o *attempt.Outcome) {
 	} else {
 		h.pauses.Delete(everybody, o.Target)
 		h.pauses.Delete(o.Account, o.Target)
+		h.silences.Delete(o.Account, o.Target)
 		h.failures.Delete(o.Account, o.Provider)
+	}
+	if o.Result == attempt.Served {
+		h.retries.Forget(o.Account, o.Request)
+	}
+	if silence, _ := h.silences.Get(o.Account, o.Target); silence.until.After(pausedUntil) {
+		pausedUntil = silence.until
 	}
 	h.report("", o, failed, pausedUntil)
 }
@@ -95,8 +106,13 @@ func (h *Health) countTowardsPause(o *attempt.Outcome) (until time.Time) {
 	}
 	p, _ := h.pauses.Get(account, o.Target)
 	if p.failures++; p.failures >= PauseAfter && !now.Before(p.until) { // attempts that fail during a pause add nothing
-		p.length = min(max(2*p.length, FirstPause), lastPause)
-		p.until = now.Add(p.length)
+		length := p.next()
+		if o.RetryAfter > 0 && o.RetryAfter < length { // it is only busy, and has the other callers' prompt caches
+			length = o.RetryAfter
+		} else {
+			p.length = length
+		}
+		p.until = now.Add(length)
 	}
 	h.pauses.Put(account, o.Target, p, maxTracked)
 	return p.until
@@ -108,31 +124,4 @@ func (h *Health) countTowardsAlert(o *attempt.Outcome) {
 	if h.failures.Put(account, provider, failures+1, maxTracked); (failures+1)%alertAfter == 0 {
 		go func() { _ = h.cluster.ReportFailing(context.Background(), account, provider) }()
 	}
-}
-
-// Paused reports whether an account's calls should try other providers first.
-func (h *Health) Paused(account string, t attempt.Target) bool {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	shared, _ := h.pauses.Get(everybody, t)
-	own, _ := h.pauses.Get(account, t)
-	now := time.Now()
-	return now.Before(shared.until) || now.Before(own.until)
-}
-
-// PausedLast moves the paused providers behind the others, in place.
-func PausedLast[T any](h *Health, routes []T, targetOf func(T) attempt.Target, account string) {
-	if len(routes) == 1 {
-		return
-	}
-	var paused []T
-	ready := 0
-	for _, t := range routes {
-		if h.Paused(account, targetOf(t)) {
-			paused = append(paused, t)
-		} else {
-			routes[ready], ready = t, ready+1
-		}
-	}
-	copy(routes[ready:], paused)
 }

@@ -77,7 +77,7 @@ func TestOnlyAProvidersOwnFailurePausesItForOtherAccounts(t *testing.T) {
 		withHealth(t, func(t *testing.T, h *Health, _ cluster) {
 			to := attempt.Target{Provider: "p", Own: c.own}
 			record(h, PauseAfter, "acme", to, c.result)
-			if caller, other := h.Paused("acme", to), h.Paused("globex", to); caller != c.caller || other != c.other {
+			if caller, other := h.Paused("acme", attempt.Request{}, to), h.Paused("globex", attempt.Request{}, to); caller != c.caller || other != c.other {
 				t.Errorf("%+v: paused for the caller %v, for another account %v", c, caller, other)
 			}
 		})

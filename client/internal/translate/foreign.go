@@ -2,6 +2,7 @@ package translate
 
 import (
 	"bytes"
+	"hash/maphash"
 	"slices"
 	"strings"
 
@@ -28,16 +29,37 @@ func MayHaveReasoning(api API, body []byte) bool {
 
 // EncryptedContent returns what the history of a request in any API has that only its issuer can read.
 func EncryptedContent(body []byte) (found failover.Content) {
+	eachEncrypted(body, func(_ value, isReasoning bool) {
+		found.Reasoning = found.Reasoning || isReasoning
+		found.Essential = found.Essential || !isReasoning
+	})
+	return found
+}
+
+var digestSeed = maphash.MakeSeed()
+
+// EncryptedDigests returns a digest for each encrypted item of a history, which covers the items before it too. So a later
+// turn's digests begin with an earlier one's. They are valid within this process.
+func EncryptedDigests(body []byte) (digests []uint64) {
+	var hash maphash.Hash
+	hash.SetSeed(digestSeed)
+	eachEncrypted(body, func(content value, _ bool) {
+		hash.WriteString(content.str())
+		digests = append(digests, hash.Sum64())
+	})
+	return digests
+}
+
+func eachEncrypted(body []byte, found func(content value, isReasoning bool)) {
 	d := documents.Get().(*document)
 	defer d.release()
 	root, _ := d.parse(body) // one that is too complex has no members
 	for _, history := range []string{"input", "messages", "contents"} {
-		findEncrypted(root.get(history), &found)
+		findEncrypted(root.get(history), found)
 	}
-	return found
 }
 
-func findEncrypted(v value, found *failover.Content) {
+func findEncrypted(v value, found func(content value, isReasoning bool)) {
 	for element := range v.elements() {
 		findEncrypted(element, found)
 	}
@@ -49,10 +71,8 @@ func findEncrypted(v value, found *failover.Content) {
 		case !content.isString():
 			findEncrypted(content, found)
 		case !isEncrypted(kind, name), content.str() == unsigned:
-		case isReasoning:
-			found.Reasoning = true
 		default:
-			found.Essential = true
+			found(content, isReasoning)
 		}
 	}
 }

@@ -6,7 +6,7 @@ type Cause int
 // The causes.
 const (
 	BadRequest        Cause = iota // the request is refused, and no row knows why
-	NotFound                       // the model, or a stored object that the request names
+	NotFound                       // the model, or a stored object that the request names; also any 4xx without a row
 	RequestTimeout                 // a 408, which blames the sender
 	Timeout                        // the provider, or a proxy in front of it, has given up waiting
 	KeyRejected                    // the credential is wrong or has expired

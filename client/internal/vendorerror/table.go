@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -176,6 +177,11 @@ var table = []row{
 		cause:  KeyRejected,
 		source: "https://github.com/anthropics/claude-code/issues/8327",
 	},
+	{ // Groq
+		statuses: []int{400}, codes: oneOf("organization_restricted"),
+		cause:  KeyRejected,
+		source: "https://github.com/NVIDIA-NeMo/Guardrails/issues/563",
+	},
 	{
 		statuses: []int{400}, codes: oneOf("blocked_api_access"),
 		cause:  OutOfCredit,
@@ -282,8 +288,38 @@ var table = []row{
 	},
 }
 
-// Read returns what the first row that applies says of a response. Without one, it is an unbilled BadRequest.
+// Read returns what the first row that applies says of a response. Without one, its status decides, and it is unbilled.
 func Read(r Response) Reading {
+	if r.Body != nil {
+		r.Body = sync.OnceValue(r.Body)
+	}
+	reading, isListed := readRows(r)
+	if isListed || r.Status/100 != any4xx || slices.Contains(blameRequest, r.Status) {
+		return reading
+	}
+	for _, r.Status = range []int{http.StatusBadRequest, http.StatusForbidden} { // the statuses by which filters are listed
+		if byWords, _ := readRows(r); byWords.Cause == Blocked {
+			return Reading{Cause: Blocked}
+		}
+	}
+	return Reading{Cause: NotFound}
+}
+
+// blameRequest are the statuses that blame the request by themselves. Vendors use the others as they like: Fireworks 412 for a
+// spending limit (https://github.com/pollinations/pollinations/issues/12136), and NVIDIA 410 for a retired model
+// (https://github.com/ellipticmarketing/modelrelay/pull/68).
+var blameRequest = []int{400, 409, 413, 415, 422, 451}
+
+// noQuota is the code of OpenAI's 429 for an empty balance: https://platform.openai.com/docs/guides/error-codes
+var noQuota = oneOf("insufficient_quota")
+
+// LacksCredit reports whether the body of a 429 says that money is lacking, which no wait cures. Read does not wait for that body.
+func LacksCredit(body []byte) bool {
+	byWords := Read(Response{Status: http.StatusBadRequest, Body: func() []byte { return body }})
+	return byWords.Cause == OutOfCredit || noQuota.MatchString(split(body)[inCodes])
+}
+
+func readRows(r Response) (_ Reading, isListed bool) {
 	var parts *[partCount]string
 	text := func(p part) string {
 		if r.Body == nil {
@@ -309,11 +345,11 @@ func Read(r Response) Reading {
 			}
 		}
 		if row.numbers != nil {
-			return row.numbers(r, groups)
+			return row.numbers(r, groups), true
 		}
-		return Reading{Cause: row.cause, Billing: row.billing}
+		return Reading{Cause: row.cause, Billing: row.billing}, true
 	}
-	return Reading{}
+	return Reading{}, false
 }
 
 // covers reports whether a row is for a response's vendor and status.

@@ -9,15 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/aws/smithy-go/eventstream"
 
-	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/gateway/demo"
-	"github.com/bursar-dev/bursar/client/internal/routing"
 	"github.com/bursar-dev/bursar/client/internal/translate/mock"
 )
 
@@ -71,11 +66,31 @@ type providerFlaw int
 const (
 	flawless providerFlaw = iota
 	failsByStatus
+	limitsRate
+	lacksCredit
+	lacksModel
+	refusesAll // with a 400 that no table knows; never the first provider, whose verdict counts
 	failsInResponse
 	endsEmpty
-	endsHalfway // the client may have seen output, so it has to retry
+
+	// No other provider can follow these within one try.
+
+	hangsAtOnce
+	timesOut
+
+	// After these the client has seen a stream begin.
+
+	hangsAfterOpening
+	endsHalfway
 	flawCount
 )
+
+// providerFault is how a provider behaves from the beginning of a turn.
+type providerFault struct {
+	flaw  providerFlaw
+	lasts time.Duration
+	lag   time.Duration // before each response
+}
 
 // sealingProviders plays providers that refuse each other's reasoning in random words. Each has its number as its path.
 type sealingProviders struct {
@@ -83,9 +98,10 @@ type sealingProviders struct {
 
 	mu       sync.Mutex
 	random   *rand.Rand
-	flaws    []providerFlaw
-	requests []int  // of the latest call, by provider
-	served   string // the latest request that was billed
+	faults   []providerFault
+	began    time.Time // the turn
+	requests []int     // of the latest try that have got a response, by provider
+	served   string    // the latest request that was billed
 	bills    int
 	cutShort int
 }
@@ -102,16 +118,34 @@ func (p *sealingProviders) oneOf(texts ...string) string { return texts[p.random
 
 func (p *sealingProviders) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	raw, _ := io.ReadAll(q.Body)
+	body, name, number := string(raw), q.URL.Path[1:2], int(q.URL.Path[1]-'0')
+	var fault providerFault
+	p.with(func() {
+		fault = p.faults[number]
+		if time.Since(p.began) >= fault.lasts {
+			fault.flaw = flawless
+		}
+		if fault.flaw != hangsAtOnce {
+			p.requests[number]++
+		}
+	})
+	time.Sleep(fault.lag)
+	if p.respond(w, q, body, name, fault.flaw) {
+		<-q.Context().Done()
+	}
+}
+
+func (p *sealingProviders) respond(w http.ResponseWriter, q *http.Request, body, name string, flaw providerFlaw) (hangs bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	body, name, number := string(raw), q.URL.Path[1:2], int(q.URL.Path[1]-'0')
-	p.requests[number]++
 	streams := strings.Contains(body, `"stream":true`) || strings.Contains(q.URL.Path, "stream")
 	foreign := slices.ContainsFunc(anySeal.FindAllStringSubmatch(body, -1), func(seal []string) bool { return seal[1] != name })
-	flaw := p.flaws[number]
 	validatesFirst := flaw == flawless || p.random.IntN(2) == 0
 	whole, events := p.answer("served-by-" + name)
 	switch {
+	case flaw == hangsAtOnce, q.Context().Err() != nil:
+		p.cutShort++
+		return true
 	case foreign && validatesFirst && streams && p.random.IntN(2) == 0:
 		p.failLate(w, q, events, p.oneOf("invalid_request_error", "INVALID_ARGUMENT", "never_seen", ""), "validationException")
 	case foreign && validatesFirst:
@@ -123,8 +157,25 @@ func (p *sealingProviders) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	case flaw == flawless:
 		p.bills, p.served = p.bills+1, body
 		io.WriteString(w, whole)
+	case flaw == limitsRate:
+		w.Header().Set("Retry-After", "2")
+		w.WriteHeader(http.StatusTooManyRequests)
+	case flaw == lacksCredit:
+		w.WriteHeader([]int{400, 401, 402, 412, 498}[p.random.IntN(5)])
+		io.WriteString(w, `{"error":{"message":"Your credit balance is too low."}}`)
+	case flaw == lacksModel:
+		w.WriteHeader([]int{403, 404, 410}[p.random.IntN(3)])
+	case flaw == refusesAll:
+		w.WriteHeader(http.StatusBadRequest)
+	case flaw == timesOut:
+		w.WriteHeader(http.StatusGatewayTimeout)
 	case flaw == failsByStatus, !streams:
-		w.WriteHeader([]int{401, 429, 498, 500, 529}[p.random.IntN(5)])
+		w.WriteHeader([]int{500, 503, 529}[p.random.IntN(3)])
+	case flaw == hangsAfterOpening:
+		p.cutShort++
+		p.stream(w, q, p.opening(events))
+		w.(http.Flusher).Flush()
+		return true
 	case flaw == failsInResponse:
 		p.failLate(w, q, events, p.oneOf("overloaded_error", "server_error", "never_seen"), "throttlingException")
 	case flaw == endsEmpty:
@@ -135,6 +186,7 @@ func (p *sealingProviders) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		text := slices.IndexFunc(events, func(e string) bool { return strings.Contains(e, "Half") })
 		p.stream(w, q, events[:1+p.random.IntN(text+1)])
 	}
+	return false
 }
 
 func (p *sealingProviders) words() (text string) {
@@ -157,12 +209,9 @@ func (p *sealingProviders) answer(text string) (whole string, events []string) {
 	}
 }
 
-// opening returns nothing, or the event with which an API begins before its model has run.
+// opening returns some of the events before the first text.
 func (p *sealingProviders) opening(events []string) []string {
-	if !slices.Contains([]string{mock.Responses, mock.Messages, interactionsAPI}, p.api.speaks) {
-		return nil
-	}
-	return events[:p.random.IntN(2)]
+	return events[:p.random.IntN(1+slices.IndexFunc(events, anySeal.MatchString))]
 }
 
 func (p *sealingProviders) stream(w http.ResponseWriter, q *http.Request, events []string) {
@@ -191,94 +240,4 @@ func (p *sealingProviders) failLate(w http.ResponseWriter, q *http.Request, even
 		form = p.oneOf(form, `{"type":"error",%s}`, `{"type":"response.failed","response":{"error":{%s},"instructions":"`+longPrompt+`"}}`)
 	}
 	fmt.Fprintf(w, "data: "+form+"\n\n", members)
-}
-
-func TestAConversationIsNeverWorseOffThanWithoutAGateway(t *testing.T) {
-	t.Parallel()
-	for name, api := range sealedAPIs {
-		for seed := range uint64(8) {
-			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
-				inVirtualTime(t, func(t *testing.T, on network) { holdRandomConversation(t, on, api, seed) })
-			})
-		}
-	}
-}
-
-func holdRandomConversation(t *testing.T, on network, api sealedAPI, seed uint64) {
-	const turns = 12
-	random, count := rand.New(rand.NewPCG(seed, uint64(len(api.turn)))), 1+int(seed%4)
-	p := &sealingProviders{api: api, random: rand.New(rand.NewPCG(seed, 1)), flaws: make([]providerFlaw, count)}
-	r, url := newRigOn(t, on, 1_000_000, demo.Options{}, nil), on.serve(t, p)
-	all := make(Fixed, count)
-	for i := range all {
-		all[i] = Provider{ID: fmt.Sprint("p", i), BaseURL: fmt.Sprint(url, "/", i), Priority: i}
-		servingAs(api.kind, OnHangupCancel)(&all[i])
-	}
-	r.open(t.TempDir(), all)
-
-	history, issuers := api.user, map[string]bool{}
-	for turn := range turns {
-		time.Sleep(10 * time.Minute) // pauses end
-		var flaws []providerFlaw
-		for range count {
-			flaws = append(flaws, providerFlaw(random.IntN(2)*random.IntN(int(flawCount))))
-		}
-		flaws[random.IntN(count)] = flawless
-		path, streams := api.path, random.IntN(3) > 0
-		if streams {
-			path = api.streamPath
-		}
-		issuer := p.serveTurn(r, flaws, path, strings.NewReplacer("STREAM", fmt.Sprint(streams), "HISTORY", history).Replace(api.body))
-		p.with(func() {
-			if kept := strings.Count(p.served, "Kept."); kept != turn {
-				t.Errorf("turn %d has %d earlier answers", turn, kept)
-			}
-			readable := len(issuers) == 1 && slices.Max(flaws) == flawless && !issuers["9"]
-			if readable && strings.Count(p.served, "sealed-by") != strings.Count(history, "sealed-by") {
-				t.Errorf("turn %d has lost reasoning whose issuer is sound", turn)
-			}
-		})
-		if turn == turns/2 { // as if a provider had been removed
-			issuer = "9"
-		}
-		issuers[issuer] = true
-		history += "," + strings.Replace(api.turn, "SEAL", "sealed-by-"+issuer, 1) + "," + api.user
-	}
-
-	var certain, estimated int
-	for _, e := range r.node.lines(t, turns) {
-		if e.Basis == client.BasisTold || len(e.Uncertain) == 0 {
-			certain++
-		} else {
-			estimated++
-		}
-	}
-	p.with(func() {
-		if certain != p.bills || p.bills != turns || estimated > p.cutShort {
-			t.Errorf("%d certain and %d estimated lines, for %d bills and %d cut streams", certain, estimated, p.bills, p.cutShort)
-		}
-	})
-}
-
-// serveTurn returns the provider that has served a turn. Like an agent, it retries after a stream that has broken off.
-func (p *sealingProviders) serveTurn(r *rig, flaws []providerFlaw, path, request string) (issuer string) {
-	for range 1 + routing.PauseAfter*len(flaws) {
-		var cutBefore int
-		p.with(func() { p.flaws, p.requests, cutBefore = flaws, make([]int, len(flaws)), p.cutShort })
-		status, _, body := r.post(path, request)
-		synctest.Wait()
-		served := anySeal.FindStringSubmatch(unframed(body))
-		p.with(func() {
-			toldOfCut := p.cutShort > cutBefore && strings.Contains(body, "before the model had stopped")
-			lost := served == nil && !toldOfCut
-			if lost || slices.Max(p.requests) > 2 {
-				r.Fatalf("with flaws %v, after requests %v: %d %.600q", flaws, p.requests, status, body)
-			}
-		})
-		if served != nil {
-			return served[1]
-		}
-	}
-	r.Fatalf("with flaws %v, no retry has reached the sound provider", flaws)
-	return ""
 }

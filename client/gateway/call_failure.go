@@ -1,0 +1,157 @@
+package gateway
+
+import (
+	"cmp"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/attempt"
+	"github.com/bursar-dev/bursar/client/internal/vendorerror"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// The hazard: the first provider asks for a retry, and a further one can never serve the call. A client that gets the last
+// error gives up, where it would have been served without that provider.
+//
+// Invariant: every attempt ends once. The kept one ends in settle, or with the response to the client.
+
+// hope says how likely a client's retry is, and that it cures a failure.
+type hope int
+
+const (
+	hopeless hope = iota
+	doubtful      // only some clients retry it, or waiting rarely helps
+	curable
+	curableAtFirstChoice // what the client would have got without further providers
+)
+
+func (a *providerAttempt) hope(at route) hope {
+	isRetried := a.response == nil || a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError
+	switch {
+	case a.Result != attempt.Failed:
+		return hopeless
+	case a.failedEarly():
+		return doubtful
+	case !isRetried:
+		return hopeless
+	case a.reading != nil && a.reading.Cause == vendorerror.OutOfCredit:
+		return doubtful
+	case at.isFirstChoice:
+		return curableAtFirstChoice
+	}
+	return curable
+}
+
+// keptFailure is the failed attempt of a call that its client gets if no provider serves it.
+type keptFailure struct {
+	attempt *providerAttempt // nil: none has any hope
+	request *provider.Request
+	hope    hope
+
+	ofSearch  bool // its provider was only asked whether it is the issuer
+	wasPaused bool // its provider had failed before
+	yields    bool // the last attempt says more
+}
+
+// offer keeps an attempt if it has more hope than those before.
+func (k *keptFailure) offer(g *Gateway, c *call, a *providerAttempt, at route, h hope) {
+	if h <= k.hope {
+		return
+	}
+	k.drop(g)
+	*k = keptFailure{attempt: a, request: at.request, hope: h, ofSearch: at.mayBeIssuer}
+	k.wasPaused = g.health.Paused(c.who.Account, c.retryKey, at.target())
+}
+
+// passOver ends an attempt that another follows, unless its response is kept.
+func (k *keptFailure) passOver(g *Gateway, a *providerAttempt) {
+	if a == k.attempt && a.response != nil {
+		g.judge(a)
+	} else {
+		g.failOver(a)
+	}
+}
+
+func (k *keptFailure) drop(g *Gateway) {
+	if k.attempt != nil && k.attempt.response != nil {
+		g.failOver(k.attempt)
+	}
+}
+
+// replaces reports whether the client is better off with the kept failure than with how its call has ended.
+func (k *keptFailure) replaces(last *providerAttempt, err error) bool {
+	switch {
+	case k.yields:
+		return false
+	case err != nil:
+		return true
+	case last.charged, last.isRecorded(): // it is served, or has a ledger line
+		return false
+	case last.reading == nil:
+		return last.Result == attempt.Failed
+	case last.reading.MayStillRun(): // other providers are untried, and every client retries a timeout
+		return k.hope == curableAtFirstChoice
+	case last.reading.Cause == vendorerror.RequestFault: // in a long outage, an agent must learn that its context is full
+		return !k.wasPaused
+	}
+	return last.reading.Cause != vendorerror.Blocked
+}
+
+// settle returns what the client gets, as tryModel does. Without an error, last is still open.
+func (k *keptFailure) settle(g *Gateway, c *call, last *providerAttempt, err error) (*providerAttempt, error) {
+	kept := k.attempt
+	isLast := kept == last && err == nil
+	if kept == nil || isLast {
+		return last, err
+	}
+	if c.givenUp() != nil || !k.replaces(last, err) {
+		k.drop(g)
+		return last, err
+	}
+	if err == nil {
+		g.failOver(last)
+	}
+	if kept.response == nil {
+		g.reportFailure(kept)
+		return kept, kept.refusal
+	}
+	c.request = k.request
+	return c.resumeWith(kept), nil
+}
+
+// resumeWith makes an earlier attempt the one that ends the call. One that was charged since has taken the first reservation
+// and record with it.
+func (c *call) resumeWith(a *providerAttempt) *providerAttempt {
+	c.governed = cmp.Or(c.governed, a.governed)
+	a.governed = c.governed
+	a.record = c.record
+	return a
+}
+
+// rateLimitPatience is how long a failover waits for the body of a 429.
+const rateLimitPatience = 250 * time.Millisecond
+
+// readRateLimit tells a 429 for lack of credit from a rate limit, and notes when that ends.
+func (a *providerAttempt) readRateLimit(resp *http.Response, spare bool) {
+	if spare {
+		defer time.AfterFunc(rateLimitPatience, a.watchdog.stop).Stop()
+	}
+	if vendorerror.LacksCredit(peekUpTo(resp, maxErrorHead)) {
+		a.reading.Cause = vendorerror.OutOfCredit
+	} else if wait, isNamed := retryAfter(resp.Header); isNamed {
+		a.RetryAfter = max(wait, time.Millisecond)
+	}
+}
+
+// retryAfter reads the headers that the vendors' SDKs do.
+func retryAfter(h http.Header) (wait time.Duration, isNamed bool) {
+	if ms, err := strconv.ParseUint(h.Get("Retry-After-Ms"), 10, 32); err == nil {
+		return time.Duration(ms) * time.Millisecond, true
+	}
+	if wait, err := time.ParseDuration(h.Get("Retry-After") + "s"); err == nil {
+		return wait, wait >= 0
+	}
+	at, err := http.ParseTime(h.Get("Retry-After"))
+	return time.Until(at), err == nil
+}
