@@ -8,11 +8,21 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// refusedBy makes the answer to a call that was denied. An SDK repeats a 429 by itself, so a budget says that this does
+// A call that only other calls' reservations keep out will probably fit once they have ended.
+const (
+	onlyReserved       = "Retry when the running requests have ended. "
+	reservedRetryAfter = 5 * time.Second
+)
+
+// refusedBy makes the answer to a call that was denied. An SDK repeats a 429 by itself, so a spent budget says that this does
 // not help, and a rate when it will.
 func refusedBy(req *http.Request, d provider.Dialect, why *CheckResponse) *http.Response {
 	kind := kindOf(why.Code)
-	resp := Refusal(req, d, kind, "", RefusalMessage(why))
+	message := RefusalMessage(why)
+	if onlyHeld(why) && !lackedWaitingPlace(why) {
+		message = onlyReserved + message
+	}
+	resp := Refusal(req, d, kind, "", message)
 	resp.Header.Set(HeaderCode, string(why.Code))
 	if by := why.DeniedBy; by != nil && by.ResetsAt != nil && !why.Foreign {
 		resp.Header.Set(HeaderResetsAt, by.ResetsAt.UTC().Format(time.RFC3339))
@@ -20,6 +30,8 @@ func refusedBy(req *http.Request, d provider.Dialect, why *CheckResponse) *http.
 	switch {
 	case lackedWaitingPlace(why), why.Detail == stillReservedAhead:
 		setRetryAfter(resp.Header, time.Second)
+	case onlyHeld(why):
+		setRetryAfter(resp.Header, reservedRetryAfter)
 	case kind == provider.TooFast:
 		setRetryAfter(resp.Header, max(time.Duration(why.RetryAfterMS)*time.Millisecond, time.Millisecond))
 	default:

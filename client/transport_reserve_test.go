@@ -41,7 +41,7 @@ func TestAnAccountWithoutAWaitingPlaceIsToldSoAndAnotherStillWaits(t *testing.T)
 			_, err := transport.reserve(t.Context(), account, CheckRequest{Account: account, Usage: Usage{"tokens": 5}}, onlyHeld)
 			resp := Refused(nil, provider.OpenAI, err)
 			body, _ := io.ReadAll(resp.Body)
-			if time.Since(began) >= holdWait != waits || strings.Contains(string(body), noWaitingPlace) == waits || (resp.Header.Get("X-Should-Retry") == "false") != waits {
+			if time.Since(began) >= holdWait != waits || strings.Contains(string(body), noWaitingPlace) == waits || resp.Header.Get("Retry-After") != map[bool]string{true: "5", false: "1"}[waits] {
 				t.Errorf("%s gets %v %s after %v", account, resp.Header, body, time.Since(began))
 			}
 		}

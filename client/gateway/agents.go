@@ -23,6 +23,16 @@ func forAgent(resp *http.Response) {
 		forCodex(resp)
 	case isOpencode(r.Header):
 		forOpencode(resp)
+	case isClaudeCode(r.Header):
+		forClaudeCode(resp)
+	}
+}
+
+// forClaudeCode has a policy's refusal shown at once. With a key from apiKeyHelper, as under `bursar run`, Claude Code 2.1.358
+// takes a 403 for an expired key, and retries for four minutes. It hides the message of a 404.
+func forClaudeCode(resp *http.Response) {
+	if resp.StatusCode == http.StatusForbidden {
+		resp.StatusCode = http.StatusBadRequest
 	}
 }
 
