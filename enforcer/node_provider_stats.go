@@ -60,9 +60,32 @@ type ProviderStats struct {
 	CauseAt     int64     `msgpack:"a"`
 
 	Service string `msgpack:"s,omitempty"` // as in client.ProviderReport; empty: it is a provider of models
+
+	// Requests and Errors as of At, where each counts half as much after every recentHalfLife.
+	RecentRequests float64 `msgpack:"q,omitempty"`
+	RecentErrors   float64 `msgpack:"x,omitempty"`
+}
+
+const (
+	recentHalfLife    = time.Minute
+	minRecentRequests = 8 // fewer say little about a share
+)
+
+// RefusesMost reports whether most of the recent requests have failed, whatever became of the latest.
+func (s *ProviderStats) RefusesMost() bool {
+	return s.RecentRequests >= minRecentRequests && 2*s.RecentErrors > s.RecentRequests
+}
+
+func (s *ProviderStats) addRecent(more *ProviderStats) {
+	weight := func(at int64) float64 {
+		return math.Exp2(float64(at-max(s.At, more.At)) / float64(recentHalfLife.Milliseconds()))
+	}
+	s.RecentRequests = s.RecentRequests*weight(s.At) + more.RecentRequests*weight(more.At)
+	s.RecentErrors = s.RecentErrors*weight(s.At) + more.RecentErrors*weight(more.At)
 }
 
 func (s *ProviderStats) add(more *ProviderStats) {
+	s.addRecent(more)
 	s.Service = more.Service
 	s.Provider, s.Own, s.Requests, s.Errors = more.Provider, more.Own, s.Requests+more.Requests, s.Errors+more.Errors
 	for i, n := range more.Latencies {
@@ -170,7 +193,11 @@ func (sums providerSums) sorted() (all []ProviderStats) {
 }
 
 // NoteProvider takes in a gateway's report on an account's requests.
-func (e *Enforcer) NoteProvider(account string, s *ProviderStats) { e.providers.note(account, s) }
+func (e *Enforcer) NoteProvider(account string, s *ProviderStats) {
+	s.RecentRequests = float64(s.Requests)
+	s.RecentErrors = float64(s.Errors)
+	e.providers.note(account, s)
+}
 
 func (e *Enforcer) handleProviders(q *ProvidersRequest) (*ProvidersReply, error) {
 	all := e.providers.find(q.Account, e.now())

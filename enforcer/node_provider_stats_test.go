@@ -34,3 +34,14 @@ func TestProviderStatsCoverAnHourAndOneAccount(t *testing.T) {
 		t.Errorf("%d entries are kept", len(p.slots))
 	}
 }
+
+func TestAProviderRefusesMostOnlyWhileItDoes(t *testing.T) {
+	var sum ProviderStats
+	for minute := range int64(60) {
+		refused := map[bool]float64{true: 60, false: 10}[minute/20 == 1]
+		sum.add(&ProviderStats{At: minute * time.Minute.Milliseconds(), RecentRequests: 100, RecentErrors: refused})
+		if hasSettled := minute%20 >= 2; hasSettled && sum.RefusesMost() != (refused > 50) {
+			t.Errorf("minute %d, with %v of 100 refused: %+v", minute, refused, sum)
+		}
+	}
+}

@@ -48,7 +48,7 @@ func wireProviderHealth(s *enforcer.ProviderStats) client.ProviderHealth {
 	}
 	if s.PausedUntil > api.Now() {
 		h.Status, h.PausedUntil = "paused", api.MomentOrNull(s.PausedUntil)
-	} else if s.Failing {
+	} else if s.Failing || s.RefusesMost() {
 		h.Status = "failing"
 	}
 	return h
