@@ -64,3 +64,12 @@ func (b Binding) Rank(chain []string) int {
 	}
 	return min(1, len(chain)-1)
 }
+
+// inherit sets a binding from as high up as those that it is exchanged for. Otherwise a second exchange could end it.
+func (b *Binding) inherit(exchanged []Binding, chain []string) {
+	for _, old := range exchanged {
+		if rank := old.Rank(chain); rank > b.Rank(chain) {
+			b.SetAt = chain[rank]
+		}
+	}
+}

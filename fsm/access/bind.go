@@ -107,6 +107,8 @@ type binder struct {
 	parent         string   // of the key that the command makes; empty: it makes none
 	borrowed       []string // policies
 	bound, unbound []string // entities
+
+	exchanged []Binding // of the plans with restrictions that rebind removes
 }
 
 // room refuses one policy more for an entity that has as many as it can have.
@@ -126,6 +128,9 @@ func (b *binder) bind(p *Policy, entity string) (isNew bool) {
 	x := Binding{Policy: p.ID, Entity: entity, Since: b.v.Now(), Borrowed: slices.Contains(b.borrowed, p.ID)}
 	chain := Chain(b.v, p.Account, cmp.Or(b.parent, entity))
 	x.SetAt = b.author.SetAt(p, chain)
+	if takesTheirPlace := x.Borrowed && p.IsPlan() && !p.Observe; takesTheirPlace {
+		x.inherit(b.exchanged, chain)
+	}
 	old, found := b.s.Binding(p.Account, p.ID, entity)
 	switch {
 	case !found:
@@ -168,7 +173,11 @@ func (b *binder) rebind(account, key string, policies []string) *fsm.Error {
 		if IsPlanOf(b.v, account, x.Policy, key) {
 			return conflict("policy %q is the plan of %q; list it too, or change the plan with `bursar entity plan`", x.Policy, key)
 		}
-		b.unbind(b.s.Policy(account, x.Policy), key)
+		p := b.s.Policy(account, x.Policy)
+		b.unbind(p, key)
+		if restricts := p.IsPlan() && !p.OnlyLimits(); restricts && b.v.Version() >= fsm.Version10 {
+			b.exchanged = append(b.exchanged, x)
+		}
 	}
 	for i, id := range policies {
 		if slices.Contains(policies[:i], id) {

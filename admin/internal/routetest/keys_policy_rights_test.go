@@ -57,6 +57,11 @@ func TestWhatWasBoundFromAboveIsChangedOnlyFromAbove(t *testing.T) {
 		{project, "PUT", "/entities/alice/policies", `{"policies":[]}`, 403},
 		{project, "PUT", "/policies/mine", fmt.Sprintf(requestsPlan, 1), 200},
 		{project, "PUT", "/entities/alice/policies", `{"policies":["mine"]}`, 403},
+		{w.Root, "PUT", "/policies/safe2", `{"models":{"block":["large"]},"budgets":[{"capability":"requests","limit":99,"cadence":"never"}]}`, 200},
+		{project, "PUT", "/entities/alice/policies", `{"policies":["safe2"]}`, 200},
+		{project, "PUT", "/entities/alice/policies", `{"policies":["mine"]}`, 403},
+		{project, "PUT", "/entities/alice/policies", `{"policies":["safe"]}`, 200},
+		{project, "PUT", "/entities/alice/policies", `{"policies":[]}`, 403},
 		{project, "PUT", "/entities/alice/policies", `{"policies":["free"]}`, 200},
 
 		// An owner who repeats a binding without an author takes it over, and no move leaves it behind.
