@@ -50,6 +50,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 		name := k.nameOf(w.account, entry)
 		if hasMask(entry) && stored[name] == nil && !writesBlindly {
 			w.skipMasked(k, name)
+			w.differs(k, nil, entry, entry) // for a drift check, which must find it missing
 			continue
 		}
 		complete, err := k.withSecrets(entry)

@@ -202,6 +202,7 @@ func TestAnExportsMasksKeepURLsAndItsVariablesRestoreThem(t *testing.T) {
 	old.apply(0, files["account.yaml"])
 
 	contains(t, fresh.apply(0, files["account.yaml"]), "guardrail pii is not created")
+	fresh.apply(4, files["account.yaml"], "--dry-run", "--exit-code")
 	services := os.Expand(files["services.yaml"], func(string) string { return address })
 	fresh.apply(0, services)
 	for _, s := range []site{old, fresh} {
