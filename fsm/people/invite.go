@@ -62,7 +62,7 @@ func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if old != nil {
 		next = *old
 		if !old.Removed && s.Address(old) != c.Person.Email { // it may have gone to somebody new, who must not be taken for them
-			return p, conflict("the address belongs to member %q, who is known here by another; use that one", old.ID)
+			return p, conflict("the address belongs to member %q, who is known here by another: it %s", old.ID, FormerAddressAdvice)
 		}
 		if err := s.readdress(&next, c.Person.Email); err != nil {
 			return p, err
