@@ -5,10 +5,9 @@ import type { Schemas } from "./client";
 export const people = ["end_user", "member"];
 
 export function namedLine(line: Schemas["LedgerLine"]): Schemas["LedgerLine"] {
-  const { names } = line;
-  if (!names) return line;
+  const { names = {} } = line;
   const name = (stored: string) => (Object.hasOwn(names, stored) ? names[stored]! : stored);
-  const reason = line.reason?.replace(/\{(~\d+)\}/g, (stored, pseudonym: string) => names[pseudonym] ?? stored);
+  const reason = line.reason?.replace(/\{(~\d+)\}/g, (_, pseudonym: string) => names[pseudonym] ?? "[erased]");
   const subjects = Object.fromEntries(Object.entries(line.subjects ?? {}).map(([subject, value]) => [subject, name(value)]));
   return { ...line, reason, member: line.member && name(line.member), subjects };
 }
