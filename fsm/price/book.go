@@ -31,7 +31,7 @@ type Model struct {
 	gaps   []usageSet // for each of the entry's gaps, the usages that it applies to
 
 	offPeak *Model // the model during its entry's off-peak hours; nil: it has none
-	next *Model // the model from its entry's first announced change on; nil: it has none
+	next    *Model // the model from its entry's first announced change on; nil: it has none
 }
 
 // Entry returns what the price map says about the model. The caller must not change it.
@@ -73,8 +73,8 @@ type Book struct {
 	exactFirst bool // see ExactNamesFirst
 
 	announced map[*Model]*Model // list prices with the changes of the newest catalog; see Announced
-	at int64 // see At; 0: before all changes
-	kept *datedBooks
+	at        int64             // see At; 0: before all changes
+	kept      *datedBooks
 }
 
 // layer is one compiled price map.

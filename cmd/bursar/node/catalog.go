@@ -24,8 +24,8 @@ type builtinPrices struct {
 	catalog catalog.Catalog
 	log     *slog.Logger
 
-	mu sync.Mutex // the catalog is large, so it is proposed once
-	put fsm.PutPriceCatalog // the catalog for version
+	mu      sync.Mutex          // the catalog is large, so it is proposed once
+	put     fsm.PutPriceCatalog // the catalog for version
 	version fsm.Version
 }
 
