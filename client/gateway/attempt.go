@@ -154,7 +154,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		a.reading = new(readError(resp, vendor))
 	}
 	if resp.StatusCode == http.StatusTooManyRequests {
-		a.readRateLimit(resp, spare)
+		a.readRateLimit(resp)
 	}
 	hideInFailure(resp, c.governed)
 	if a.reading != nil && resp.StatusCode/100 == 2 && resp.ContentLength < 0 {

@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"bytes"
 	"cmp"
+	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -21,22 +23,34 @@ type hope int
 
 const (
 	hopeless hope = iota
-	doubtful      // only some clients retry it, or waiting rarely helps
+	distant       // no client waits until it is cured
+	disputed      // a substitute blames the request, which says more than a failure that no retry cures
+	doubtful      // only some clients retry it
 	curable
 	curableAtFirstChoice // what the client would have got without further providers
 )
 
+// longestRetryAfter is what the vendors' SDKs wait for.
+const longestRetryAfter = time.Minute
+
+// isDisputed reports whether a substitute has refused the request for no known reason, so that another provider may take it.
+func (a *providerAttempt) isDisputed(at route) bool {
+	return at.isSubstitute && a.Result == attempt.Rejected && a.isUnexplained() && a.Status != http.StatusUnavailableForLegalReasons
+}
+
 func (a *providerAttempt) hope(at route) hope {
 	isRetried := a.response == nil || a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError
 	switch {
+	case a.isDisputed(at) && !at.mayBeIssuer:
+		return disputed
 	case a.Result != attempt.Failed:
 		return hopeless
 	case a.failedEarly():
 		return doubtful
-	case !isRetried:
+	case !isRetried, a.response != nil && isFinal(a.response):
 		return hopeless
-	case a.reading != nil && a.reading.Cause == vendorerror.OutOfCredit:
-		return doubtful
+	case a.reading != nil && a.reading.Cause == vendorerror.OutOfCredit, a.RetryAfter > longestRetryAfter:
+		return distant
 	case at.isFirstChoice:
 		return curableAtFirstChoice
 	}
@@ -92,11 +106,15 @@ func (k *keptFailure) replaces(last *providerAttempt, err error) bool {
 		return last.Result == attempt.Failed
 	case last.reading.MayStillRun(): // other providers are untried, and every client retries a timeout
 		return k.hope == curableAtFirstChoice
+	case k.hope <= disputed, k.attempt.charged: // a retry is futile or costs money, so an error that blames the request stands
+		return last.Result == attempt.Failed || last.Lacks
 	case last.reading.Cause == vendorerror.RequestFault: // in a long outage, an agent must learn that its context is full
 		return !k.wasPaused
 	}
 	return last.reading.Cause != vendorerror.Blocked
 }
+
+var errBrokenError = &badProviderError{message: "A provider has failed, and its error has broken off. Try again."}
 
 // settle returns what the client gets, as tryModel does. Without an error, last is still open.
 func (k *keptFailure) settle(g *Gateway, c *call, last *providerAttempt, err error) (*providerAttempt, error) {
@@ -112,9 +130,10 @@ func (k *keptFailure) settle(g *Gateway, c *call, last *providerAttempt, err err
 	if err == nil {
 		g.failOver(last)
 	}
-	if kept.response == nil {
+	if kept.response == nil || !kept.readBody() {
+		k.drop(g)
 		g.reportFailure(kept)
-		return kept, kept.refusal
+		return kept, cmp.Or[error](kept.refusal, errBrokenError)
 	}
 	c.request = k.request
 	return c.resumeWith(kept), nil
@@ -129,14 +148,18 @@ func (c *call) resumeWith(a *providerAttempt) *providerAttempt {
 	return a
 }
 
-// rateLimitPatience is how long a failover waits for the body of a 429.
-const rateLimitPatience = 250 * time.Millisecond
+// readBody takes the body of an error into memory, and reports whether it has come whole.
+func (a *providerAttempt) readBody() bool {
+	if a.failedEarly() { // it is in memory
+		return true
+	}
+	body, err := io.ReadAll(io.LimitReader(a.response.Body, maxTranslatedError))
+	a.response.Body = readCloser{bytes.NewReader(body), a.response.Body}
+	return err == nil && len(body) < maxTranslatedError
+}
 
 // readRateLimit tells a 429 for lack of credit from a rate limit, and notes when that ends.
-func (a *providerAttempt) readRateLimit(resp *http.Response, spare bool) {
-	if spare {
-		defer time.AfterFunc(rateLimitPatience, a.watchdog.stop).Stop()
-	}
+func (a *providerAttempt) readRateLimit(resp *http.Response) {
 	if vendorerror.LacksCredit(peekUpTo(resp, maxErrorHead)) {
 		a.reading.Cause = vendorerror.OutOfCredit
 	} else if wait, isNamed := retryAfter(resp.Header); isNamed {

@@ -11,11 +11,14 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/routing"
 )
 
-// newWithSoundSpare returns a gateway whose first provider follows a script.
 func newWithSoundSpare(t *testing.T, on network, first script) *scripted {
+	return newWithSpare(t, on, first, says(chatReply, "m", ""))
+}
+
+func newWithSpare(t *testing.T, on network, first, spare script) *scripted {
 	r := newScripted(t, on, dollar, func(w http.ResponseWriter, q *http.Request, body string) {
 		if strings.Contains(q.URL.Path, "spare") {
-			says(chatReply, "m", "")(w, q, body)
+			spare(w, q, body)
 		} else {
 			first(w, q, body)
 		}
@@ -75,5 +78,58 @@ func TestRetryAfterShortensOnlyTheRateLimitsPause(t *testing.T) {
 				t.Errorf("%s: a call takes %d requests at once and %d later, want 1 and %d", code, during, after, requests)
 			}
 		})
+	}
+}
+
+func TestTheClientGetsTheErrorThatHelpsIt(t *testing.T) {
+	t.Parallel()
+	with := func(name, value string, s script) script {
+		return func(w http.ResponseWriter, q *http.Request, body string) {
+			w.Header().Set(name, value)
+			s(w, q, body)
+		}
+	}
+	stalls := func(status int) script {
+		return func(w http.ResponseWriter, q *http.Request, _ string) {
+			w.WriteHeader(status)
+			w.(http.Flusher).Flush()
+			hangs(w, q, "")
+		}
+	}
+	wrong, down := failsWith(400, "Invalid schema."), failsWith(503, "Down.")
+	for name, c := range map[string]struct {
+		first, spare script
+		status       int
+	}{
+		"a rejected key":  {failsWith(401, "No."), wrong, 400},
+		"no credit":       {failsWith(429, "Your credit balance is too low."), wrong, 400},
+		"a timeout":       {hangs, wrong, 400},
+		"a daily quota":   {with("Retry-After", "40000", failsWith(429, "No.")), down, 503},
+		"a final error":   {with("X-Should-Retry", "false", failsWith(500, "No.")), down, 503},
+		"an outage":       {down, failsWith(402, "No."), 503},
+		"a stalled error": {stalls(503), failsWith(402, "No."), 502},
+		"a stalled limit": {stalls(429), says(chatReply, "m", ""), 200},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newWithSpare(t, on, c.first, c.spare)
+			for call := range routing.PauseAfter + 2 {
+				began := time.Now()
+				status, _, body := retryingClient{timeout: time.Hour}.try(r.rig, r.url+chatPath, `{"model":"m",`+hello+`}`)
+				if status != c.status || call > 0 && time.Since(began) > silenceInError {
+					t.Errorf("%s, call %d: %d after %v, want %d: %s", name, call, status, time.Since(began), c.status, body)
+				}
+			}
+		})
+	}
+}
+
+func TestNoHeaderOfAnErrorRepeatsTheCredential(t *testing.T) {
+	t.Parallel()
+	r := newScripted(t, ports{}, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+		w.Header().Set("X-Request-Id", q.Header.Get("Authorization"))
+		w.WriteHeader(http.StatusUnauthorized)
+	}, func(p *Provider) { p.Credential = companyKey })
+	if status, h, _ := r.post(chatPath, `{"model":"m",`+hello+`}`); status != 401 || h.Get("X-Request-Id") != "" {
+		t.Errorf("%d %v", status, h)
 	}
 }

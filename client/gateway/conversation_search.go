@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -62,9 +61,8 @@ func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerS
 		if a.isUnexplained() {
 			g.beginSearch(c, a, routes, s)
 		}
-		// What a substitute refuses for no known reason, another provider may take.
-		isDisputed := to.isSubstitute && a.isUnexplained() && a.Status != http.StatusUnavailableForLegalReasons
-		return s.begun() || a.mayFailOver || isDisputed
+		nextRespondsSoon := len(routes) > 1 && !g.health.Hangs(c.who.Account, routes[1].target())
+		return s.begun() || a.mayFailOver || a.isDisputed(to) && nextRespondsSoon
 	}
 	if a.Result == attempt.Served {
 		g.searches.Put(c.who.Account, s.digest, searchResult{to.target(), to.lacksReasoning, s.Incomplete()}, searchesKept)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -41,8 +42,16 @@ func (d discreet) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil && resp.StatusCode >= http.StatusBadRequest {
 		resp.Body = &discreetBody{ReadCloser: resp.Body, sent: r.Header}
 		resp.Header.Del("Content-Length")
+		dropEchoes(resp.Header, secretsIn(r.Header))
 	}
 	return resp, err
+}
+
+// dropEchoes removes the headers that repeat a secret.
+func dropEchoes(h http.Header, secrets []string) {
+	for _, secret := range secrets {
+		maps.DeleteFunc(h, func(_ string, values []string) bool { return strings.Contains(strings.Join(values, ""), secret) })
+	}
 }
 
 // discreetBody reads nothing before it is asked to, so that a failover does not wait for it.

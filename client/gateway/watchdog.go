@@ -20,6 +20,7 @@ const (
 	defaultFirstByte   = 15 * time.Minute // a response in one piece sends nothing while the model works
 	abandonedSilence   = 30 * time.Second // once the client has left
 	drainedSilence     = 2 * time.Minute  // the same, at a provider that bills what nobody reads
+	silenceInError     = 3 * time.Second  // within the body of an error, for which a failover may be waiting
 	maxFirstByteTimeMS = int64(maxCall / time.Millisecond)
 )
 
@@ -102,7 +103,7 @@ func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afte
 func (w *watchdog) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := w.base.RoundTrip(r)
 	if err == nil {
-		resp.Body = &watchedResponse{resp.Body, w}
+		resp.Body = &watchedResponse{resp.Body, w, resp.StatusCode >= http.StatusBadRequest}
 	}
 	return resp, err
 }
@@ -110,9 +111,13 @@ func (w *watchdog) RoundTrip(r *http.Request) (*http.Response, error) {
 type watchedResponse struct {
 	io.ReadCloser
 	watchdog *watchdog
+	isError  bool
 }
 
 func (b *watchedResponse) Read(p []byte) (int, error) {
+	if b.isError {
+		defer time.AfterFunc(silenceInError, b.watchdog.stop).Stop()
+	}
 	n, err := b.ReadCloser.Read(p)
 	if n > 0 && !b.watchdog.idle.Load() {
 		b.watchdog.received()

@@ -51,6 +51,7 @@ type pause struct {
 	failures int
 	length   time.Duration
 	until    time.Time
+	timedOut bool // its latest failure
 }
 
 func (p pause) next() time.Duration { return min(max(2*p.length, FirstPause), lastPause) }
@@ -114,6 +115,7 @@ func (h *Health) countTowardsPause(o *attempt.Outcome) (until time.Time) {
 		}
 		p.until = now.Add(length)
 	}
+	p.timedOut = o.Failure == client.FailureTimeout
 	h.pauses.Put(account, o.Target, p, maxTracked)
 	return p.until
 }

@@ -64,7 +64,7 @@ func (h *Health) place(account string, r attempt.Request, t attempt.Target) int 
 	switch now := time.Now(); {
 	case slices.Contains(lost, t):
 		return placeLostTry + slices.Index(lost, t)
-	case now.Before(silence.until):
+	case now.Before(silence.until), shared.timedOut && now.Before(shared.until), own.timedOut && now.Before(own.until):
 		return placeSilent
 	case now.Before(shared.until), now.Before(own.until):
 		return placePaused
@@ -75,6 +75,11 @@ func (h *Health) place(account string, r attempt.Request, t attempt.Target) int 
 // Paused reports whether an account's request should try other providers first.
 func (h *Health) Paused(account string, r attempt.Request, t attempt.Target) bool {
 	return h.place(account, r, t) != placeReady
+}
+
+// Hangs reports whether a provider is paused for an account because it has not responded.
+func (h *Health) Hangs(account string, t attempt.Target) bool {
+	return h.place(account, attempt.Request{}, t) == placeSilent
 }
 
 // PausedLast moves the paused providers behind the others, in place.
