@@ -40,9 +40,9 @@ def listing(data: list[Json]) -> Json:
     return {"object": "list", "data": data, "has_more": False, "url": "/v1/list"}
 
 
-def items(plan: str, seats: int = 1) -> Json:
+def items(plan: str, seats: int = 1, end: int = PERIOD_END) -> Json:
     price = shaped(stripe.Price, id=f"price_{plan}", metadata={"plan": plan})
-    return listing([shaped(stripe.SubscriptionItem, price=price, quantity=seats, current_period_end=PERIOD_END)])
+    return listing([shaped(stripe.SubscriptionItem, price=price, quantity=seats, current_period_end=end)])
 
 
 class Customer(stripe.HTTPClient):
@@ -73,7 +73,7 @@ class Customer(stripe.HTTPClient):
         return response, 200, {}
 
     def all(self, kind: str) -> list[Json]:
-        return [each for each in reversed(self.objects.values()) if each["object"] == kind]
+        return [each for each in reversed(self.objects.values()) if each["object"].removeprefix("checkout.") == kind]
 
     def deliver(self, body: bytes, secret: str = SECRET) -> None:
         at = int(time.time())
@@ -94,7 +94,7 @@ class Customer(stripe.HTTPClient):
             self.deliver(self.undelivered.pop())
 
     def subscribe(self, id: str = "sub_1", **fields: Any) -> None:
-        usual: Json = dict.fromkeys(["cancel_at", "ended_at", "trial_end"])
+        usual: Json = dict.fromkeys(["cancel_at", "ended_at", "trial_end", "schedule", "pause_collection"])
         usual.update(customer=self.id, created=self.clock, status="active", items=items("pro"))
         usual.update(billing_cycle_anchor=BEGAN, cancel_at_period_end=False)
         self.emit("customer.subscription.created", stripe.Subscription, id, **usual | fields)
@@ -105,9 +105,20 @@ class Customer(stripe.HTTPClient):
     def delete(self) -> None:
         self.emit("customer.subscription.deleted", stripe.Subscription, "sub_1", status="canceled", ended_at=NOW - 60)
 
-    def pay(self, id: str, **metadata: str) -> None:
+    def pay(self, id: str, currency: str = "usd", **metadata: str) -> None:
         paid = {"status": "succeeded", "amount_received": 5000, "created": BEGAN, "customer": self.id}
-        self.emit("payment_intent.succeeded", stripe.PaymentIntent, id, metadata=metadata, **paid)
+        self.emit("payment_intent.succeeded", stripe.PaymentIntent, id, metadata=metadata, currency=currency, **paid)
+
+    def schedule(self, at: int, plan: str, seats: int) -> None:
+        phases = [{"start_date": at, "items": items(plan, seats)["data"]}]
+        fields = {"customer": self.id, "status": "active", "phases": phases}
+        self.emit("subscription_schedule.updated", stripe.SubscriptionSchedule, "sched_1", **fields)
+
+    def invoice(self, id: str, status: str, reason: str = "subscription_cycle") -> None:
+        self.emit("invoice.updated", stripe.Invoice, id, customer=self.id, status=status, billing_reason=reason)
+
+    def permit_overage(self) -> None:
+        ADMIN.put_entity_plan("acme", self.id, {"plan": "pro", "overage_limit": 1000 * CREDIT})
 
     def refund(self, id: str, payment: str, cents: int, *statuses: str) -> None:
         for status in statuses:
@@ -127,7 +138,7 @@ CANCEL, ACTIVE, PAST_DUE = {"cancel_at_period_end": True}, {"status": "active"},
 STORIES: dict[str, tuple[list[Json], tuple[str, str, int, str | None]]] = {
     "paid": ([{"status": "incomplete"}, ACTIVE], ("pro", "active", 2000, None)),
     "never_paid": ([{"status": "incomplete"}, {"status": "incomplete_expired"}], ("free", "active", 500, None)),
-    "trial": ([TRIAL], ("trial", "active", 1000, "pro")),
+    "trial": ([TRIAL], ("trial", "active", 1000, "free")),
     "trial_cancelled": ([TRIAL, CANCEL], ("trial", "active", 1000, "free")),
     "trial_ended": ([TRIAL, TRIAL_ENDS], ("pro", "active", 2000, None)),
     "seats": ([ACTIVE, *({"items": items("pro", n)} for n in (3, 2, 3))], ("pro", "active", 6000, None)),
@@ -206,6 +217,9 @@ def test_a_handler_is_overtaken_within_one_second() -> None:
 def test_overage_is_invoiced_once() -> None:
     customer = Customer("overage")
     customer.subscribe()
+    assert not customer.final_plan().get("overage_limit")
+    customer.permit_overage()
+    customer.update()
     with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
         price = {"credits": 2300 * CREDIT}
         advisor = {"type": "advisor_message", "model": "demo", "input_tokens": 900_000}
@@ -217,6 +231,69 @@ def test_overage_is_invoiced_once() -> None:
         customer.billing.on_period_closed(alert["entity"], alert["details"])
     assert [item["amount"] for item in customer.all("invoiceitem")] == [600]
     assert summary(customer.final_plan()) == ("pro", "active", 2000, None)
+
+
+def test_overage_ends_with_its_price() -> None:
+    customer = Customer("unpriced")
+    customer.subscribe()
+    customer.permit_overage()
+    customer.update(**CANCEL)
+    assert customer.final_plan()["then"]["overage_limit"] == 0
+    customer.update(items=items("trial"))
+    assert not customer.final_plan().get("overage_limit")
+
+
+def test_a_renewal_before_its_event_gives_what_is_paid_for() -> None:
+    end = int(time.time()) + 3
+    fewer, gone, lapsed, converted = everybody = [Customer(f"boundary{n}") for n in range(4)]
+    for customer in fewer, gone:
+        customer.schedule(end, "pro", 2)
+        fields: Json = {"schedule": "sched_1", "cancel_at_period_end": customer is gone}
+        customer.subscribe(items=items("pro", 5, end), billing_cycle_anchor=end, **fields)
+    for customer in lapsed, converted:
+        customer.subscribe(items=items("pro", 3, end), billing_cycle_anchor=end, status="trialing", trial_end=end)
+    while any("then" in customer.final_plan() for customer in everybody) or time.time() <= end:
+        assert time.time() < end + 60
+        time.sleep(0.2)
+    fewer.update(items=items("pro", 2))
+    converted.update(items=items("pro", 3), status="active")
+    for customer in gone, lapsed:
+        customer.update(status="canceled", ended_at=end)
+    assert [customer.final_plan()["period"]["granted"] / CREDIT for customer in everybody] == [4000, 500, 500, 6000]
+
+
+@in_any_order
+def test_a_released_schedule_changes_nothing(seed: int) -> None:
+    customer = Customer("released", seed)
+    customer.subscribe()
+    customer.schedule(PERIOD_END, "trial", 1)
+    customer.update(schedule="sched_1")
+    assert summary(customer.final_plan()) == ("pro", "active", 2000, "trial")
+    customer.update(schedule=None)
+    assert summary(customer.final_plan()) == ("pro", "active", 2000, None)
+
+
+@pytest.mark.parametrize("status", ["draft", "void", "uncollectible"])
+def test_paused_collection_withholds_only_an_unpaid_period(status: str) -> None:
+    customer = Customer(f"collection_{status}", 1)
+    customer.subscribe()
+    customer.invoice("in_1", "paid")
+    customer.invoice("in_2", "void", "subscription_update")
+    customer.update(pause_collection={"behavior": "keep_as_draft"})
+    assert customer.final_plan()["status"] == "active"
+    customer.invoice("in_3", status)
+    assert customer.final_plan()["status"] == "paused"
+    customer.invoice("in_4", "paid")
+    assert customer.final_plan()["status"] == "active"
+
+
+def test_a_pack_is_sold_without_tax_and_in_one_currency() -> None:
+    customer = Customer("taxed")
+    customer.objects["cs_1"] = shaped(stripe.checkout.Session, total_details={"amount_tax": 833})
+    customer.pay("pi_1", credits="100")
+    assert ADMIN.get_credit_grant("acme", customer.final_plan()["assignment"], "pi_1")["price"] == 41.67
+    with pytest.raises(ValueError, match="pi_2"):
+        customer.pay("pi_2", "inr", credits="100")
 
 
 def test_a_wrong_signature_is_refused() -> None:
