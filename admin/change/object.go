@@ -86,7 +86,7 @@ func (s *Setting) Says(value any) bool {
 		return !isEmpty(value)
 	}
 	switch s.Type.Kind() {
-	case reflect.Pointer, reflect.Map:
+	case reflect.Pointer, reflect.Map, reflect.String: // a json.Number is left out by being empty
 		return true
 	case reflect.Interface: // it is not declared
 		return value != false

@@ -245,3 +245,11 @@ func TestAFilesEntryWithAFormerAddressChangesNothing(t *testing.T) {
 		t.Errorf("(-before +after):\n%s", diff)
 	}
 }
+
+func TestAnExportKeepsAPriceOfZero(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.must(`PUT / {"name":"Acme"}`, `PUT /policies/free {"allowance":{"capability":"requests","amount":5,"cadence":"month","price":0}}`)
+	s.apply(0, s.export()["account.yaml"])
+	contains(t, fmt.Sprint(s.must("GET /policies/free")["allowance"]), "price:0")
+}
