@@ -3,7 +3,7 @@ import { Breadcrumbs, Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take } from "../api/client";
-import { hasCredits } from "../api/credits";
+import { balanceText, hasCredits } from "../api/credits";
 import { useMay, useMayBelow, useMe } from "../api/me";
 import { useAsk, useCapabilities, useMainCapability } from "../api/queries";
 import { Amount } from "./Amount";
@@ -75,7 +75,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
             <To key={b.assignment} plain="above" page="budgets" q={{ ...query, entity: k.id }}>
               <span>{k.name || k.id}<small>{budgetName(b)}<FromDefault of={b} /></small></span>
               {hasCredits(b) ? <i /> : <Bar budget={b} />}
-              <span className="right">{b.available == null ? "Unlimited" : <><Amount capability={b.capability} value={b.available} /> left</>}</span>
+              <span className="right">{hasCredits(b) ? balanceText(b) : b.available == null ? "Unlimited" : <><Amount capability={b.capability} value={b.available} /> left</>}</span>
             </To>
           )))}
         </>
