@@ -46,6 +46,9 @@ func readCheck(line []byte, account string) (c client.CheckRequest, err error) {
 	if c.OnExpiry != nil || c.Standing != "" {
 		return c, errors.New("on_expiry and standing name one call, and a line is sent many times: leave them out")
 	}
+	if account != "" && c.Account != "" && c.Account != account {
+		return c, fmt.Errorf("it names another account than --account %s: leave out one of them", account)
+	}
 	if c.Key != "" {
 		return c, nil
 	}

@@ -104,6 +104,9 @@ func (r *loadRun) report(elapsed time.Duration, seconds []Second, g Generator) *
 	}
 	rep.PerSecond = float64(rep.Calls) / elapsed.Seconds()
 	rep.Warnings = r.warnings(rep)
+	if r.sender.sawUnpriced.Load() {
+		rep.Warnings = append(rep.Warnings, "a model of the checks has no price, so its calls cost no dollars or credits: check its name")
+	}
 	return rep
 }
 
@@ -115,7 +118,7 @@ func (s *kindStats) report(k Kind, elapsed time.Duration) KindReport {
 
 func (l *Load) warnings(r *LoadReport) (all []string) {
 	if r.Errors > 0 {
-		all = append(all, fmt.Sprintf("%d requests failed: check the endpoints, the token and the account", r.Errors))
+		all = append(all, fmt.Sprintf("%d requests failed: check the endpoints, the token and the account. For a 400, send one of the checks by hand to see why", r.Errors))
 	}
 	if r.Ungoverned > 0 {
 		all = append(all, fmt.Sprintf("%d of %d calls were ungoverned: no budget applies to their entities and usage. For dollars or credits, give a model and its tokens with --checks", r.Ungoverned, r.Calls))
@@ -183,7 +186,7 @@ func (r *LoadReport) Judge(s SLO) bool {
 	}
 	r.SLO = s.withErrors().judge(r, func(k Kind, percent float64) time.Duration { return r.stats[k].latency.At(percent) })
 	if r.lacksGovernedCalls(s) {
-		got := fmt.Sprintf("none was admitted: %d ungoverned, %d refused", r.Ungoverned, r.Refused)
+		got := fmt.Sprintf("no budget has admitted one: %d ungoverned, %d refused", r.Ungoverned, r.Refused)
 		r.SLO = append(r.SLO, Verdict{Term: "governed calls", Got: got})
 	}
 	if r.EventsBeside != nil {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -26,6 +27,8 @@ type sender struct {
 	holdMS  int64    // of reservations
 	dryRun  bool     // checks are marked as repeated, so that no rate limit counts them
 	parsers fastjson.ParserPool
+
+	sawUnpriced atomic.Bool // a decision has said that its model has no price
 }
 
 // call is one request under construction.
@@ -171,10 +174,16 @@ func (s *sender) send(c *call, kind Kind, turn int) outcome {
 	if status := resp.StatusCode(); status != http.StatusOK && (kind != KindIngest || status != http.StatusAccepted) {
 		return outcome{code: httpStatus + strconv.Itoa(status)}
 	}
+	if bytes.Contains(resp.Body(), unpricedCode) {
+		s.sawUnpriced.Store(true)
+	}
 	return s.read(kind, resp.Body())
 }
 
-var okCode = []byte(`"code":"ok"`)
+var (
+	okCode       = []byte(`"code":"ok"`)
+	unpricedCode = []byte(`"code":"model_unpriced"`)
+)
 
 // read reads an answer. That of the common check, granted without a reservation, is only looked at.
 func (s *sender) read(kind Kind, body []byte) outcome {
