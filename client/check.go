@@ -123,6 +123,7 @@ type CheckResponse struct {
 	ListsProviders     bool `json:"lists_providers,omitempty"`     // a policy allows or blocks providers, so the call must go to the one that the check has named
 	Strict             bool `json:"strict,omitempty"`              // a strict policy applies: reserve the whole output limit, and lower it to what the budgets can pay
 	ConcurrencyLimited bool `json:"concurrency_limited,omitempty"` // the rate limit that has refused is a concurrency limit
+	EstimateLimited    bool `json:"estimate_limited,omitempty"`    // it counts estimates, so a settlement may make room
 	Foreign            bool `json:"foreign,omitempty"`             // what has refused is outside the key's own part of the tree: show its holder nothing of it
 	Ample              bool `json:"ample,omitempty"`               // with OnExpiry: the budgets have 1,000 such calls left, so a larger reservation would refuse nobody
 

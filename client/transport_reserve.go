@@ -68,19 +68,20 @@ func (t *Transport) reserveUntil(ctx context.Context, until time.Time, account s
 	}
 }
 
-// A response reaches its caller before its settlement frees its place under a concurrency limit. So a caller who makes
-// one call after another would be refused for a call that has ended.
+// A response reaches its caller before its settlement frees its place under a concurrency limit, or refunds its estimate to a
+// rate limit. So a caller who makes one call after another would be refused for a call that has ended.
 const settleWait = 2 * time.Second // for the settlements that this process has under way
 
 // endedElsewhere are the pauses for a settlement of another gateway, or for one whose stream has yet to close.
 var endedElsewhere = [...]time.Duration{0, 10 * time.Millisecond, 30 * time.Millisecond, 60 * time.Millisecond}
 
-// reserveAfterEnded reserves, and takes a refusal by a concurrency limit only once the calls that have ended are settled.
+// reserveAfterEnded reserves, and takes a refusal by such a limit only once the calls that have ended are settled.
 func (t *Transport) reserveAfterEnded(ctx context.Context, c CheckRequest) (*Reservation, error) {
 	for try := 0; ; try++ {
 		r, err := inOlderForms(c, func(c CheckRequest) (*Reservation, error) { return t.Client.Reserve(ctx, c, aiHoldTTL) })
 		denied, ok := errors.AsType[*DeniedError](err)
-		if !ok || !denied.Decision.ConcurrencyLimited || try == len(endedElsewhere) || !sleep(ctx, endedElsewhere[try]) {
+		settlementMayHelp := ok && (denied.Decision.ConcurrencyLimited || denied.Decision.EstimateLimited)
+		if !settlementMayHelp || try == len(endedElsewhere) || !sleep(ctx, endedElsewhere[try]) {
 			return r, err
 		}
 		if j, ok := t.journal().(interface{ Flush(context.Context) error }); ok {

@@ -178,6 +178,7 @@ type Decision struct {
 
 	Strict             bool `msgpack:",omitempty"` // a strict policy applies; also of a refusal
 	ConcurrencyLimited bool `msgpack:",omitempty"` // the rate limit that has refused is a concurrency limit
+	EstimateLimited    bool `msgpack:",omitempty"` // it counts estimates, so a settlement may make room
 	Foreign            bool `msgpack:",omitempty"` // the budget or policy that has refused is outside the own part of the call's key
 	Ample              bool `msgpack:",omitempty"` // of an allowed call with OnExpiry: it has the most headroom
 

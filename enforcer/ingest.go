@@ -332,7 +332,7 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 	if err := e.ship.secure(recs); err != nil {
 		return err
 	}
-	e.awaitHandBack(ctx, limited)
+	e.awaitHandBack(ctx, limited, quorum)
 	for _, r := range recs {
 		if err := e.conclude(ctx, r, began); err != nil {
 			return err

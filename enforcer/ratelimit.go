@@ -182,6 +182,9 @@ func (e *Enforcer) decideLimited(ctx context.Context, c *Call, d *Decision, sc *
 	}
 	refused, wait, err := e.rates.take(ctx, c, sc.claims, at, at.Add(e.wait(c)))
 	if err != nil {
+		for i := range sc.claims { // a grant may be on its way, and the caller's retry may need it elsewhere
+			e.rates.handBack(sc.claims[i].Pool)
+		}
 		return err
 	}
 	if refused >= 0 {
@@ -280,6 +283,7 @@ func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at t
 func (e *Enforcer) limited(d *Decision, c *rate.Claim, by claimed, wait int64) {
 	p, l := by.bound.rules, by.limiter
 	d.Code, d.RetryAfter, d.Policy, d.BoundTo, d.Detail = CodeRateLimited, wait, p.ID, by.bound.to, l.reached(e, c)
+	d.EstimateLimited = l.rule != nil && !l.request
 	if l.rule == nil {
 		d.RetryAfter, d.ConcurrencyLimited = concurrentRetry, true
 	}

@@ -269,6 +269,9 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	if d.RetryAfter > 0 {
 		w.intField("retry_after_ms", d.RetryAfter)
 	}
+	if d.EstimateLimited {
+		w.boolField("estimate_limited", true)
+	}
 	if d.ConcurrencyLimited {
 		w.boolField("concurrency_limited", true)
 	}

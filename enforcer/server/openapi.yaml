@@ -152,7 +152,7 @@ paths:
       parameters:
         - name: ack
           in: query
-          description: '`quorum` waits for the disks of a majority, `node` only for the disk of this node.'
+          description: '`quorum` waits for the disks of a majority, `node` for the disk of this node, and up to 0.1 s and a few round trips to free a place under a concurrency limit.'
           schema: {type: string, enum: [quorum, node], default: quorum}
       requestBody:
         required: true
@@ -507,6 +507,7 @@ components:
         ample: {type: boolean, description: 'If allowed with `on_expiry`, the budgets have 1,000 such calls left: a larger reservation would refuse nobody.'}
         foreign: {type: boolean, description: 'The budget or policy that has refused belongs to a named entity outside the key''s own part of the tree. Show the key''s holder nothing of it.'}
         concurrency_limited: {type: boolean, description: The rate limit that has refused is a concurrency limit.}
+        estimate_limited: {type: boolean, description: 'The rate limit that has refused counts estimates, such as tokens, so a settlement may make room before `retry_after_ms`.'}
         costly_reasoning: {type: boolean, description: 'If allowed, the output would cost more as reasoning. If the model may reason, reserve `reasoning_tokens`, too.'}
         priced: {type: boolean, description: 'If allowed, the price book has a price for all of the call''s usage.'}
         allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}

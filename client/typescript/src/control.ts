@@ -466,6 +466,7 @@ export type CheckResponse = {
   "denied_by"?: Denial;
   "derived"?: Record<string, Integer>;
   "detail"?: string;
+  "estimate_limited"?: boolean;
   "expires_at"?: string;
   "fallback"?: string;
   "foreign"?: boolean;

@@ -752,6 +752,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "denied_by": NotRequired[Denial],
     "derived": NotRequired[dict[str, int]],
     "detail": NotRequired[str],
+    "estimate_limited": NotRequired[bool],
     "expires_at": NotRequired[str],
     "fallback": NotRequired[str],
     "foreign": NotRequired[bool],
