@@ -342,7 +342,13 @@ func (c *chat) learnsFrom(earlier *chat) bool {
 // notSent judges the response to a call that the provider never got.
 func (c *chat) notSent() {
 	scanned := c.finding.refusal != "" && c.response.Header().Get(client.HeaderCode) == string(c.finding.refusal)
-	if !scanned && !c.hungUp() && !c.gateway.crashedIn(c.span) {
+	triedAnthropic := c.response.Body.String() == anthropicsOverload
+	isHealthy := !c.t.faults.During(oracle.Span{From: c.span.From - oracle.Grace, To: c.span.To})
+	switch {
+	case scanned, c.hungUp(), c.gateway.crashedIn(c.span):
+	case triedAnthropic && isHealthy: // only a budget may have kept it from the other vendor
+		c.t.addRefusal(oracle.Refusal{Span: c.span, Call: c.Call, Wanted: c.most()})
+	default:
 		c.t.refusedByGateway(c.Call, c.span, c.most(), c.response)
 	}
 	if c.hungUp() && c.t.waits { // its last check may have been before it waited
@@ -350,7 +356,7 @@ func (c *chat) notSent() {
 	}
 	// A policy's full hold follows a smaller one, which is released if the full one is refused.
 	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.Settled.To}, Total: c.most()}}
-	if !c.step.has("stream") && c.finding.mark == "" && !c.strict { // a request is scanned while it has its reservation
+	if !c.step.has("stream") && c.finding.mark == "" && !c.strict && !triedAnthropic { // a request is scanned while it has its reservation
 		c.Holds = nil
 	}
 }
@@ -374,3 +380,5 @@ func (t *tenant) refusedByGateway(c *oracle.Call, span oracle.Span, wanted oracl
 
 // statusOverloaded is what Anthropic's clients get in place of a 503.
 const statusOverloaded = 529
+
+const anthropicsOverload = `{"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}`

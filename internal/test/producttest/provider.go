@@ -118,7 +118,7 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.serveChat(w, r, body.providerRequest)
 	case r.URL.Path == "/v1/messages":
 		w.WriteHeader(statusOverloaded)
-		fmt.Fprint(w, `{"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}`)
+		fmt.Fprint(w, anthropicsOverload)
 	case r.URL.Path == "/v1/messages/batches":
 		prompt, _ := p.accept(body.Requests[0].Params)
 		for _, q := range body.Requests {

@@ -164,6 +164,19 @@ func TestAConcurrencyLimitRefusesNoSequentialCaller(t *testing.T) {
 	})
 }
 
+func TestATokenLimitRefusesNoSequentialCaller(t *testing.T) {
+	within(t, "key k1 kim", func(a *tenant) {
+		limit := object{"capability": "tokens", "limit": 1000, "every": "day"}
+		a.insist(http.MethodPut, a.path("/policies/p"), object{"default": true, "rate_limits": []object{limit}}, nil)
+		for i := range 6 {
+			o := &order{relentless: true, beyondLimit: -590}
+			if w := a.ask(context.Background(), a.gateways[gatewayNames[i/2%2]], clientAPIs["chat"], o, object{"max_tokens": 600}); w.Code != http.StatusOK {
+				t.Fatalf("call %d: %s", i, w.Body)
+			}
+		}
+	})
+}
+
 func TestOverspendIsMeasuredWithItsCause(t *testing.T) {
 	within(t, "key k1 kim\nbudget web usd 3000000", func(a *tenant) { // 150 output tokens
 		a.ask(context.Background(), a.gateways["g1"], clientAPIs["chat"], &order{relentless: true, beyondLimit: 100}, object{"max_tokens": 100})

@@ -140,4 +140,13 @@ var limitBugs = []bug{
 		new:    "false",
 		test:   "TestOwnChecksPassOnlyIfGovernedAndSpendOnlyIfAsked",
 	},
+	{
+		name:   "limits: the gateway does not wait for a refund",
+		breaks: "a sequential caller is refused by a limit on tokens",
+		file:   "enforcer/ratelimit.go",
+		old:    "l.rule != nil && !l.request",
+		new:    "false",
+		test:   "TestATokenLimitRefusesNoSequentialCaller",
+		in:     "internal/test/producttest",
+	},
 }
