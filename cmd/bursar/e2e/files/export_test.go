@@ -138,7 +138,12 @@ accounts:
 		if strings.Contains(said, "may fail") {
 			t.Errorf("the dry run of %s warns in vain:\n%s", name, said)
 		}
-		fresh.hasNoDrift(file)
+		// What has a mask is missing until services.yaml. The dry run and the write have each warned of it.
+		if masked := strings.Count(said, "its url is masked") / 2; name == "account.yaml" && masked > 0 {
+			contains(t, fresh.apply(4, file, "--dry-run", "--exit-code"), fmt.Sprintf("Dry run: %d to create, 0 to change", masked))
+		} else {
+			fresh.hasNoDrift(file)
+		}
 	}
 	if diff := cmp.Diff(first, fresh.export()); diff != "" {
 		t.Errorf("(-first +second):\n%s", diff)
