@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
@@ -17,6 +18,8 @@ type rates struct {
 	node  *rate.Node
 	began time.Time // zero of the milliseconds that package rate counts
 	wake  chan struct{}
+
+	isFailing atomic.Bool // the latest report was lost
 
 	mu   sync.Mutex
 	next chan struct{} // closed when the next report has ended
@@ -72,6 +75,7 @@ func (r *rates) report(ctx context.Context, tick bool) (again bool, rest time.Du
 	wait, cancel := context.WithTimeout(ctx, afar(r.e.peers, ratesWait))
 	defer cancel()
 	answer, err := r.e.peers.Rates(wait, report)
+	r.isFailing.Store(err != nil)
 	if err != nil {
 		r.node.Lost()
 		r.over()
@@ -159,6 +163,10 @@ const handBackWait = 500 * time.Millisecond
 // awaitReport waits until the leader has a report, so that the caller's next call finds what this one has handed back,
 // on any node. It does not wait for a leader that is absent.
 func (r *rates) awaitReport(ctx context.Context, report uint64) {
+	r.awaitReportUnless(ctx, report, func() bool { return false })
+}
+
+func (r *rates) awaitReportUnless(ctx context.Context, report uint64, givesUp func() bool) {
 	if report == 0 {
 		return
 	}
@@ -170,6 +178,9 @@ func (r *rates) awaitReport(ctx context.Context, report uint64) {
 		}
 		select {
 		case <-over:
+			if givesUp() {
+				return
+			}
 		case <-timeout:
 			return
 		case <-ctx.Done():

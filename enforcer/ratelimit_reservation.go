@@ -123,19 +123,15 @@ func (e *Enforcer) returnPermits(settlements []limitedSettlement) {
 	}
 }
 
-// nodeAckPatience is short, because ack=node must stay quick while a leader that has failed is not yet missed.
-const nodeAckPatience = 100 * time.Millisecond
-
 // awaitHandBack waits until the leader has what these settlements have handed back, and for nothing of other calls.
 func (e *Enforcer) awaitHandBack(ctx context.Context, settlements []limitedSettlement, quorum bool) {
 	var report uint64
 	for _, s := range settlements {
 		report = max(report, e.reportOf(s.reservation))
 	}
-	if report != 0 && !quorum {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, afar(e.peers, nodeAckPatience))
-		defer cancel()
+	if !quorum { // it must stay quick while a leader that has failed is not yet missed
+		e.rates.awaitReportUnless(ctx, report, e.rates.isFailing.Load)
+		return
 	}
 	e.rates.awaitReport(ctx, report)
 }

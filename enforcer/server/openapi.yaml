@@ -152,7 +152,7 @@ paths:
       parameters:
         - name: ack
           in: query
-          description: '`quorum` waits for the disks of a majority, `node` for the disk of this node, and up to 0.1 s and a few round trips to free a place under a concurrency limit.'
+          description: '`quorum` waits for the disks of a majority, `node` for the disk of this node, and under a concurrency limit up to half a second for a leader that it can reach.'
           schema: {type: string, enum: [quorum, node], default: quorum}
       requestBody:
         required: true
