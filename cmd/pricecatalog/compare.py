@@ -7,7 +7,7 @@ It prints the first day of each difference. Either list may be wrong, so look ea
 
 import sys
 from collections.abc import Iterator
-from datetime import date, datetime, time, timezone
+from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -62,7 +62,7 @@ def differences(model: Any, words: list[str], today: date) -> Iterator[str]:
     for day in sorted({today} | {day for day in days if day > today}):
         ours = prices_on(words, day)
         for tier in ["", *tiers]:
-            theirs = model.get_prices(datetime.combine(day, time.max, timezone.utc), {"service_tier": tier})
+            theirs = model.get_prices(datetime.combine(day, time.max, UTC), {"service_tier": tier})
             for short, field in FIELDS.items():
                 name = f"{short}:{tier}" if tier else short
                 price = getattr(theirs, field, None)
@@ -77,7 +77,7 @@ def differences(model: Any, words: list[str], today: date) -> Iterator[str]:
 
 def main(path: Path) -> None:
     catalog = read_catalog(path)
-    today = datetime.now(timezone.utc).date()
+    today = datetime.now(UTC).date()
     compared = 0
     for provider in providers:
         if provider.id not in PREFIXES:
