@@ -209,7 +209,9 @@ func (e *Event) Derive(c *Capability, estimated EstimatedCosts) (amount int64, o
 	}
 	if _, derived := was.at(-1); derived || !has(e.Usage, c.ID) {
 		rate := rateOf(&own)
-		rates[0], amount, ok = rate.String(), saturate.Add(amount, rate.Of(estimated.bound(-1, rest), c.Decimals)), ok || has(e.Usage, CapUSD)
+		rates[0] = rate.String()
+		amount = saturate.Add(amount, rate.Of(estimated.bound(-1, rest), c.Decimals))
+		ok = ok || has(e.Usage, CapUSD)
 	} else if len(parts) == 0 {
 		return amountOf(e.Usage, c.ID), true
 	}
@@ -232,7 +234,6 @@ func (t *txn) followCost(x *correction) {
 		return // a node of the release before sees only metadata there
 	}
 	e := x.event
-	hasEstimate := t.s.version() >= Version10 && e.line.Event.HasEstimate()
 	for _, name := range slices.Sorted(maps.Keys(e.line.Event.Metadata)) {
 		id, derived := strings.CutPrefix(name, MetadataRate)
 		c := t.s.caps[id]
@@ -248,7 +249,7 @@ func (t *txn) followCost(x *correction) {
 			if !ok {
 				return 0
 			}
-			if hasEstimate && by != 0 {
+			if by != 0 && t.s.version() >= Version10 && x.isBounded(c, part) {
 				return max(-counts, x.followEstimate(c, rate, part, usd+by))
 			}
 			return max(-counts, rate.Of(usd+by, c.Decimals)-rate.Of(usd, c.Decimals))

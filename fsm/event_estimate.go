@@ -116,7 +116,9 @@ func shrink(usd, part, whole int64) int64 {
 // the cost alone, stay apart from that.
 func (e *correctedEvent) countDerived(l *Line) {
 	isByHand := l.Kind == KindAdjust && !has(l.Event.Usage, CapUSD)
-	if isByHand || !l.Event.HasEstimate() {
+	hasEstimate := l.Event.HasEstimate()
+	isWorstCase := hasEstimate || l.Event.Basis == Held
+	if isByHand || !isWorstCase {
 		return
 	}
 	if e.derived == nil {
@@ -131,9 +133,19 @@ func (e *correctedEvent) countDerived(l *Line) {
 			e.derived[partCapability{-1, q.Capability}] -= q.Amount
 		}
 	}
-	if l.Kind != KindAdjust {
+	pricesEstimate := hasEstimate && l.Kind != KindAdjust
+	setsCost := !hasEstimate && l.Kind != KindReprice
+	if pricesEstimate || setsCost {
 		e.estimated = maps.Clone(e.derived)
 	}
+}
+
+// isBounded reports whether a part's derived amount follows an estimate, and not its cost. For a repricing, a reservation that
+// was charged without an estimate has that charge as its bound: nobody knows what the call has used.
+func (x *correction) isBounded(c *Capability, part int) bool {
+	wasChargedInFull := x.event.estimated[partCapability{part, c.ID}] > 0
+	repricesWorstCase := x.c.Kind == KindReprice && wasChargedInFull
+	return repricesWorstCase || x.event.line.Event.HasEstimate()
 }
 
 // partCapability names an amount of a part, or for -1 of the call itself.

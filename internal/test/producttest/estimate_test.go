@@ -1,6 +1,7 @@
 package producttest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -22,15 +23,22 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 			in.do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit", "from_cost": object{"rate": "1000000"}}}})
 			in.do("PUT "+account+"/assignments", object{"assignments": []object{{"entity": "acme", "capability": "credits", "limit": int64(1e12), "cadence": "never"}}})
 			random := rand.New(rand.NewPCG(*firstSeed, 0))
-			for n := range 12 {
+			for n := range 18 {
 				id, runs := fmt.Sprint("m", n), int64(1+n%2)
 				input, limit, seen := 1+random.Int64N(900), 1000+random.Int64N(9000), random.Int64N(2000)
+				hasEstimate := n < 12 // gateways up to 0.8.0 send none
+				var firstCharge int64
 				setPrices := func() (credits int64) {
 					perInput, perOutput := 1+random.Int64N(9), 1+random.Int64N(9)
 					prices := object{"input_cost_per_token": float64(perInput) / 1e6, "output_cost_per_token": float64(perOutput) / 1e6}
 					in.do("PUT /v1/prices/overrides/"+id+"?effective_at=1999-12-31T00:00:00Z", prices)
 					if version < fsm.Version10 {
 						return runs * (input*perInput + limit*perOutput)
+					}
+					if !hasEstimate {
+						worstCase := runs * (input*perInput + limit*perOutput)
+						firstCharge = cmp.Or(firstCharge, worstCase)
+						return min(firstCharge, worstCase)
 					}
 					return runs * (input*perInput + min(seen, limit)*perOutput)
 				}
@@ -49,7 +57,9 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 				}
 				usage, estimate := object{"input_tokens": input, "output_tokens": limit}, fmt.Sprintf("input_tokens=%d,output_tokens=%d", input, seen)
 				event := object{"id": id, "account": "acme", "entities": []string{"acme"}, "model": id, "basis": "held", "usage": usage}
-				event["metadata"] = object{"bursar.estimate": estimate + ";" + estimate}
+				if hasEstimate {
+					event["metadata"] = object{"bursar.estimate": estimate + ";" + estimate}
+				}
 				if runs > 1 {
 					event["parts"] = []object{{"model": id, "usage": usage}}
 				}
@@ -59,7 +69,7 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 				expect("a repricing", reprice())
 				want = reprice()
 				expect("a second repricing", want)
-				if runs == 1 && version >= fsm.Version10 {
+				if runs == 1 && hasEstimate && version >= fsm.Version10 {
 					for _, cost := range []int64{want + 1, want - 1, want + 2, 1} {
 						in.do("POST "+account+"/adjustments", object{"id": fmt.Sprint(id, cost), "event_id": id, "kind": "adjust", "usage": object{"usd": 1000 * cost}})
 						expect("an adjustment", min(want, cost))
