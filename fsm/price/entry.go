@@ -43,8 +43,8 @@ const (
 // Equal reports whether two entries say the same.
 func (e *Entry) Equal(o *Entry) bool {
 	return e.Name == o.Name && e.Provider == o.Provider && slices.Equal(e.Aliases, o.Aliases) && slices.Equal(e.Prices, o.Prices) &&
-		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts && e.OffPeak.equal(o.OffPeak) &&
-		slices.EqualFunc(e.Schedule, o.Schedule, Change.equal)
+		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts &&
+		e.OffPeak.equal(o.OffPeak) && slices.EqualFunc(e.Schedule, o.Schedule, Change.equal)
 }
 
 // Basic reports whether cluster version 1 can store the entries.

@@ -84,9 +84,11 @@ func (e *Entry) checkSchedule(f *Faults) {
 // parseChangeTime reads the time of a change. As in LiteLLM, one without a zone is in UTC.
 func parseChangeTime(text string) (at int64, ok bool) {
 	text = strings.Replace(text, " ", "T", 1)
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t.UnixMilli(), t.UnixMilli() > 0 && t.UTC().Year() <= 9999
+	for _, clock := range []string{"15:04:05", "15:04"} {
+		for _, zone := range []string{"Z07:00", "Z0700", "Z07", ""} {
+			if t, err := time.Parse("2006-01-02T"+clock+zone, text); err == nil {
+				return t.UnixMilli(), t.UnixMilli() > 0 && t.UTC().Year() <= 9999
+			}
 		}
 	}
 	return 0, false

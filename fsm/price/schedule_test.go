@@ -123,6 +123,15 @@ func TestAChangeOutlivesAListThatHasCaughtUp(t *testing.T) {
 	}
 }
 
+func TestAChangesTimeIsReadWithEveryFormOfZone(t *testing.T) {
+	want := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
+	for _, clock := range []string{"T00:00", " 00:00:00Z", "T00:00:00+0000", "T05:30:00.0+0530", "T01:00+01", "T01:00+01:00"} {
+		if at, ok := parseChangeTime("2027-01-01" + clock); !ok || at != want {
+			t.Errorf("%s: %d, %v; want %d", clock, at, ok, want)
+		}
+	}
+}
+
 func TestAChangeThatCannotBeAppliedMarksItsModel(t *testing.T) {
 	for _, schedule := range []string{
 		`{}`, `[1]`, `[{"input_cost_per_token":1}]`, `[{"effective_at":"2027-01-01","input_cost_per_token":1}]`,

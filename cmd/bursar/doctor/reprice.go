@@ -18,13 +18,14 @@ func checkLateChanges(ctx context.Context, c Check, admin *client.Admin, account
 	for _, account := range accounts {
 		named := map[string]bool{}
 		for _, change := range slices.Backward(changes) { // the command for the earliest change covers the later ones
-			models, err := within(ctx, func(ctx context.Context) ([]string, error) { return modelsCalled(ctx, admin, account, change) })
+			calls := lateCalls{admin, account, change}
+			models, err := within(ctx, calls.models)
 			if err != nil {
 				c.unread(err)
 				return
 			}
 			for _, model := range slices.DeleteFunc(models, func(model string) bool { return named[model] }) {
-				named[model], err = within(ctx, func(ctx context.Context) (bool, error) { return needsRepricing(ctx, admin, account, model, change) })
+				named[model], err = within(ctx, func(ctx context.Context) (bool, error) { return calls.needRepricing(ctx, model) })
 				if err != nil {
 					c.unread(err)
 					return
@@ -38,10 +39,17 @@ func checkLateChanges(ctx context.Context, c Check, admin *client.Admin, account
 	}
 }
 
-// modelsCalled returns the models that an account has called around the time in which a change was not known.
-func modelsCalled(ctx context.Context, admin *client.Admin, account string, change client.LatePriceChange) (models []string, _ error) {
-	filter := client.UsageFilter{Bucket: "month", GroupBy: []string{"model"}, From: change.EffectiveAt.Add(-32 * day), To: change.KnownAt}
-	for sum, err := range admin.Usage(ctx, account, filter) {
+// lateCalls are an account's calls in the time in which a change of prices was not known.
+type lateCalls struct {
+	admin   *client.Admin
+	account string
+	client.LatePriceChange
+}
+
+// models returns the models that the account has called around that time.
+func (c lateCalls) models(ctx context.Context) (models []string, _ error) {
+	filter := client.UsageFilter{Bucket: "month", GroupBy: []string{"model"}, From: c.EffectiveAt.Add(-32 * day), To: c.KnownAt}
+	for sum, err := range c.admin.Usage(ctx, c.account, filter) {
 		if err != nil {
 			return nil, err
 		}
@@ -53,18 +61,29 @@ func modelsCalled(ctx context.Context, admin *client.Admin, account string, chan
 	return slices.Compact(models), nil
 }
 
-// needsRepricing reports whether a change concerns a model's first lines after it, and any of them has another cost by now.
-func needsRepricing(ctx context.Context, admin *client.Admin, account, model string, change client.LatePriceChange) (bool, error) {
-	isChanged := func(entry *string) bool { return entry != nil && slices.Contains(change.Models, *entry) }
+// needRepricing looks at both ends of a model's lines, because an interrupted repricing has done only the first ones.
+func (c lateCalls) needRepricing(ctx context.Context, model string) (bool, error) {
+	lines := client.LedgerFilter{Model: model, From: c.EffectiveAt, To: c.KnownAt}
+	if differs, err := c.costDiffers(ctx, lines); differs || err != nil {
+		return differs, err
+	}
+	lines.OldestFirst = true
+	return c.costDiffers(ctx, lines)
+}
+
+// costDiffers finds a line that the change concerns, and reports whether the calls from there on have another cost by now.
+func (c lateCalls) costDiffers(ctx context.Context, lines client.LedgerFilter) (bool, error) {
+	isChanged := func(entry *string) bool { return entry != nil && slices.Contains(c.Models, *entry) }
+	isChangedPart := func(p client.LedgerPart) bool { return isChanged(p.PriceModel) }
 	read := 0
-	for line, err := range admin.Ledger(ctx, account, client.LedgerFilter{Model: model, From: change.EffectiveAt, To: change.KnownAt, OldestFirst: true}) {
+	for line, err := range c.admin.Ledger(ctx, c.account, lines) {
 		read++
 		if err != nil || read > maxLinesSampled {
 			return false, err
 		}
-		if isChanged(line.PriceModel) || slices.ContainsFunc(line.Parts, func(p client.LedgerPart) bool { return isChanged(p.PriceModel) }) {
-			trial := client.Repricing{Model: model, From: &change.EffectiveAt, To: &change.KnownAt, DryRun: true}
-			page, err := admin.Reprice(ctx, account, trial)
+		if isChanged(line.PriceModel) || slices.ContainsFunc(line.Parts, isChangedPart) {
+			trial := client.Repricing{Model: lines.Model, From: &line.At, To: &c.KnownAt, DryRun: true}
+			page, err := c.admin.Reprice(ctx, c.account, trial)
 			return len(page.Items) > 0, err
 		}
 	}
