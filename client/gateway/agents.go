@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -55,15 +54,15 @@ func forCodex(resp *http.Response) {
 	if resp.StatusCode != http.StatusTooManyRequests {
 		return
 	}
-	const longestWait = 60 // seconds
+	const longestWait = time.Minute
 	resets, _ := time.Parse(time.RFC3339, resp.Header.Get(client.HeaderResetsAt))
 	if !isFinal(resp) {
-		wait, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
+		wait, _ := retryAfter(resp.Header)
 		if wait <= longestWait {
 			resp.StatusCode = http.StatusServiceUnavailable
 			return
 		}
-		resets = time.Now().Add(time.Duration(wait) * time.Second)
+		resets = time.Now().Add(wait)
 	}
 	rewriteError(resp, func(e map[string]any) {
 		message, _ := e["message"].(string)

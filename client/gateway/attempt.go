@@ -81,7 +81,9 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	}
 	givenUp := func(waited time.Duration) { g.noteSilence(a, waited) }
 	var ctx context.Context
-	ctx, a.watchdog = newWatchdog(c.r.Context(), c.buffer.Watching(g.baseFor(c, to)), firstByte, to.silenceAfterLeaving(c.request.Stream), givenUp)
+	ctx, a.watchdog = newWatchdog(c.r.Context(), c.buffer.Watching(g.baseFor(c, to)), firstByte, to.silenceAfterLeaving(c.request.Stream))
+	a.watchdog.givenUp = givenUp
+	a.watchdog.amongOthers = spare || !to.isFirstChoice
 	defer context.AfterFunc(c.r.Context(), a.watchdog.clientLeft)()
 	g.metrics.running.Inc()
 

@@ -1,9 +1,7 @@
 package gateway
 
 import (
-	"bytes"
 	"cmp"
-	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -18,63 +16,63 @@ import (
 //
 // Invariant: every attempt ends once. The kept one ends in settle, or with the response to the client.
 
-// hope says how likely a client's retry is, and that it cures a failure.
-type hope int
+// failureRank orders failures by how likely a client is to retry them with success.
+type failureRank int
 
 const (
-	hopeless hope = iota
-	distant       // no client waits until it is cured
-	disputed      // a substitute blames the request, which says more than a failure that no retry cures
-	doubtful      // only some clients retry it
-	curable
-	curableAtFirstChoice // what the client would have got without further providers
+	rankFinal         failureRank = iota
+	rankLasting                   // no client waits until it is cured
+	rankDisputed                  // a substitute blames the request, which says more than a failure that no retry cures
+	rankRetriedBySome             // only some clients retry it
+	rankRetryable
+	rankRetryableAtFirstChoice // what the client would have got without further providers
 )
 
-// longestRetryAfter is what the vendors' SDKs wait for.
-const longestRetryAfter = time.Minute
+// longestRetryAfter is what OpenAI's SDK waits for: MAX_RETRY_AFTER_DELAY in openai-python.
+const longestRetryAfter = 2 * time.Minute
 
 // isDisputed reports whether a substitute has refused the request for no known reason, so that another provider may take it.
 func (a *providerAttempt) isDisputed(at route) bool {
 	return at.isSubstitute && a.Result == attempt.Rejected && a.isUnexplained() && a.Status != http.StatusUnavailableForLegalReasons
 }
 
-func (a *providerAttempt) hope(at route) hope {
+func (a *providerAttempt) rank(at route) failureRank {
 	isRetried := a.response == nil || a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError
 	switch {
 	case a.isDisputed(at) && !at.mayBeIssuer:
-		return disputed
+		return rankDisputed
 	case a.Result != attempt.Failed:
-		return hopeless
+		return rankFinal
 	case a.failedEarly():
-		return doubtful
+		return rankRetriedBySome
 	case !isRetried, a.response != nil && isFinal(a.response):
-		return hopeless
+		return rankFinal
 	case a.reading != nil && a.reading.Cause == vendorerror.OutOfCredit, a.RetryAfter > longestRetryAfter:
-		return distant
+		return rankLasting
 	case at.isFirstChoice:
-		return curableAtFirstChoice
+		return rankRetryableAtFirstChoice
 	}
-	return curable
+	return rankRetryable
 }
 
 // keptFailure is the failed attempt of a call that its client gets if no provider serves it.
 type keptFailure struct {
-	attempt *providerAttempt // nil: none has any hope
+	attempt *providerAttempt // nil: every failure was final
 	request *provider.Request
-	hope    hope
+	rank    failureRank
 
 	ofSearch  bool // its provider was only asked whether it is the issuer
 	wasPaused bool // its provider had failed before
 	yields    bool // the last attempt says more
 }
 
-// offer keeps an attempt if it has more hope than those before.
-func (k *keptFailure) offer(g *Gateway, c *call, a *providerAttempt, at route, h hope) {
-	if h <= k.hope {
+// offer keeps an attempt if it ranks above those before.
+func (k *keptFailure) offer(g *Gateway, c *call, a *providerAttempt, at route, rank failureRank) {
+	if rank <= k.rank {
 		return
 	}
 	k.drop(g)
-	*k = keptFailure{attempt: a, request: at.request, hope: h, ofSearch: at.mayBeIssuer}
+	*k = keptFailure{attempt: a, request: at.request, rank: rank, ofSearch: at.mayBeIssuer}
 	k.wasPaused = g.health.Paused(c.who.Account, c.retryKey, at.target())
 }
 
@@ -105,8 +103,8 @@ func (k *keptFailure) replaces(last *providerAttempt, err error) bool {
 	case last.reading == nil:
 		return last.Result == attempt.Failed
 	case last.reading.MayStillRun(): // other providers are untried, and every client retries a timeout
-		return k.hope == curableAtFirstChoice
-	case k.hope <= disputed, k.attempt.charged: // a retry is futile or costs money, so an error that blames the request stands
+		return k.rank == rankRetryableAtFirstChoice
+	case k.rank <= rankDisputed, k.attempt.charged: // a retry is futile or costs money, so an error that blames the request stands
 		return last.Result == attempt.Failed || last.Lacks
 	case last.reading.Cause == vendorerror.RequestFault: // in a long outage, an agent must learn that its context is full
 		return !k.wasPaused
@@ -153,8 +151,7 @@ func (a *providerAttempt) readBody() bool {
 	if a.failedEarly() { // it is in memory
 		return true
 	}
-	body, err := io.ReadAll(io.LimitReader(a.response.Body, maxTranslatedError))
-	a.response.Body = readCloser{bytes.NewReader(body), a.response.Body}
+	body, err := bufferBody(a.response, maxTranslatedError)
 	return err == nil && len(body) < maxTranslatedError
 }
 

@@ -123,6 +123,23 @@ func TestTheClientGetsTheErrorThatHelpsIt(t *testing.T) {
 	}
 }
 
+func TestTheOnlyProvidersSlowErrorArrivesWhole(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, func(w http.ResponseWriter, _ *http.Request, _ string) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusBadRequest)
+			w.(http.Flusher).Flush()
+			time.Sleep(2 * silenceInError)
+			w.Write([]byte(`{"error":{"message":"The prompt is too long."}}`))
+		})
+		status, _, body := retryingClient{timeout: time.Hour}.try(r.rig, r.url+chatPath, `{"model":"m",`+hello+`}`)
+		if status != http.StatusBadRequest || !strings.Contains(body, "too long") {
+			t.Errorf("%d: %s", status, body)
+		}
+	})
+}
+
 func TestNoHeaderOfAnErrorRepeatsTheCredential(t *testing.T) {
 	t.Parallel()
 	r := newScripted(t, ports{}, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {

@@ -62,7 +62,8 @@ func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerS
 			g.beginSearch(c, a, routes, s)
 		}
 		nextRespondsSoon := len(routes) > 1 && !g.health.Hangs(c.who.Account, routes[1].target())
-		return s.begun() || a.mayFailOver || a.isDisputed(to) && nextRespondsSoon
+		nextMayAccept := a.isDisputed(to) && nextRespondsSoon
+		return s.begun() || a.mayFailOver || nextMayAccept
 	}
 	if a.Result == attempt.Served {
 		g.searches.Put(c.who.Account, s.digest, searchResult{to.target(), to.lacksReasoning, s.Incomplete()}, searchesKept)
@@ -71,7 +72,8 @@ func (g *Gateway) goesOn(c *call, a *providerAttempt, routes []route, s *issuerS
 	unfit := a.reading != nil && a.reading.Cause == vendorerror.RequestFault && !to.lacksReasoning && !s.Essential
 	// Nor must its timeout, or a 404 for an id that it has never seen.
 	cannotHelp := a.isTimeoutOrNotFound() && !to.lacksReasoning && !a.isRecorded()
-	failsAnyway := to.lacksReasoning && (a.mayFailOver || s.isBySubstitute)
+	mayGoElsewhere := a.mayFailOver || s.isBySubstitute
+	failsAnyway := to.lacksReasoning && mayGoElsewhere
 	switch {
 	case a.isUnexplained() && !failsAnyway:
 		s.Refused(to)
@@ -188,7 +190,9 @@ func (g *Gateway) routesAfter(c *call, routes []route, s *issuerSearch) []route 
 }
 
 // endSearch returns the result of a search without success. failed is a later attempt that is still open, or nil.
-func (g *Gateway) endSearch(c *call, s *issuerSearch, kept *keptFailure, failed *providerAttempt, outage bool) (*providerAttempt, error) {
+func (g *Gateway) endSearch(
+	c *call, s *issuerSearch, kept *keptFailure, failed *providerAttempt, outage bool,
+) (*providerAttempt, error) {
 	if failed != nil {
 		kept.passOver(g, failed)
 	}

@@ -137,7 +137,8 @@ func (g *Gateway) narrow(k *known, account string, refs []provider.Reference, al
 		}
 	}
 	// Only the provider that has made an item is sure to accept it again.
-	if i := slices.IndexFunc(to, func(t route) bool { return t.is(last.Provider, last.Scope) }); i > 0 && !g.health.Paused(account, attempt.Request{}, to[i].target()) {
+	isIssuer := func(t route) bool { return t.is(last.Provider, last.Scope) }
+	if i := slices.IndexFunc(to, isIssuer); i > 0 && !g.health.Paused(account, attempt.Request{}, to[i].target()) {
 		first := to[i]
 		to = slices.Insert(slices.Delete(to, i, i+1), 0, first)
 		markFirstChoice(to)
@@ -204,13 +205,19 @@ func peek(resp *http.Response) []byte {
 }
 
 func peekUpTo(resp *http.Response, limit int64) []byte {
+	head, _ := bufferBody(resp, limit) // the body's next reader gets the error
+	return head
+}
+
+// bufferBody reads the beginning of a body, and leaves all of it to be read again.
+func bufferBody(resp *http.Response, limit int64) ([]byte, error) {
 	whole, err := io.ReadAll(io.LimitReader(resp.Body, limit))
 	var rest io.Reader = resp.Body
 	if err != nil {
 		rest = failingReader{err}
 	}
 	resp.Body = readCloser{io.MultiReader(bytes.NewReader(whole), rest), resp.Body}
-	return whole
+	return whole, err
 }
 
 type failingReader struct{ err error }

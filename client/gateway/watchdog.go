@@ -77,6 +77,7 @@ type watchdog struct {
 	silence      *failover.Silence
 	givenUp      func(waited time.Duration) // is told at once of a silence after which the client has left
 	wasSilent    atomic.Bool                // the client has left after a long silence
+	amongOthers  bool                       // the call has other providers, so an error that stalls is not waited for
 
 	mu        sync.Mutex
 	timer     *time.Timer
@@ -88,13 +89,12 @@ type watchdog struct {
 }
 
 // newWatchdog returns the context of a request that outlives its client's, and the watchdog that ends it.
-func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afterLeaving time.Duration, givenUp func(time.Duration)) (context.Context, *watchdog) {
+func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afterLeaving time.Duration) (context.Context, *watchdog) {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(client), maxCall)
 	ctx, end := context.WithCancelCause(ctx)
 	cancel := func(cause error) { end(cause); stop() }
 	w := &watchdog{base: base, cancel: cancel, afterLeaving: afterLeaving, firstByte: time.Now().Add(firstByte), pending: noFirstByte}
 	ctx, w.silence = failover.MeasureSilence(ctx, time.Now())
-	w.givenUp = givenUp
 	w.timer = time.AfterFunc(firstByte, w.expire)
 	return ctx, w
 }
@@ -103,19 +103,19 @@ func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afte
 func (w *watchdog) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := w.base.RoundTrip(r)
 	if err == nil {
-		resp.Body = &watchedResponse{resp.Body, w, resp.StatusCode >= http.StatusBadRequest}
+		resp.Body = &watchedResponse{resp.Body, w, w.amongOthers && resp.StatusCode >= http.StatusBadRequest}
 	}
 	return resp, err
 }
 
 type watchedResponse struct {
 	io.ReadCloser
-	watchdog *watchdog
-	isError  bool
+	watchdog     *watchdog
+	mustNotStall bool
 }
 
 func (b *watchedResponse) Read(p []byte) (int, error) {
-	if b.isError {
+	if b.mustNotStall {
 		defer time.AfterFunc(silenceInError, b.watchdog.stop).Stop()
 	}
 	n, err := b.ReadCloser.Read(p)

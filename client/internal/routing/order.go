@@ -84,7 +84,12 @@ func (h *Health) Hangs(account string, t attempt.Target) bool {
 
 // PausedLast moves the paused providers behind the others, in place.
 func PausedLast[T any](h *Health, routes []T, targetOf func(T) attempt.Target, account string, r attempt.Request) {
-	slices.SortStableFunc(routes, func(a, b T) int {
-		return cmp.Compare(h.place(account, r, targetOf(a)), h.place(account, r, targetOf(b)))
-	})
+	if len(routes) < 2 {
+		return
+	}
+	places := map[attempt.Target]int{} // read once, because a pause may end during the sort
+	for _, route := range routes {
+		places[targetOf(route)] = h.place(account, r, targetOf(route))
+	}
+	slices.SortStableFunc(routes, func(a, b T) int { return cmp.Compare(places[targetOf(a)], places[targetOf(b)]) })
 }

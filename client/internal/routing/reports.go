@@ -51,7 +51,8 @@ func (h *Health) report(service string, o *attempt.Outcome, failed bool, pausedU
 		h.unsent[key] = r
 	}
 	r.Requests++
-	r.Failing, r.PausedUntil = failed, pausedUntil
+	r.Failing = failed
+	r.PausedUntil = pausedUntil
 	if failed || o.Lacks {
 		r.Errors, r.Cause = r.Errors+1, o.Cause
 	} else if len(r.LatenciesMS) < latencySamples {
