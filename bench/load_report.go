@@ -161,7 +161,8 @@ func (r *LoadReport) lacksGovernedCalls(s SLO) bool {
 func (l *Load) settings() LoadSettings {
 	s := LoadSettings{
 		Workload: l.Workload.String(), Loop: "open", Rate: l.Rate, Duration: l.Duration, WarmUp: l.WarmUp, InFlight: l.InFlight, Retries: l.Retries,
-		Entities: len(l.Callers) + len(l.Checks), Skew: l.Skew, Endpoints: len(l.Endpoints), Account: l.Account, Events: l.Events, RoundTrip: l.RoundTrip,
+		Entities: len(l.Callers) + len(l.Checks), Skew: l.Skew, Endpoints: len(l.Endpoints), Account: l.Account,
+		Events: l.Events, RoundTrip: l.RoundTrip,
 	}
 	if l.Rate == 0 {
 		s.Loop = "closed"

@@ -80,7 +80,10 @@ func (t *Transport) reserveAfterEnded(ctx context.Context, c CheckRequest) (*Res
 	for try := 0; ; try++ {
 		r, err := inOlderForms(c, func(c CheckRequest) (*Reservation, error) { return t.Client.Reserve(ctx, c, aiHoldTTL) })
 		denied, ok := errors.AsType[*DeniedError](err)
-		settlementMayHelp := ok && (denied.Decision.ConcurrencyLimited || denied.Decision.EstimateLimited)
+		if !ok {
+			return r, err
+		}
+		settlementMayHelp := denied.Decision.ConcurrencyLimited || denied.Decision.EstimateLimited
 		if !settlementMayHelp || try == len(endedElsewhere) || !sleep(ctx, endedElsewhere[try]) {
 			return r, err
 		}

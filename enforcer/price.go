@@ -107,7 +107,10 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 }
 
 func (e *Enforcer) pricer(p *pricing) fsm.Pricer {
-	return fsm.Pricer{Book: p.book, Version: p.Version, Revision: p.Revision, Decimals: func(id string) uint8 { return e.decimals([]byte(id)) }}
+	return fsm.Pricer{
+		Book: p.book, Version: p.Version, Revision: p.Revision,
+		Decimals: func(id string) uint8 { return e.decimals([]byte(id)) },
+	}
 }
 
 // quantity adds one amount of a call, if its capability can have a price.

@@ -272,7 +272,8 @@ func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at t
 		switch {
 		case err != nil:
 		case refused >= 0:
-			e.observed(c, sc, Refusal{Code: CodeRateLimited, Policy: by.bound.rules.ID, BoundTo: by.bound.to, Detail: by.limiter.reached(e, &claim[0])})
+			detail := by.limiter.reached(e, &claim[0])
+			e.observed(c, sc, Refusal{Code: CodeRateLimited, Policy: by.bound.rules.ID, BoundTo: by.bound.to, Detail: detail})
 		default:
 			sc.claims, sc.claimed = append(sc.claims, claim[0]), append(sc.claimed, by)
 		}
@@ -282,7 +283,11 @@ func (e *Enforcer) observeLimits(ctx context.Context, c *Call, sc *scratch, at t
 // limited fills the answer to a call that a rate limit has no room for.
 func (e *Enforcer) limited(d *Decision, c *rate.Claim, by claimed, wait int64) {
 	p, l := by.bound.rules, by.limiter
-	d.Code, d.RetryAfter, d.Policy, d.BoundTo, d.Detail = CodeRateLimited, wait, p.ID, by.bound.to, l.reached(e, c)
+	d.Code = CodeRateLimited
+	d.RetryAfter = wait
+	d.Policy = p.ID
+	d.BoundTo = by.bound.to
+	d.Detail = l.reached(e, c)
 	d.EstimateLimited = l.rule != nil && !l.request
 	if l.rule == nil {
 		d.RetryAfter, d.ConcurrencyLimited = concurrentRetry, true

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
@@ -18,8 +17,6 @@ type rates struct {
 	node  *rate.Node
 	began time.Time // zero of the milliseconds that package rate counts
 	wake  chan struct{}
-
-	isFailing atomic.Bool // the latest report was lost
 
 	mu   sync.Mutex
 	next chan struct{} // closed when the next report has ended
@@ -75,7 +72,6 @@ func (r *rates) report(ctx context.Context, tick bool) (again bool, rest time.Du
 	wait, cancel := context.WithTimeout(ctx, afar(r.e.peers, ratesWait))
 	defer cancel()
 	answer, err := r.e.peers.Rates(wait, report)
-	r.isFailing.Store(err != nil)
 	if err != nil {
 		r.node.Lost()
 		r.over()

@@ -130,7 +130,7 @@ func (e *Enforcer) awaitHandBack(ctx context.Context, settlements []limitedSettl
 		report = max(report, e.reportOf(s.reservation))
 	}
 	if !quorum { // it must stay quick while a leader that has failed is not yet missed
-		e.rates.awaitReportUnless(ctx, report, e.rates.isFailing.Load)
+		e.rates.awaitReportUnless(ctx, report, e.rates.node.LastReportLost)
 		return
 	}
 	e.rates.awaitReport(ctx, report)

@@ -394,6 +394,13 @@ func (n *Node) Answered(now int64, a *Answer) (again bool) {
 	return n.telling || len(n.urgent) > 0
 }
 
+// LastReportLost reports whether no answer has come since the last call of Lost.
+func (n *Node) LastReportLost() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.unheard
+}
+
 // Lost says that the last report will not be answered. The next one repeats it, because the leader
 // may have granted tokens that nobody has now.
 func (n *Node) Lost() {

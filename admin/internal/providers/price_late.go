@@ -41,7 +41,11 @@ func (h *Handlers) lateChanges(present *price.Book) ([]client.LatePriceChange, e
 	var late []client.LatePriceChange
 	for at, names := range models {
 		slices.Sort(names)
-		late = append(late, client.LatePriceChange{EffectiveAt: api.Moment(at), KnownAt: api.Moment(slices.Max(arrivals)), Models: slices.Compact(names)})
+		late = append(late, client.LatePriceChange{
+			EffectiveAt: api.Moment(at),
+			KnownAt:     api.Moment(slices.Max(arrivals)),
+			Models:      slices.Compact(names),
+		})
 	}
 	slices.SortFunc(late, func(a, b client.LatePriceChange) int { return b.EffectiveAt.Compare(a.EffectiveAt) })
 	return late[:min(len(late), maxLateChanges)], nil

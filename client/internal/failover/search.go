@@ -58,7 +58,9 @@ func (s *Search[R]) Refused(by R) {
 			s.refusers = append(s.refusers, by)
 		}
 	case !s.Essential: // nothing encrypted was left, so the request itself is wrong
-		s.refusers, s.issuers, s.spares = nil, nil, nil
+		s.refusers = nil
+		s.issuers = nil
+		s.spares = nil
 		s.wrong = true
 	}
 }

@@ -363,7 +363,8 @@ func (j *Journal) run() {
 			case e.noted:
 				j.pending = appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer})
 			}
-			e.noted, e.changed = false, false
+			e.noted = false
+			e.changed = false
 		}
 		live := int64(len(j.calls)) * 1024
 		err := j.flush()

@@ -129,7 +129,8 @@ func (c *Call) sampleInMode(a *provider.Answer, now time.Time) {
 // WentOnUntil says that a background response, which is lost, has been made all the time.
 func (c *Call) WentOnUntil(now time.Time) {
 	c.inBothModes(func() {
-		c.silence.sure, c.silence.open = true, true
+		c.silence.sure = true
+		c.silence.open = true
 		c.silence.sample(now, c.silence.made, false)
 	})
 }

@@ -300,9 +300,10 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 	}
 	for _, g := range m.plan.Guardrails {
 		old, ok := have[g.ID]
+		isSame := secreturl.MayBeSame(old.URL, g.URL) && sameJSON(old.Params, g.Params)
 		if ok && len(old.Providers) > 0 && !containsAll(old.Providers, g.Providers) {
 			m.problem("guardrail "+g.ID, "exists for other providers, so calls would pass unscanned; give it the providers %s with `bursar guardrail set`", strings.Join(g.Providers, ", "))
-		} else if ok && (!secreturl.MayBeSame(old.URL, g.URL) || !sameJSON(old.Params, g.Params)) {
+		} else if ok && !isSame {
 			m.note(litellm.Ignored, "guardrail "+g.ID, "exists with another address or other parameters, and stays as it is; change it with `bursar guardrail set`")
 		}
 	}

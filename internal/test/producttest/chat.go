@@ -215,8 +215,9 @@ func (c *chat) bill() {
 	if books.model == finisher && books.finishesUnseen() { // so its input is estimated
 		bill.Least.Input, bill.Most.Input = 1, c.most().Input
 	}
-	wasOnItsWay := c.gateway.wasSending(c.prompt)                           // no journal can know whether such a call has arrived
-	if c.gateway.crashedIn(c.span) && (books.arrived != 0 || wasOnItsWay) { // it is charged what the journal has, or else its reservation
+	wasOnItsWay := c.gateway.wasSending(c.prompt) // no journal can know whether such a call has arrived
+	mayHaveArrived := books.arrived != 0 || wasOnItsWay
+	if c.gateway.crashedIn(c.span) && mayHaveArrived { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)
 		bill = oracle.Bill{Least: oracle.Usage{Requests: 1, Input: 1, Output: min(bill.Least.Output, books.output-forgotten)}, Most: c.most(), Optional: books.output == 0}
 	}

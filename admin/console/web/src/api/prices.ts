@@ -14,7 +14,14 @@ export const exactly = (decimal: string) => (JSON as unknown as { rawJSON(text: 
 const isExact = (value: unknown): value is Exact => typeof value === "object" && value !== null && "rawJSON" in value;
 
 /** A model's object in a price map: USD for one unit, by the keys of LiteLLM's format. */
-export type Entry = { litellm_provider?: string; alias_of?: string; aliases?: string[]; unimplemented_keys?: string[]; scheduled_pricing?: PriceChange[]; [key: string]: unknown };
+export type Entry = {
+  litellm_provider?: string;
+  alias_of?: string;
+  aliases?: string[];
+  unimplemented_keys?: string[];
+  scheduled_pricing?: PriceChange[];
+  [key: string]: unknown;
+};
 /** An announced change, with the prices that differ from then on. */
 export type PriceChange = { effective_at: string; [key: string]: unknown };
 export type Source = Schemas["ModelPrice"]["source"];
@@ -33,7 +40,9 @@ export const tokenPrices = [
 /** All numbers of an entry that are about money. Those of a nested object have keys like "provider_specific_entry.fast". */
 export const numbersOf = (entry: object, prefix = ""): [string, string][] =>
   Object.entries(entry).flatMap(([key, value]: [string, unknown]): [string, string][] =>
-    ["max_output_tokens", "windows", "scheduled_pricing"].includes(key) ? [] : isExact(value) ? [[prefix + key, value.rawJSON]] : typeof value === "object" && value ? numbersOf(value, `${key}.`) : []);
+    ["max_output_tokens", "windows", "scheduled_pricing"].includes(key) ? []
+    : isExact(value) ? [[prefix + key, value.rawJSON]]
+    : typeof value === "object" && value ? numbersOf(value, `${key}.`) : []);
 
 /** The numbers of an entry besides tokenPrices. */
 export const otherNumbers = (entry: Entry) => numbersOf(entry).filter(([key]) => !tokenPrices.some((p) => p.key === key));
