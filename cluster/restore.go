@@ -25,6 +25,7 @@ type Restored struct {
 	Lineage          fsm.Lineage
 	Deletions        []*fsm.Deletion // of accounts that are not purged yet
 	PausedRetentions []string        // accounts
+	HoldsPeriods     bool
 	DiscardedSecrets []fsm.SecretName
 }
 
@@ -93,6 +94,7 @@ func (r *Restored) read(v *fsm.View) {
 	if s.DoubtUntil != 0 {
 		r.DoubtUntil = time.UnixMilli(s.DoubtUntil)
 	}
+	r.HoldsPeriods = v.PeriodsHeldUntil(time.Now().UnixMilli()) != 0
 	r.Lineage, r.PausedRetentions, r.DiscardedSecrets = s.Lineage, v.PausedRetentions(), v.DiscardedSecrets()
 	r.Deletions = v.Deletions(func(d *fsm.Deletion) bool { return d.Stage != fsm.DeletionPurged })
 }

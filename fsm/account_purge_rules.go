@@ -103,6 +103,7 @@ func purgeReservation(p *Purge, _ string, row *Reservation) bool {
 func purgeCredits(p *Purge, _ string, row *creditRow) {
 	if r := p.t.s.records.get(row.Num); r.credits() != nil {
 		r.budgets.Credits = nil
+		delete(p.t.s.closing, row.Num)
 	}
 }
 

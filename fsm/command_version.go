@@ -126,6 +126,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if from < Version8 && c.To >= Version8 {
 		t.putExactNamesFirst()
 	}
+	if from == Version9 { // no earlier version has plans
+		t.listOlderPeriods(nil)
+	}
 	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	notify(t, func(l UpgradeListener, t *Txn, v ModuleView) { l.Upgraded(t, v, from) })
 	return nil

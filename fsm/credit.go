@@ -189,6 +189,10 @@ type Credits struct {
 	Plan       *CustomerPlan    `msgpack:"pl,omitempty"`
 	Thresholds creditThresholds `msgpack:"th,omitempty"`
 	Unearned   int64            `msgpack:"un,omitempty"` // the part of Owed that is usage whose payment was taken back
+
+	// From Version10 on.
+	Closing     []closingPeriod `msgpack:"cl,omitempty"` // oldest first
+	OpenOverage *GrantMonth     `msgpack:"oo,omitempty"` // what the months have of the open period's overage
 }
 
 // lowReported is the LowBelow of a balance that was reported as low, and has had no grant since.
@@ -327,7 +331,11 @@ type creditChange struct {
 	armsThresholds bool                                // the cluster is at Version9
 	termsOf        func(policy string) *plan.Allowance // nil for a reader, which goes by the plan's copy
 	made           []uint64                            // the Seq of each grant that the plan has made
-	periods        []ClosedPeriod                      // of the plan
+	periods        []ClosedPeriod                      // of the plan, whose rows are to be written
+
+	settlesPeriods bool  // the cluster is at Version10, or a statement is read
+	isRestoring    bool  // a restore holds periods and leftovers
+	served         int64 // see state.served
 }
 
 // change returns a copy. A reader's copy tracks if an entry has named a payer.
@@ -342,6 +350,7 @@ func (x *creditChange) begin(c *Credits, zones period.Rules, used, held int64) {
 	grants := append(x.Grants[:0], c.Grants...)
 	*x = creditChange{Credits: *c, zones: zones, used: used, held: held, tracks: c.Payer != paidByOverdraft}
 	x.Grants, x.Leftovers, x.ended = grants, slices.Clone(c.Leftovers), slices.Clone(c.Retired)
+	x.Closing = slices.Clone(c.Closing)
 }
 
 // draw spreads the usage that no grant has paid yet over the live grants, in order. Then they pay what debits owe.
@@ -483,6 +492,7 @@ func (x *creditChange) void(g *CreditGrant, at int64) {
 	if g.Ended = CreditVoided; x.tracks {
 		g.VoidedAt = at
 	}
+	x.lowerPacksLeft(g.period(), 0, g.Remaining)
 	x.endPeriod(g)
 	x.rescaleThresholds()
 }

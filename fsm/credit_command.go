@@ -313,6 +313,8 @@ func (t *txn) copyCredits(r *record, b *cachedBudget) *creditChange {
 	if t.s.version() >= Version9 {
 		x.keepsRevenue, x.armsThresholds, x.termsOf = true, true, t.s.allowances(r.account())
 	}
+	x.isRestoring, x.served = t.s.holdsPeriods(t.s.now), t.s.served(t.s.now)
+	x.settlesPeriods = t.s.version() >= Version10 || x.isRestoring // a restore raises the version only in its second step
 	return x
 }
 
@@ -334,6 +336,7 @@ func (t *txn) keepCredits(r *record, b *cachedBudget, x *creditChange) {
 	t.touch(&b.Budget)
 	t.putCredits(a, x)
 	t.putClosedPeriods(r, b, x.periods)
+	t.s.noteClosing(r.num, b.Credits)
 	if x.Plan != nil && t.s.notePlan(r.num, x.Plan) {
 		t.changes.tree(a.Account, a.Entity)
 	}
@@ -363,7 +366,9 @@ func (t *txn) closeCredits(r *record) {
 	if r.credits() == nil {
 		return
 	}
-	x, a := t.beginCredits(r, t.materialized(r, 0)), t.s.assignment(r)
+	b := t.materialized(r, 0)
+	t.finishPeriods(r, b, func(*closingPeriod) bool { return true })
+	x, a := t.beginCredits(r, b), t.s.assignment(r)
 	live := slices.Clone(x.Grants)
 	if x.Plan != nil {
 		t.del(resumedUsageKey(a.Account, a.Num))

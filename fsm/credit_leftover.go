@@ -9,8 +9,8 @@ import (
 // then, the next month would pay for it.
 //
 // So what expires or is voided stays as a leftover. It is no part of the balance, and the books have it as expired or
-// voided. Only a call that was admitted while it was live can still draw on it, which takes that amount back from the
-// expiry or the void.
+// voided. A call that was admitted while it was live can still draw on it, which takes that amount back from the
+// expiry or the void. credit_plan_late.go has the rule for a plan's events without a reservation.
 //
 // Until such a call settles, its row must not stand in the way of the next month's calls:
 //
@@ -50,6 +50,14 @@ type creditLeftover struct {
 
 // isAwaited reports whether a row or a paused plan needs the leftover.
 func (l creditLeftover) isAwaited() bool { return l.Held != 0 || l.Withheld }
+
+// unclaimed returns what has expired and is covered for no row (INV11).
+func (l creditLeftover) unclaimed() int64 {
+	if l.Voided {
+		return 0
+	}
+	return max(0, l.Amount-l.Held)
+}
 
 // leftoverOrder is the order in which leftovers pay.
 func leftoverOrder(a, b creditLeftover) int {
@@ -105,6 +113,9 @@ func (x *creditChange) addLeftover(l creditLeftover) {
 
 // forgetLeftovers drops the leftovers that no call can need any more at a time.
 func (x *creditChange) forgetLeftovers(now int64) {
+	if x.isRestoring || len(x.Closing) > 0 { // usage is still expected, however long the cluster was down
+		return
+	}
 	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool { return !l.isAwaited() && l.Period.Until <= now-leftoverLife })
 }
 
@@ -113,7 +124,8 @@ func (x *creditChange) closeLeftovers() {
 	x.Leftovers = slices.DeleteFunc(x.Leftovers, func(l creditLeftover) bool { return l.Amount == 0 })
 	x.Covered, x.Retired = covered(x.Leftovers), nil
 	for _, g := range x.ended {
-		if slices.ContainsFunc(x.Leftovers, func(l creditLeftover) bool { return l.Period.Grant == int64(g.Seq) }) {
+		hasLeftover := slices.ContainsFunc(x.Leftovers, func(l creditLeftover) bool { return l.Period.Grant == int64(g.Seq) })
+		if hasLeftover || x.closingWithOverage(g.Seq) != nil {
 			x.Retired = append(x.Retired, g)
 		}
 	}
@@ -137,9 +149,9 @@ func covered(leftovers []creditLeftover) (sum int64) {
 	return sum
 }
 
-// counts reports whether a row is part of a leftover's Held or a grant's Older, or an Older is more than all rows hold.
+// counts reports whether a row may be part of a Held or a grant's Older, or an Older is more than all rows hold.
 func (c *Credits) counts(row *Reservation, held int64) bool {
-	return c.hasLeftoverFor(row.Admitted) ||
+	return len(c.Closing) > 0 || c.hasLeftoverFor(row.Admitted) ||
 		slices.ContainsFunc(c.Grants, func(g CreditGrant) bool { return row.Admitted < g.Since || g.Older > held })
 }
 
@@ -167,6 +179,11 @@ func (t *txn) holdCredits(b *cachedBudget, row *Reservation, more int64) {
 	for i := range x.Leftovers {
 		if l := &x.Leftovers[i]; l.Period.contains(row.Admitted) {
 			l.Held = max(0, min(l.Held+more, b.Held))
+		}
+	}
+	for i := range x.Closing {
+		if c := &x.Closing[i]; row.Admitted < c.End {
+			c.Held = max(0, min(c.Held+more, b.Held))
 		}
 	}
 	t.keepCredits(r, b, x)

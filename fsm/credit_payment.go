@@ -82,47 +82,77 @@ func (c *Credits) paysAsBefore(used, amount, admitted int64) bool {
 	return admitted == 0 || p.Since <= admitted && !c.hasLeftoverFor(admitted)
 }
 
-// spend pays an amount as a line, in this order: the leftovers that first chooses, a refund that has found no grant, what has
-// rolled over from the periods that first chooses, the grants that it chooses, all other grants, the overdraft.
-// Leftovers come before a lower priority, or INV11 would not hold.
-func (x *creditChange) spend(amount int64, line uint64, first func(creditPeriod) bool) (paid []creditPayment) {
-	pay := func(by creditPeriod, most int64) int64 {
-		part := max(0, min(amount, most))
-		if part > 0 {
-			paid = append(paid, creditPayment{By: by, Amount: part})
-		}
-		amount, x.used = amount-part, x.used+part
-		return part
+// spending is the payment of one line. Its methods that are named after a payer return what that has paid of an amount.
+type spending struct {
+	*creditChange
+	paid []creditPayment
+}
+
+func (s *spending) pay(by creditPeriod, amount int64) int64 {
+	if amount <= 0 {
+		return 0
 	}
+	s.paid = append(s.paid, creditPayment{By: by, Amount: amount})
+	s.used += amount
+	return amount
+}
+
+func (s *spending) fromGrant(g *CreditGrant, amount int64) int64 {
+	part := s.pay(g.period(), min(amount, g.Remaining))
+	g.Remaining -= part
+	g.Used += part
+	s.Drawn += part
+	return part
+}
+
+func (s *spending) fromLeftover(l *creditLeftover, amount int64) int64 {
+	g, part := s.grant(l.Period.Grant), s.pay(l.Period, min(amount, l.Amount))
+	g.Used += part
+	s.Drawn += part
+	s.changeLeftover(g, l, -part)
+	return part
+}
+
+// fromRollOver draws on what has rolled over from the periods that first chooses.
+func (s *spending) fromRollOver(amount int64, first func(creditPeriod) bool) (paid int64) {
+	for g := range s.planGrants {
+		if earlier := (creditPeriod{Grant: int64(g.Seq), Since: g.CreatedAt, Until: g.Since}); first(earlier) {
+			part := s.fromGrant(g, min(amount-paid, g.Rolled))
+			g.Rolled -= part
+			paid += part
+		}
+	}
+	return paid
+}
+
+// spend pays an amount as a line, in this order: the leftovers that first chooses, a refund that has found no grant, the
+// period of lateAt unless that is 0, what has rolled over from the periods that first chooses, the grants that it chooses,
+// all other grants, the overdraft. Leftovers come before a lower priority, or INV11 would not hold.
+func (x *creditChange) spend(amount int64, line uint64, first func(creditPeriod) bool, lateAt int64) []creditPayment {
+	s := spending{creditChange: x}
+	x.countLate(lateAt, amount)
 	for i := range x.Leftovers {
 		if l := &x.Leftovers[i]; first(l.Period) {
-			g, part := x.grant(l.Period.Grant), pay(l.Period, l.Amount)
-			l.Amount, g.Used, x.Drawn = l.Amount-part, g.Used+part, x.Drawn+part
-			x.lose(g, l, -part)
-			x.bookLate(g, l, part)
+			amount -= s.fromLeftover(l, amount)
 		}
 	}
-	pay(creditPeriod{Grant: paidByRefund}, x.Drawn-x.used)
-	for g := range x.planGrants {
-		if earlier := (creditPeriod{Grant: int64(g.Seq), Since: g.CreatedAt, Until: g.Since}); first(earlier) {
-			part := pay(g.period(), min(g.Rolled, g.Remaining))
-			g.Remaining, g.Used, x.Drawn = g.Remaining-part, g.Used+part, x.Drawn+part
-			g.Rolled -= part
-		}
+	amount -= s.pay(creditPeriod{Grant: paidByRefund}, min(amount, x.Drawn-x.used))
+	if lateAt != 0 {
+		amount -= s.fromPeriod(lateAt, amount)
 	}
+	amount -= s.fromRollOver(amount, first)
 	for _, chosen := range [...]bool{true, false} {
 		for i := range x.Grants {
 			if g := &x.Grants[i]; first(g.period()) == chosen {
-				part := pay(g.period(), g.Remaining)
-				g.Remaining, g.Used, x.Drawn = g.Remaining-part, g.Used+part, x.Drawn+part
+				amount -= s.fromGrant(g, amount)
 			}
 		}
 	}
-	if pay(creditPeriod{Grant: paidByOverdraft}, amount) > 0 {
-		paid[len(paid)-1].Line = line
+	if s.pay(creditPeriod{Grant: paidByOverdraft}, amount) > 0 {
+		s.paid[len(s.paid)-1].Line = line
 	}
 	x.draw()
-	return paid
+	return s.paid
 }
 
 // grant returns a grant that is live, has a leftover or has ended in this change; or nil.
@@ -163,7 +193,8 @@ func (t *txn) payCredits(r *record, b *cachedBudget, e *Event, l *Charge, s sett
 		return
 	}
 	admitted := t.admittedAt(e, l, s.row)
-	if s.replaces == 0 && b.Credits.paysAsBefore(b.Used, l.Amount, admitted) {
+	lateAt := t.lateAt(b.Credits, e.At, admitted, s.replaces != 0)
+	if s.replaces == 0 && lateAt == 0 && b.Credits.paysAsBefore(b.Used, l.Amount, admitted) {
 		return
 	}
 	x, a, line := t.beginCredits(r, b), t.s.assignment(r), t.nextLine(r)
@@ -171,7 +202,7 @@ func (t *txn) payCredits(r *record, b *cachedBudget, e *Event, l *Charge, s sett
 	if s.replaces != 0 {
 		first = amongPayers(t.paymentsOf(a, s.replaces, 0))
 	}
-	paid := x.spend(min(l.Amount, math.MaxInt64-x.used), line, first)
+	paid := x.spend(min(l.Amount, math.MaxInt64-x.used), line, first, lateAt)
 	// A batch's results may be thousands of lines that one leftover pays, and they share one row. While anything is
 	// overdrawn the overdraft stays the payer, because draw notes repayments only then.
 	if overdrawn := x.used > x.Drawn; len(paid) == 1 && paid[0].By.Grant > 0 && !overdrawn {
@@ -233,13 +264,14 @@ func (t *txn) chargeCorrection(tn *tenant, e *correctedEvent, key BudgetKey, amo
 	}
 	b, a := t.materialized(r, 0), t.s.assignment(r)
 	x, paid := t.beginCredits(r, b), t.paymentsOf(a, e.line.Seq, e.amounts[key])
+	lateAt := t.lateAt(b.Credits, e.line.Event.At, 0, true)
 	// The limit rises before Used and falls after it, or the budget would become tight in between.
 	if amount > 0 {
-		paid = append(paid, x.spend(min(amount, math.MaxInt64-x.used), t.nextLine(r), amongPayers(paid))...)
+		paid = append(paid, x.spend(min(amount, math.MaxInt64-x.used), t.nextLine(r), amongPayers(paid), lateAt)...)
 		t.keepCredits(r, b, x)
 		t.charge(tn, key, amount)
 	} else {
-		refund{t, x, a}.ofLine(e.line.Seq, paid, min(-amount, x.used))
+		refund{t, x, a, lateAt}.ofLine(e.line.Seq, paid, min(-amount, x.used))
 		t.charge(tn, key, amount)
 		t.keepCredits(r, b, x)
 	}
@@ -252,11 +284,14 @@ type refund struct {
 	t *txn
 	x *creditChange
 	a *Assignment
+
+	lateAt int64 // see txn.lateAt
 }
 
 // ofLine gives an amount back to a line's payers, and takes it off their payments.
 func (f refund) ofLine(line uint64, paid []creditPayment, amount int64) {
 	overdrawn := f.x.used > f.x.Drawn
+	f.x.countLate(f.lateAt, -amount)
 	f.toOverdraft(line, f.toPayers(paid, amount)) // a line that a backfill has counted has no payments
 	if overdrawn && f.x.used <= f.x.Drawn {
 		f.x.clearOverdraft()
@@ -328,6 +363,10 @@ func (f refund) toGrant(p creditPeriod, amount int64) {
 	}
 	g := x.grant(p.Grant)
 	amount = min(amount, g.Used)
+	if c := x.closingWithOverage(g.Seq); c != nil { // nobody has invoiced it yet
+		x.addOverage(c, -amount)
+		return
+	}
 	onlySpent := g.Ended == CreditDepleted && g.Until > f.t.s.now
 	switch periodGoesOn := p.is(g.period()) && (g.Ended == "" || onlySpent); {
 	case !periodGoesOn || g.PausedAt != 0:
@@ -336,6 +375,9 @@ func (f refund) toGrant(p creditPeriod, amount int64) {
 	case g.Ended == "" || len(x.Grants) < maxRevived:
 		amount = min(amount, g.Amount-g.Remaining)
 		g.Used, x.Drawn, g.Remaining = g.Used-amount, x.Drawn-amount, g.Remaining+amount
+		if c := x.closingAt(f.lateAt); c != nil && g.OfPlan {
+			x.recallRollOver(c, -min(amount, c.Recalled))
+		}
 		x.revive(g)
 	}
 }
@@ -345,14 +387,29 @@ func (x *creditChange) loseRefund(g *CreditGrant, p creditPeriod, amount int64) 
 	if g.Ended == CreditDepleted && p.is(g.period()) {
 		g.Ended = CreditExpired
 	}
+	if g.OfPlan && x.settlesPeriods { // the period may have been cut short since it paid
+		p.Until = min(p.Until, g.Until)
+		if !p.is(g.period()) {
+			p.Until = min(p.Until, g.Since)
+		}
+	}
 	isOfPeriod := func(l creditLeftover) bool { return l.Period.is(p) }
 	if !slices.ContainsFunc(x.Leftovers, isOfPeriod) {
 		x.addLeftover(g.leftoverOf(p))
 	}
-	l := &x.Leftovers[slices.IndexFunc(x.Leftovers, isOfPeriod)]
+	x.changeLeftover(g, &x.Leftovers[slices.IndexFunc(x.Leftovers, isOfPeriod)], amount)
+}
+
+// changeLeftover adds a refund to a leftover, or takes usage off it. The grant's Used has the amount already.
+func (x *creditChange) changeLeftover(g *CreditGrant, l *creditLeftover, amount int64) {
 	l.Amount += amount
 	x.lose(g, l, amount)
 	x.bookLate(g, l, -amount)
+	for i := range x.Closing {
+		if c := &x.Closing[i]; x.isAllowanceOf(c, l) {
+			c.Expired += amount
+		}
+	}
 }
 
 // revive makes a grant live again if it has ended.

@@ -49,6 +49,12 @@ type CustomerPlan struct {
 
 	Authors PlanAuthors `msgpack:"au,omitempty"` // empty if it was last written before Version10
 
+	// From Version10 on.
+	PreviousPausedAt int64           `msgpack:"pp,omitempty"` // 0: the period that closed last was not paused at its end
+	Total            plan.Price      `msgpack:"to,omitempty"` // as stated for the open period; unknown: the list price stands
+	Unbacked         int64           `msgpack:"ux,omitempty"` // the part of Sold that has lapsed, because the period has had no credits
+	Prepaid          []prepaidPeriod `msgpack:"pr,omitempty"` // ascending
+
 	// How far the rest of the state has followed; see plan_follow.go.
 	Bound    string   `msgpack:"bo,omitempty"` // the policy
 	Borrowed []string `msgpack:"bw,omitempty"` // the plans that the writer could bind but not change
@@ -67,6 +73,10 @@ type ClosedPeriod struct {
 	RolledOver int64 `msgpack:"ro,omitempty"`
 	Expired    int64 `msgpack:"ex,omitempty"`
 	Overage    int64 `msgpack:"ov,omitempty"`
+
+	// From Version10 on.
+	ClosedAt int64       `msgpack:"at,omitempty"` // when the row was written
+	Sale     *periodSale `msgpack:"sa,omitempty"` // at its end
 }
 
 // ID names the period for good.
@@ -92,6 +102,9 @@ func (p *CustomerPlan) overage() int64 {
 	}
 	return p.Overage()
 }
+
+// IsPaused reports whether the customer has a plan whose credits are withheld.
+func (c *Credits) IsPaused() bool { return c.Plan != nil && c.Plan.Paused && c.Plan.Choice.Plan != "" }
 
 // Withheld returns the credits that a pause keeps back.
 func (c *Credits) Withheld() (sum int64) {
@@ -152,6 +165,9 @@ func (x *creditChange) advancePlan(at int64) {
 // followStep brings the credits in line with the plan, after editPlan and a change. Usage must have been drawn.
 func (x *creditChange) followStep(step plan.Step) {
 	p := x.Plan
+	if step.Closed != nil && x.settlesPeriods {
+		p.PreviousPausedAt = x.planGrant().PausedAt
+	}
 	if step.Closed != nil || !p.Paused {
 		x.release()
 	}
@@ -164,6 +180,9 @@ func (x *creditChange) followStep(step plan.Step) {
 	amount := p.Take()
 	if p.Period.Open && !p.Paused {
 		x.sellPlan(amount)
+	}
+	if step.Opened {
+		x.takePrepaid()
 	}
 	if amount > 0 {
 		x.LowBelow = x.Net - x.used
@@ -194,6 +213,8 @@ func (x *creditChange) newPlanGrant(prefix, reason string) *CreditGrant {
 func (x *creditChange) openPeriod() {
 	p := x.Plan
 	p.UsedBefore, p.Sold, p.Adopted = x.used, 0, 0
+	p.Total = plan.Price{}
+	p.Unbacked = 0
 	if p.Period.Seq == 1 {
 		x.adoptGrants()
 	}
@@ -218,11 +239,18 @@ func (c *Credits) PeriodSoFar(p plan.Period, used int64) ClosedPeriod {
 
 func (x *creditChange) closePeriod(step plan.Step) {
 	p := x.Plan
-	row := x.PeriodSoFar(*step.Closed, x.used)
+	row := closingPeriod{ClosedPeriod: x.PeriodSoFar(*step.Closed, x.used), PausedAt: p.PreviousPausedAt}
+	isCutShort := row.End < x.planGrant().Until
+	if x.settlesPeriods {
+		row.AwaitsUsage = row.HadOverage && step.ByClock
+		row.Sale = new(x.openSale(&row.Period))
+	}
+	if isCutShort || !step.Opened { // the periods that were paid ahead will not come
+		p.Prepaid = nil
+	}
 	if row.Overage > 0 {
-		g := x.newPlanGrant(overageGrantPrefix, "Overage")
-		g.Amount, g.Until, g.Price = row.Overage, row.End, row.OveragePrice.Of(row.Overage)
-		x.sell(g, g.Amount, g.Price.Millionths, GrantAccount{Grant: g.ID, Plan: row.Plan, Pricing: pricingOf(g.Price)})
+		row.OverageGrant = x.sellOverage(&row.ClosedPeriod)
+		x.endOpenOverage(x.grant(int64(row.OverageGrant)))
 		x.draw()
 	}
 	var passedOn int64 // by the grants that the plan replaces
@@ -242,6 +270,7 @@ func (x *creditChange) closePeriod(step plan.Step) {
 		g.Ended, passedOn = CreditExpired, passedOn+rolled
 	}
 	g := x.planGrant()
+	row.Until = g.Until
 	if g.Books != nil {
 		g.Books = new(*g.Books)
 		g.Books.Earlier = new(g.Books.Rate)
@@ -253,7 +282,7 @@ func (x *creditChange) closePeriod(step plan.Step) {
 		p.Grant = 0
 	}
 	p.PreviousStart, p.PreviousEnd = row.Start, row.End
-	x.periods = append(x.periods, row)
+	x.queueRow(row)
 	x.arrange()
 	x.rescaleThresholds()
 }
@@ -287,6 +316,7 @@ func (x *creditChange) release() {
 // rewindPlan follows a clock that was set back.
 func (x *creditChange) rewindPlan(now int64) {
 	p := x.editPlan()
+	x.finishPeriods(func(c *closingPeriod) bool { return c.End > now }) // or they would take the present usage
 	p.Rewind(x.zones, now)
 	for g := range x.planGrants {
 		g.Until = p.Period.End

@@ -67,6 +67,8 @@ type GrantMonth struct {
 	GrantAccount
 	Credits CreditMovements `msgpack:"c"`
 	Money   Revenue         `msgpack:"m"`
+
+	OpenOverage int64 `msgpack:"o,omitempty"` // the change in the worth of overage that is not sold yet; from Version10 on
 }
 
 // creditRate is what credits are worth, and where that is booked.
@@ -101,6 +103,13 @@ func (x *creditChange) post(account GrantAccount, credits CreditMovements, money
 	if credits == (CreditMovements{}) && money == (Revenue{}) {
 		return
 	}
+	m := x.editMonth(account)
+	m.Credits.Add(credits)
+	m.Money.Add(money)
+}
+
+// editMonth makes an account's movements in the latest month the change's own, and returns them.
+func (x *creditChange) editMonth(account GrantAccount) *GrantMonth {
 	i := slices.IndexFunc(x.Month.Grants, func(m GrantMonth) bool { return m.GrantAccount == account })
 	if i < 0 && len(x.Month.Grants) == maxGrantsOfMonth {
 		x.closeMonth()
@@ -109,8 +118,7 @@ func (x *creditChange) post(account GrantAccount, credits CreditMovements, money
 	if i < 0 {
 		i, x.Month.Grants = len(x.Month.Grants), append(x.Month.Grants, GrantMonth{GrantAccount: account})
 	}
-	x.Month.Grants[i].Credits.Add(credits)
-	x.Month.Grants[i].Money.Add(money)
+	return &x.Month.Grants[i]
 }
 
 // bookRevenue books what has become of all grants of the change. Usage must have been drawn.
@@ -120,6 +128,7 @@ func (x *creditChange) bookRevenue() {
 			x.bookGrant(&grants[i])
 		}
 	}
+	x.bookOpenOverage()
 }
 
 func (x *creditChange) bookGrant(g *CreditGrant) {
@@ -210,26 +219,6 @@ func (x *creditChange) sell(g *CreditGrant, amount, price int64, account GrantAc
 	g.Books = books
 }
 
-// sellPlan grants a further amount of the plan's period, for what the period costs beyond what was sold of it.
-func (x *creditChange) sellPlan(amount int64) {
-	p, g := x.Plan, x.planGrant()
-	price := p.Period.Price.Millionths * p.Period.Quantity
-	if p.Adopted > 0 { // those grants had their own prices
-		price = saturate.Share(price, max(0, p.Period.Allowance-p.Adopted), p.Period.Allowance)
-	}
-	isCancelledUnused := p.Choice.Plan == "" && p.Period.Granted == 0
-	if isCancelledUnused || !p.Period.Price.Known {
-		price = p.Sold
-	}
-	account := GrantAccount{Grant: g.ID, Plan: p.Period.Plan, Pricing: pricingOf(p.Period.Price)}
-	isBooked := g.Books != nil && g.Books.Rate.GrantAccount == account
-	if amount > 0 || price != p.Sold || !isBooked {
-		g.Amount += amount
-		x.sell(g, amount, price-p.Sold, account)
-		p.Sold = price
-	}
-}
-
 // GrantStatement accounts for one GrantAccount in one month. The zero account has what no grant's books have: overdrafts,
 // and grants from before Version9.
 type GrantStatement struct {
@@ -265,6 +254,7 @@ func (s *grantStatements) addGrant(m GrantMonth, isEarlier bool) {
 	} else {
 		sum.Credits.Add(m.Credits)
 		sum.Money.Add(m.Money)
+		sum.OpenOverage += m.OpenOverage
 	}
 }
 

@@ -94,13 +94,14 @@ func (l *planLife) checkRevenue(packPrice int64) {
 	l.send(planWish{seats: 1}, l.model.anchor)
 	l.wait(40 * dayMS)
 	l.must(Tick{})
+	l.closeWaiting()
 	deferred, sold := map[GrantAccount]int64{}, l.soldPacks*packPrice
 	closed, _, _ := l.m.ListClosedPeriods("acme", "alice", 0, MaxPage)
 	for _, p := range closed {
 		sold += p.Overage * p.OveragePrice.Millionths
 	}
 	sold += l.model.billed
-	var left int64
+	var left, open int64
 	for at := testStart; at <= l.now; _, _, at = MonthAt(l.m.ZoneRules().Zone("UTC"), at) {
 		for _, g := range l.books(at) {
 			closing := g.OpeningMoney + g.Money.Sold - g.Money.Earned - g.Money.Lapsed - g.Money.TakenBack
@@ -111,8 +112,12 @@ func (l *planLife) checkRevenue(packPrice int64) {
 			if isPack && g.Money.Earned != g.Credits.Used*packPrice {
 				l.rt.Fatalf("a pack has %+v", g)
 			}
+			open += g.OpenOverage
 			deferred[g.GrantAccount], sold, left = closing, sold-g.Money.Sold, left+g.Money.Sum()
 		}
+	}
+	if open != 0 {
+		l.rt.Fatalf("%d of overage stays open after the last period", open)
 	}
 	if sold != 0 || left != l.model.pack*packPrice {
 		l.rt.Fatalf("%d of what was sold is not booked, and %d is deferred for %d credits of packs", sold, left, l.model.pack)

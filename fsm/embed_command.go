@@ -12,7 +12,7 @@ func (t *txn) checkViewCommand() *Error {
 		return t.checkGrantsNotToView()
 	}
 	switch c := t.cmd.Body.(type) {
-	case GrantCredits, VoidCredits, EndCredits, DebitCredits, PutPlans, Correct:
+	case GrantCredits, VoidCredits, EndCredits, DebitCredits, PutPlans, PutPeriodTotal, Correct:
 		return forbidden("only your vendor grants, refunds and takes back credits; to share them, set limits")
 	case PutDefault:
 		return t.inAccount(c.Default.Account, func(tn *tenant) *Error { return t.checkViewDefault(tn, c.Default) })

@@ -10,6 +10,15 @@ import (
 // line and records the report, so no budget ever has both or neither. An adjustment would not do: it keeps the line's
 // model, period and budgets.
 
+// Names in an event's metadata that say what is to happen if its id is taken.
+const (
+	MetadataSupersedes = "bursar.supersedes" // with the value held: it replaces an event on expiry
+	MetadataResent     = "bursar.resent"     // with the value ledger: it was rebuilt from its line, so it is a duplicate whatever its body
+)
+
+// ReplacedPrefix begins the id of the correction that voids a replaced event.
+const ReplacedPrefix = "reported-"
+
 // LateID returns the id of the event that replaces the one with an id.
 func LateID(id string) string {
 	const suffix = "-late"
@@ -29,7 +38,7 @@ func Replace(taken string, e Event) Correct {
 		e.Charges[i].Admitted = 0                  // the grants that have paid for the line that it replaces pay
 	}
 	return Correct{Account: e.Account, Replacement: &e, Items: []Correction{{
-		ID: "reported-" + hex.EncodeToString(e.Hash[:16]), Event: taken, Kind: KindVoid,
+		ID: ReplacedPrefix + hex.EncodeToString(e.Hash[:16]), Event: taken, Kind: KindVoid,
 		Reason: "the call was reported after its reservation had expired",
 	}}}
 }

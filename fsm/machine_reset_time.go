@@ -49,6 +49,7 @@ func (t *txn) applyResetTime(ResetTime) *Error {
 	t.audit(actionClusterResetTime, "", s.ClusterID, timeDocument{timestamp(was)}, timeDocument{timestamp(now)}) // before what follows from it
 	s.TimeWas, s.TimeResets = was, s.TimeResets+strconv.FormatUint(t.s.auditSeq, 10)+" "
 	s.DoubtUntil = min(s.DoubtUntil, now+(MaxLeasedTTL+doubtMargin).Milliseconds())
+	s.PeriodsHeldUntil = min(s.PeriodsHeldUntil, now+restoreHold)
 	t.putSettings(&s)
 	t.resetNodes()
 	t.resetRows()

@@ -34,6 +34,7 @@ type state struct {
 	creditEnds creditEnds // says when which budget has a grant to renew or expire
 
 	plansAhead map[uint64]struct{} // by assignment; see plan_follow.go
+	closing    map[uint64]struct{} // the assignments with periods that wait; see plan_close.go
 
 	tokens   map[[32]byte]*Token // by digest
 	tokenIDs map[string]*Token
@@ -117,6 +118,7 @@ func newState() *state {
 		seeds:          seeds{},
 		tight:          map[BudgetKey]struct{}{},
 		plansAhead:     map[uint64]struct{}{},
+		closing:        map[uint64]struct{}{},
 		reservations:   map[string]*Reservation{},
 		tokens:         map[[32]byte]*Token{},
 		tokenIDs:       map[string]*Token{},

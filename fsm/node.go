@@ -29,6 +29,12 @@ type Settings struct {
 
 	ZoneRules period.Rules `msgpack:"zr,omitempty"` // from Version9 on
 
+	// From Version10 on; see plan_close.go and plan_list.go.
+	PeriodsHeldUntil int64  `msgpack:"ph,omitempty"` // by a restore
+	ServedMS         int64  `msgpack:"sv,omitempty"` // how long the cluster has served while periods waited
+	ServedUntil      int64  `msgpack:"su,omitempty"` // the time up to which that is counted
+	UnlistedFrom     string `msgpack:"uf,omitempty"` // the key from which older closed periods are in no account's list yet
+
 	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
 	// TimeResets has the number of each ResetTime's audit entry, in decimal and followed by a space: settings are
 	// compared with ==. Only at those entries do times fall along the trail.

@@ -56,6 +56,7 @@ func (t *txn) applyRestore(c Restore) *Error {
 		return conflict("every node number has been used")
 	}
 	from := restoreDocument{ID: t.s.settings.ClusterID, At: timestamp(t.clockBefore), Nodes: len(t.s.nodes)}
+	t.holdPeriods() // before anything renews
 	old := t.nodesBelow(NodeNum(len(t.s.nodes) + 1))
 	t.materializeBirths(old, t.clockBefore)
 	n := &Node{Num: NodeNum(len(t.s.nodes) + 1), Name: c.Node, AdmittedAt: t.s.now}

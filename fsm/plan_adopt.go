@@ -126,7 +126,7 @@ func (t *txn) countOpening(r *record, used int64) {
 	}
 	p.Opening = used
 	uncounted := max(0, used-(x.used-p.UsedBefore))
-	x.spend(uncounted, t.nextLine(r), func(of creditPeriod) bool { return x.grant(of.Grant).OfPlan })
+	x.spend(uncounted, t.nextLine(r), func(of creditPeriod) bool { return x.grant(of.Grant).OfPlan }, 0)
 	x.Thresholds.Reached = x.percentUsed(x.used) // the earlier system has sent those alerts
 	t.keepCredits(r, b, x)
 	t.charge(t.s.accounts[r.account()], b.Key, uncounted)

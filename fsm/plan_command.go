@@ -291,6 +291,10 @@ func (t *txn) putClosedPeriods(r *record, b *cachedBudget, closed []ClosedPeriod
 	for i := range closed {
 		row := &closed[i]
 		row.Assignment, row.Num, row.Capability = t.s.assignmentID(r), r.num, r.terms.Capability
+		if t.s.version() >= Version10 {
+			row.ClosedAt = t.s.now
+			t.put(closingOrderKey(r.account(), row.ClosedAt, t.index, row.Position()), r.of.ID)
+		}
 		t.put(closedPeriodKey(r.account(), r.of.ID, row.Position()), row)
 
 		a := t.alertOfBudget(r, b, EventPeriodClosed)

@@ -22,6 +22,7 @@ type planModel struct {
 	month  *modelPeriod // nil: none is open
 	lastTo int64
 	closed []periodFigures
+	ended  []*modelPeriod
 
 	pack  int64         // the customer's packs, which never expire
 	debt  int64         // of chargebacks
@@ -48,6 +49,7 @@ type modelPeriod struct {
 	left, rolled  int64
 	mayOverdraw   bool
 	price, billed int64
+	isStated      bool
 }
 
 type modelOverage struct {
@@ -135,6 +137,7 @@ func (m *planModel) become(next planWish, at int64, closes bool) {
 		rolled = min(p.left, m.rollOver(before), m.rollOver(next))
 		p.left -= rolled
 		p.End, p.RolledOver, p.Expired = at, rolled, p.left
+		m.ended = append(m.ended, p)
 		m.month, m.lastTo, m.closed = nil, at, append(m.closed, p.periodFigures)
 	}
 	switch p := m.month; {
@@ -154,6 +157,8 @@ func (m *planModel) become(next planWish, at int64, closes bool) {
 	}
 	if !next.paused {
 		p.last = next
+	}
+	if !next.paused && !p.isStated {
 		m.billed, p.billed = m.billed+p.price-p.billed, p.price
 	}
 	p.mayOverdraw = p.mayOverdraw || m.overage() > 0
@@ -293,6 +298,89 @@ func (l *planLife) wait(ms int64) {
 	}
 }
 
+// closeWaiting has the cluster serve until every period that has ended has its row.
+func (l *planLife) closeWaiting() {
+	if c := l.budget(l.key()).Credits; c.DueBy(l.now) && (c.Plan.Period.HadOverage || c.Plan.OverageLimit > 0) {
+		l.must(Tick{})
+	}
+	l.serve(maxCloseWait)
+	l.model.pass(l.now)
+}
+
+// useLate has the product hear of usage after its period has ended, by a queue, an outage or a restore. If the row waits,
+// the model is the twin whose usage came in time.
+func (l *planLife) useLate() {
+	m := l.model
+	if m.month == nil || m.next() != m.month.End || m.month.End < l.now+10 {
+		return
+	}
+	l.wait(m.month.End - 10 - l.now)
+	ended, isRestored := m.month, drawOne(l, "restore", false, false, true)
+	someAmount := func() int64 { return drawOne[int64](l, "late", 7, 300, 1200, 6000) }
+	rowWaits := ended.mayOverdraw || isRestored
+	isLikeTwinInPause := rowWaits && m.rollOver(m.wanted) == 0 // roll-over would be withheld, and no date reaches that
+	if m.wanted.paused && !isLikeTwinInPause {
+		return
+	}
+	if !rowWaits {
+		late := l.dated(l.now, someAmount())
+		l.wait(drawOne(l, "delay", 20, dayMS))
+		l.must(settle(1, late))
+		l.spent(late.ID, late.Charges[0].Amount, ended)
+		return
+	}
+	if m.short.owed > 0 { // the twin's calls share one overdraft with earlier ones, whose refunds then find other payers
+		l.refund = nil
+	}
+	var queued []Event
+	queue := func() {
+		amount := someAmount()
+		m.use(amount, nil)
+		queued = append(queued, l.dated(l.now, amount))
+	}
+	queue()
+	l.now++
+	queue()
+	staysOnPlan := m.wanted.thenAt == 0 && m.wanted.plan != "" && !m.wanted.paused
+	if staysOnPlan && isRestored { // the backup is several periods old
+		for range drawOne(l, "periods", 0, 1, 2) {
+			l.now += 25 * dayMS
+			m.pass(l.now)
+			queue()
+		}
+	}
+	l.now += 20
+	if m.wanted.thenAt == 0 {
+		l.now += drawOne(l, "outage", 0, 3*dayMS)
+	}
+	m.pass(l.now)
+	if isRestored {
+		l.restoreInPlace()
+	}
+	if staysOnPlan {
+		queue() // of the present period, which may overtake the others
+	}
+	for _, e := range rapid.Permutation(queued).Draw(l.rt, "order") {
+		l.must(settle(1, e))
+	}
+	l.must(ResumePeriods{})
+}
+
+// restate gives one of the customer's periods a total.
+func (l *planLife) restate() {
+	m := l.model
+	if len(m.ended) == 0 {
+		return
+	}
+	p, total := m.ended[max(0, len(m.ended)-drawOne(l, "back", 1, 1, 3))], drawOne[int64](l, "total", 0, 9_999_999, 700_000_000)
+	if m.month != nil && drawOne(l, "open", true, false) {
+		p = m.month
+	}
+	l.state(p.End-1, total)
+	m.billed += total - p.billed
+	p.billed, p.isStated = total, true
+}
+
 func (l *planLife) spent(event string, amount int64, admitted *modelPeriod) {
 	m := l.model
 	paid := m.use(amount, admitted)
@@ -318,14 +406,21 @@ func (l *planLife) reserveAcross() {
 	amount := rapid.Int64Range(1, m.balance()).Draw(l.rt, "reserved")
 	l.must(Tick{})
 	l.reserve(id, amount)
-	if drawOne(l, "across", "boundary", "boundary", "write") == "write" {
+	acrossWrite := drawOne(l, "across", "boundary", "boundary", "write") == "write"
+	rowWaits := !acrossWrite && admitted.mayOverdraw && admitted.End == m.next()
+	if rowWaits {
+		m.use(amount, nil) // as if it had settled in time
+	}
+	if acrossWrite {
 		l.write()
 	} else {
 		l.wait(20)
 	}
 	l.must(Tick{})
 	offered := new(l.budget(l.key())).Unheld()
-	l.spent(l.finish(id, amount), amount, admitted)
+	if event := l.finish(id, amount); !rowWaits {
+		l.spent(event, amount, admitted)
+	}
 	if want := m.balance() + m.overage(); max(0, offered) != max(0, want) {
 		l.rt.Fatalf("while the call ran, others were offered %d, and it has left %d", offered, want)
 	}
@@ -333,7 +428,12 @@ func (l *planLife) reserveAcross() {
 
 func (l *planLife) step() {
 	m, amount := l.model, drawOne[int64](l, "amount", 7, 300, 1200)
-	switch drawOne(l, "step", "wait", "wait", "wait", "use", "use", "write", "write", "write", "resend", "edit", "pack", "debit", "refund", "reserve") {
+	switch drawOne(l, "step", "wait", "late", "wait", "wait", "use", "use", "write", "write", "write", "resend", "edit", "pack", "debit",
+		"refund", "reserve", "total") {
+	case "late":
+		l.useLate()
+	case "total":
+		l.restate()
 	case "wait":
 		l.wait(drawOne(l, "time", 25*dayMS, 9*dayMS, 100*dayMS, min(m.next()-l.now, 40*dayMS)))
 	case "use":
@@ -386,8 +486,9 @@ func TestAPlanAgreesWithItsModelForThreeYears(t *testing.T) {
 		l := &planLife{subscriber: newSubscriber(t), rt: rt, model: m}
 		defer func() { _ = l.m.Close() }()
 		m.anchor = l.someAnchor()
-		l.send(planWish{plan: "pro", seats: 1}, m.anchor)
+		l.send(planWish{plan: "pro", seats: 1, overage: drawOne[int64](l, "overage", 500, 0)}, m.anchor)
 		for reopened := false; l.now < testStart+3*365*dayMS; l.wait(2) {
+			l.closeWaiting()
 			l.step()
 			l.agree()
 			if !reopened && l.now > testStart+500*dayMS {
@@ -396,6 +497,7 @@ func TestAPlanAgreesWithItsModelForThreeYears(t *testing.T) {
 			}
 		}
 		l.must(Tick{})
+		l.closeWaiting()
 		if diff := cmp.Diff(m.closed, l.rows()); diff != "" {
 			rt.Fatalf("closed periods (-want +got):\n%s", diff)
 		}

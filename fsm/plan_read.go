@@ -14,7 +14,11 @@ func planAsOfKey(account, entity string) []byte {
 
 // closedPeriodPrefix is among the books of credits. No assignment's id has a slash.
 func closedPeriodPrefix(account, entity string) []byte {
-	return append(accountPrefix(tableCreditHistory, account), "/"+entity+"\x00"...)
+	return append(allClosedPeriodsPrefix(account), entity+"\x00"...)
+}
+
+func allClosedPeriodsPrefix(account string) []byte {
+	return append(accountPrefix(tableCreditHistory, account), '/')
 }
 
 func closedPeriodKey(account, entity string, position uint64) []byte {

@@ -27,7 +27,11 @@ type subscriber struct {
 }
 
 func newSubscriber(t testing.TB, edit ...func(*Assignment)) subscriber {
-	s := subscriber{newRig(t).wallet(0, edit...), planCatalog{}}
+	return subscriberOf(newRig(t), edit...)
+}
+
+func subscriberOf(r *rig, edit ...func(*Assignment)) subscriber {
+	s := subscriber{r.wallet(0, edit...), planCatalog{}}
 	s.modules = map[uint8]Module{policyModule: s.catalog}
 	s.reopen()
 	s.offer("free", 30, 0)

@@ -53,6 +53,9 @@ func pseudonymNumber(value string) uint64 {
 	return number
 }
 
+// IsPseudonym reports whether a stored value has the form of a pseudonym.
+func IsPseudonym(value string) bool { return pseudonymNumber(value) != 0 }
+
 // appendPseudonymKey appends the key under which a name has its number. Addresses are known in lower case, so one
 // person has one pseudonym.
 func appendPseudonymKey(b []byte, account, subject, value string) []byte {

@@ -26,10 +26,12 @@ import (
 //	'L' account NUL 'e' entity      usage of the plans that it has left; 'a' num: what an assignment resumed (see budget_policy_usage.go)
 //	'L' account NUL 't' entity      the latest as_of of its plan
 //	'C' account NUL '/' entity NUL position   ClosedPeriod
+//	'C' account NUL NUL time u64, index u64, position   its entity, in the order of closing (see plan_list.go)
 //	'b' num u64, start i64          budget: one period of assignment num
 //	'g' account NUL assignment-id   credits of a budget, with its live grants (see credit_read.go)
 //	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month;
-//	    'd' seq u64: debit; 'e' debit-id: its seq; 'p': who has paid which lines (see credit_payment.go)
+//	    'd' seq u64: debit; 'e' debit-id: its seq; 'p': who has paid which lines (see credit_payment.go);
+//	    't' seq u64: what was paid for a closed period (see plan_total.go)
 //	'D' account NUL default-id      default
 //	'S' account NUL entity NUL subject   value of a subject: the day after it was last seen
 //	't' token-id                    token

@@ -11,7 +11,7 @@
 //	defaults.go    keeps idle spenders in line with their default budgets
 //	leases.go      gives slices to nodes that have started or joined
 //	losses.go      announces lost nodes
-//	raises.go      ends raises when their time has come
+//	raises.go      ends raises, renews credits and closes periods when their time has come
 //	members.go     suspends members whose end date has come
 //	retention.go   drops old ledger lines
 //	stand_ins.go   corrects stand-in prices once the real ones arrive

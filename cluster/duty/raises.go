@@ -13,7 +13,8 @@ import (
 const raisesPoll = 100 * time.Millisecond
 
 // Raises ends raises, and renews or expires credit grants, whose time has come. Any log entry does that, so this
-// matters only while no other entry comes. It also binds the policies of plans that have changed by the clock.
+// matters only while no other entry comes. It also binds the policies of plans that have changed by the clock, and
+// closes the periods that have waited for their usage.
 type Raises struct {
 	Machine *fsm.Machine
 	Wall    func(time.Time) int64 // this machine's clock, in Unix milliseconds; nil: the system's
@@ -27,8 +28,12 @@ func (r Raises) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 	if r.Wall == nil {
 		r.Wall = time.Time.UnixMilli
 	}
+	var nextBeat time.Time
 	for pause.ForTick(ctx, raisesPoll) {
 		index, _ := r.Machine.Applied()
+		if !time.Now().Before(nextBeat) {
+			nextBeat = r.closePeriods(ctx, propose)
+		}
 		due, soon := false, false
 		var next fsm.Body
 		r.Machine.View(func(v *fsm.View) {
@@ -49,4 +54,22 @@ func (r Raises) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 			r.Log.Warn("raises or credit grants that are over still count", "error", err)
 		}
 	}
+}
+
+// closePeriods proposes an fsm.ClosePeriods if one is needed, and returns when to look again.
+func (r Raises) closePeriods(ctx context.Context, propose func(context.Context, fsm.Body) error) time.Time {
+	var next fsm.Body
+	var more bool
+	now := time.Now()
+	r.Machine.View(func(v *fsm.View) { next, more = v.PeriodsToClose(r.Wall(now)) })
+	if next == nil {
+		return now
+	}
+	if err := propose(ctx, next); err != nil && ctx.Err() == nil {
+		r.Log.Warn("plans' periods that have ended are not closed yet", "error", err)
+	}
+	if more {
+		return now
+	}
+	return now.Add(fsm.CloseBeat * time.Millisecond)
 }

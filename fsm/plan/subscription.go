@@ -42,6 +42,9 @@ type Period struct {
 	HadOverage bool  `msgpack:"v,omitempty"` // overage was permitted at some time, so the close clears the overdraft
 }
 
+// Contains reports whether a time is in the period.
+func (p *Period) Contains(at int64) bool { return p.Start <= at && at < p.End }
+
 // Subscription is a customer's plan. The zero value has never had one. A copy may be changed freely.
 type Subscription struct {
 	Request                // the latest, with Then applied once it is due. Anchor is the latest that was given
@@ -57,6 +60,7 @@ type Step struct {
 	Closed   *Period // nil: none
 	RollOver int64   // the most of its credits that stay
 	Opened   bool
+	ByClock  bool // no request has made the change
 }
 
 // Set makes a request the subscription's state. The caller has made the changes that are Due by now.
@@ -87,7 +91,9 @@ func (s *Subscription) Advance(zones period.Rules, at int64) Step {
 	s.At = max(s.At, at)
 	r := s.by(s.At)
 	s.Then, s.OverageLimit = r.Then, r.OverageLimit
-	return s.choose(r.Choice, nil, zones)
+	step := s.choose(r.Choice, nil, zones)
+	step.ByClock = true
+	return step
 }
 
 // choose makes next the plan. anchor is nil unless a request names one.

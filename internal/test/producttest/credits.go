@@ -162,6 +162,7 @@ func (t *tenant) readCreditSteps() (count int) {
 	lines := list[struct {
 		ledgerLine
 		Index uint64
+		At    time.Time
 	}](t, "/ledger")
 	for _, w := range t.Wallets {
 		var steps []oracle.CreditStep
@@ -178,6 +179,7 @@ func (t *tenant) readCreditSteps() (count int) {
 				if charge.Number == w.Number {
 					steps = append(steps, oracle.CreditStep{
 						Index: l.Index, At: l.SettledAt.Sub(t.midnight), ID: l.EventID, Used: charge.Amount, Bill: l.bill(), Reserved: l.Reservation != "",
+						Dated: l.At.Sub(t.midnight),
 					})
 				}
 			}

@@ -263,7 +263,12 @@ func (t *tenant) record(s step) {
 	if r := t.newReservation(s); r != nil {
 		c := r.request
 		r.Admitted = oracle.Span{From: t.now().Truncate(time.Millisecond), To: t.now()}
-		r.ingest(client.Event{Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: c.Usage, Model: c.Model, Member: c.Member, Subjects: c.Subjects, At: time.Now()}, r.held)
+		e := client.Event{
+			Account: c.Account, Entities: c.Entities, Key: c.Key, Member: c.Member, Subjects: c.Subjects,
+			Usage: c.Usage, Model: c.Model, At: time.Now(),
+		}
+		time.Sleep(s.duration("queued", 0))
+		r.ingest(e, r.held)
 	}
 }
 

@@ -68,7 +68,7 @@ var verbs = map[string]verb{
 	"settle":  {"NAME", "percent bare end_user node", (*tenant).settle},
 	"release": {"NAME", "node", (*tenant).release},
 	"abandon": {"NAME", "", (*tenant).abandon},
-	"record":  {"NAME ENTITY|KEY", callerOptions + usageOptions + "model node", (*tenant).record},
+	"record":  {"NAME ENTITY|KEY", callerOptions + usageOptions + "model node queued", (*tenant).record},
 
 	// chat.go, tool.go and batch.go
 	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes output stream style effort hangup pause fails api finding kills", killing((*tenant).chat)},

@@ -55,6 +55,7 @@ type CreditStep struct {
 	Used     int64  // negative: a correction
 	Bill     string // that the line is for
 	Reserved bool   // its event names a reservation
+	Dated    Time   // its event's time
 }
 
 // Wallet is a budget that has had credit grants.
@@ -101,11 +102,23 @@ func (j *judge) admissions(b Budget, step CreditStep, r *replay) []Time {
 	return times
 }
 
-// replays returns the histories that a wallet may have had up to a time, or nil if there are too many.
+// mayBeCovered reports whether another call may have held credits of a pot when a late event drew on it. Only the log
+// knows how many, since a reservation on a lease holds none.
+func (j *judge) mayBeCovered(d lateDraw) bool {
+	return slices.ContainsFunc(j.Calls, func(c *Call) bool {
+		_, isOwn := c.Bills[d.step.Bill]
+		return !isOwn && len(c.Grants) > 0 && c.Admitted.From < d.pot.until && d.step.At <= c.life().To
+	})
+}
+
+// replays returns the histories that a wallet may have had up to a time, or nil if there are too many to tell.
 func (j *judge) replays(b Budget, to Time) (all []*replay) {
 	for choices := []int{}; len(all) < maxReplays; {
-		r := &replay{choices: choices, paid: map[string][]*payment{}}
+		r := &replay{choices: choices, paid: map[string][]*payment{}, hasPlan: len(j.Wallets[b].Moves) > 0}
 		r.run(j.Wallets[b], to, func(step CreditStep) []Time { return j.admissions(b, step, r) })
+		if slices.ContainsFunc(r.lateDraws, j.mayBeCovered) {
+			return nil
+		}
 		all = append(all, r)
 		last := len(r.options) - 1
 		for last >= 0 && r.choices[last] == r.options[last]-1 {

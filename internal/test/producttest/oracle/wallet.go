@@ -54,8 +54,16 @@ type replay struct {
 	changes   []creditChange
 	passed    Time  // the latest boundary
 	allowance int64 // of the present plan
+	hasPlan   bool
+	lateDraws []lateDraw
 
 	choices, options []int // for each line whose payers depend on its admission: which of how many
+}
+
+// lateDraw is a line without a reservation that a pot which is over may have paid.
+type lateDraw struct {
+	step CreditStep
+	pot  *pot
 }
 
 // sorted returns the pots that are over, or those that are not, in the order in which they pay.
@@ -72,9 +80,48 @@ func (r *replay) sorted(over bool) []*pot {
 }
 
 // plan says who would pay an amount, if some pots come first.
-func (r *replay) plan(amount int64, first func(*pot) bool) (plan []payment) {
+func (r *replay) plan(amount int64, first func(*pot) bool) []payment {
 	others := func(p *pot) bool { return !first(p) }
-	for _, p := range slices.Concat(slices.DeleteFunc(r.sorted(true), others), slices.DeleteFunc(r.sorted(false), others), slices.DeleteFunc(r.sorted(false), first)) {
+	chosen := slices.DeleteFunc(slices.Concat(r.sorted(true), r.sorted(false)), others)
+	return payFrom(slices.Concat(chosen, slices.DeleteFunc(r.sorted(false), first)), amount)
+}
+
+// planByDate says who would pay a line without a reservation on a plan: first the pots of its own period, unless they are void.
+func (r *replay) planByDate(step CreditStep) []payment {
+	at, end, isLate := step.Dated, step.Dated+time.Millisecond, false
+	for _, p := range r.sorted(true) {
+		isPreviousPeriod := p.grant.ID == PlanGrant && step.At < p.until+PlanPeriod
+		switch {
+		case at >= p.until || at >= step.At:
+		case isPreviousPeriod && p.until-PlanPeriod <= at:
+			end, isLate = p.until, true
+		case p.since <= at && p.left > 0:
+			isLate = true
+		}
+	}
+	isOwn := func(p *pot) bool { return isLate && !p.void && p.since < end && at < p.until }
+	rank := func(p *pot) int {
+		switch {
+		case !isOwn(p):
+			return 3
+		case p.grant.ID == PlanGrant:
+			return 1
+		case p.grant.Priority < 10 && p.since <= at:
+			return 0
+		}
+		return 2
+	}
+	expired := slices.DeleteFunc(r.sorted(true), func(p *pot) bool { return !isOwn(p) || p.left == 0 })
+	for _, p := range expired {
+		r.lateDraws = append(r.lateDraws, lateDraw{step, p})
+	}
+	pots := slices.Concat(expired, r.sorted(false))
+	slices.SortStableFunc(pots, func(a, b *pot) int { return rank(a) - rank(b) })
+	return payFrom(pots, step.Used)
+}
+
+func payFrom(pots []*pot, amount int64) (plan []payment) {
+	for _, p := range pots {
 		if part := min(amount, p.left); part > 0 {
 			plan, amount = append(plan, payment{by: p, amount: part}), amount-part
 		}
@@ -86,10 +133,13 @@ func (r *replay) plan(amount int64, first func(*pot) bool) (plan []payment) {
 }
 
 // choose returns the plan that this replay follows, out of those that the admissions give.
-func (r *replay) choose(amount int64, admissions []Time) []payment {
+func (r *replay) choose(step CreditStep, admissions []Time) []payment {
 	var plans [][]payment
 	for _, t := range admissions {
-		plan := r.plan(amount, func(p *pot) bool { return p.since <= t && t < p.until })
+		plan := r.plan(step.Used, func(p *pot) bool { return p.since <= t && t < p.until })
+		if t == unreserved && r.hasPlan {
+			plan = r.planByDate(step)
+		}
 		if !slices.ContainsFunc(plans, func(o []payment) bool { return slices.Equal(o, plan) }) {
 			plans = append(plans, plan)
 		}
@@ -110,7 +160,7 @@ func (r *replay) use(step CreditStep, admissions func(CreditStep) []Time) {
 			return slices.ContainsFunc(r.paid[replaced], func(x *payment) bool { return x.by == p })
 		})
 	} else {
-		plan = r.choose(step.Used, admissions(step))
+		plan = r.choose(step, admissions(step))
 	}
 	for _, x := range plan {
 		if x.by == nil {

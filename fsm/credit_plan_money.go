@@ -1,0 +1,243 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// A period is sold at its list price when it opens. From Version10 on, the vendor may state what was paid instead:
+//
+//	INV15  Over all months, what is sold of a period is its latest stated total. Stating it moves no credits.
+//
+// The difference goes where the period's money has gone: to what was earned, has lapsed and is still deferred.
+
+// OpenOverageGrant stands for the grant in the books of overage whose period is still open.
+const OpenOverageGrant = overageGrantPrefix + "open"
+
+// periodSale is what the books have of a period.
+type periodSale struct {
+	Sold         int64        `msgpack:"s,omitempty"`
+	Total        plan.Price   `msgpack:"t,omitempty"` // as stated
+	OverageTotal plan.Price   `msgpack:"o,omitempty"` // as stated
+	Shares       periodShares `msgpack:"h"`
+}
+
+// periodShares say how a period's money is spread over its credits: so many Credits had Money of the Whole.
+// After an upgrade, those that were spent before it had another worth.
+type periodShares struct {
+	Credits int64 `msgpack:"c,omitempty"`
+	Money   int64 `msgpack:"m,omitempty"`
+	Whole   int64 `msgpack:"w,omitempty"`
+}
+
+func evenShares(credits int64) periodShares {
+	return periodShares{Credits: 1, Money: 1, Whole: credits}
+}
+
+// of returns the part of a difference in money that falls on some credits.
+func (s periodShares) of(difference, credits int64) int64 {
+	return saturate.Share(difference, saturate.Share(s.Money, credits, s.Credits), s.Whole)
+}
+
+// prepaidPeriod is the stated total of a period that has not begun.
+type prepaidPeriod struct {
+	Start int64      `msgpack:"s"`
+	End   int64      `msgpack:"e"`
+	Total plan.Price `msgpack:"t"`
+}
+
+// listPrice returns what a period is sold for. The grants that hold the adopted part of its allowance had their own prices.
+func listPrice(p *plan.Period, adopted int64) int64 {
+	price := p.Price.Millionths * p.Quantity
+	if adopted > 0 {
+		return saturate.Share(price, max(0, p.Allowance-adopted), p.Allowance)
+	}
+	return price
+}
+
+// periodAccount returns where a period is booked. One that was not paid is no gift, so a list price above 0 decides.
+func periodAccount(grant string, p *plan.Period, total plan.Price) GrantAccount {
+	return GrantAccount{Grant: grant, Plan: p.Plan, Pricing: max(pricingOf(p.Price), pricingOf(total))}
+}
+
+// sellPlan grants a further amount of the plan's period, for what the period costs beyond what was sold of it.
+func (x *creditChange) sellPlan(amount int64) {
+	p, g := x.Plan, x.planGrant()
+	price := listPrice(&p.Period, p.Adopted)
+	isCancelledUnused := p.Choice.Plan == "" && p.Period.Granted == 0
+	if isCancelledUnused || !p.Period.Price.Known || p.Total.Known {
+		price = p.Sold
+	}
+	if amount > 0 {
+		x.sellUnbacked(-p.Unbacked)
+	}
+	account := periodAccount(g.ID, &p.Period, p.Total)
+	isBooked := g.Books != nil && g.Books.Rate.GrantAccount == account
+	if amount > 0 || price != p.Sold || !isBooked {
+		g.Amount += amount
+		x.sell(g, amount, price-p.Sold, account)
+		p.Sold = price
+	}
+}
+
+// sellUnbacked books money for a period whose credits a pause has kept from being granted. It lapses, unless they come.
+func (x *creditChange) sellUnbacked(money int64) {
+	p := x.Plan
+	p.Sold += money
+	p.Unbacked += money
+	x.post(periodAccount(x.planGrant().ID, &p.Period, p.Total), CreditMovements{}, Revenue{Sold: money, Lapsed: money})
+}
+
+// openSale returns the sale of the period that the plan's grant holds.
+func (x *creditChange) openSale(period *plan.Period) periodSale {
+	p := x.Plan
+	sale := periodSale{Sold: p.Sold, Total: p.Total, Shares: evenShares(period.Granted - p.Adopted + p.RolledIn)}
+	books := cmp.Or(x.planGrant().Books, &grantBooks{})
+	rolledIn := cmp.Or(books.Earlier, &creditRate{}).of(p.RolledIn)
+	if whole := rolledIn + p.Sold - p.Unbacked; whole > 0 {
+		sale.Shares = periodShares{Credits: books.Rate.Credits, Money: books.Rate.Money, Whole: whole}
+	}
+	return sale
+}
+
+// neverGranted reports whether a pause has kept a period from getting any of its allowance.
+func neverGranted(p *plan.Period) bool { return p.Granted == 0 && p.Allowance > 0 }
+
+// restateOpen gives the open period a total, of which sold is the plan's to book.
+func (x *creditChange) restateOpen(total plan.Price, sold int64) {
+	p := x.Plan
+	p.Total = total
+	if neverGranted(&p.Period) || x.planGrant().Books == nil {
+		x.sellUnbacked(sold - p.Sold)
+		return
+	}
+	if !p.Paused {
+		x.sellPlan(0) // the price may have been unknown, which is another account
+	}
+	x.revalue(sold - p.Sold)
+	p.Sold = sold
+}
+
+// revalue adds money to the open period's credits. The share of those that are gone is earned.
+func (x *creditChange) revalue(difference int64) {
+	g := x.planGrant()
+	x.bookGrant(g)
+	books := new(*g.Books)
+	books.Rate = books.Rate.plus(difference, x.openSale(&x.Plan.Period).Shares)
+	books.Deferred = books.Rate.of(g.Remaining + books.Withheld)
+	deferred := books.Deferred - g.Books.Deferred
+	x.post(books.Rate.GrantAccount, CreditMovements{}, Revenue{Sold: difference, Earned: difference - deferred})
+	g.Books = books
+}
+
+// plus returns the rate after a difference in its period's money.
+func (r creditRate) plus(difference int64, shares periodShares) creditRate {
+	r.Money = max(0, saturate.Add(r.Money, shares.of(difference, r.Credits)))
+	return r
+}
+
+// restateEnded books a difference in the money of a period that has ended. g has held its allowance.
+func (x *creditChange) restateEnded(row *ClosedPeriod, g *CreditGrant, difference int64) {
+	account, shares := periodAccount(g.ID, &row.Period, row.Sale.Total), row.Sale.Shares
+	if neverGranted(&row.Period) || g.Books == nil {
+		x.post(account, CreditMovements{}, Revenue{Sold: difference, Lapsed: difference})
+		return
+	}
+	// The row of a first period also counts the credits of the grants that it replaces.
+	partOf := func(credits, most int64) int64 {
+		return min(max(shares.of(difference, credits), min(0, most)), max(0, most))
+	}
+	money := Revenue{Sold: difference, Lapsed: partOf(row.Expired, difference)}
+	isFollowed := x.Plan.isOpenAfter(row.Seq) && x.Plan.Grant == g.Seq
+	if isFollowed {
+		rolled := partOf(row.RolledOver, difference-money.Lapsed)
+		x.revalue(rolled)
+		money.Sold -= rolled
+	}
+	money.Earned = money.Sold - money.Lapsed
+	x.post(account, CreditMovements{}, money)
+	if isLatest := row.End == x.Plan.PreviousEnd; isLatest && g.Books.Earlier != nil { // for its late usage and refunds
+		g.Books = new(*g.Books)
+		g.Books.Earlier = new(g.Books.Earlier.plus(difference, shares))
+	}
+}
+
+// takePrepaid gives a period that has just opened the total that was stated ahead.
+func (x *creditChange) takePrepaid() {
+	p := x.Plan
+	for len(p.Prepaid) > 0 && p.Prepaid[0].Start < p.Period.End {
+		if next := p.Prepaid[0]; next.Start == p.Period.Start && next.End == p.Period.End {
+			x.restateOpen(next.Total, next.Total.Millionths)
+		}
+		p.Prepaid = p.Prepaid[1:]
+	}
+}
+
+// sellOverage makes the grant that pays a period's overage, and returns its Seq.
+func (x *creditChange) sellOverage(row *ClosedPeriod) uint64 {
+	g := x.newPlanGrant(overageGrantPrefix, "Overage")
+	g.Amount = row.Overage
+	g.Until = row.End
+	g.Price = row.OveragePrice.Of(row.Overage)
+	x.sell(g, g.Amount, g.Price.Millionths, GrantAccount{Grant: g.ID, Plan: row.Plan, Pricing: pricingOf(row.overagePricing())})
+	return g.Seq
+}
+
+// overagePricing returns a price that says whether the period's overage is paid, also before there is any.
+func (p *ClosedPeriod) overagePricing() plan.Price {
+	if p.Overage == 0 {
+		return p.OveragePrice.Price
+	}
+	return p.OveragePrice.Of(p.Overage)
+}
+
+// priceOverage gives an overage grant, all of which is spent, another price. It also books a change of its amount.
+func (x *creditChange) priceOverage(g *CreditGrant, price plan.Price) {
+	books := new(*g.Books)
+	difference := price.Millionths - g.Price.Millionths
+	x.post(books.Rate.GrantAccount, g.movements().minus(books.Booked), Revenue{Sold: difference, Earned: difference + books.Deferred})
+	books.Booked, books.Deferred = g.movements(), 0
+	books.Rate.Money = price.Millionths
+	books.Rate.Credits = g.Amount
+	g.Price = price
+	g.Books = books
+}
+
+// bookOpenOverage puts the open period's overage into the month that has its cost. It is sold only at the period's end.
+func (x *creditChange) bookOpenOverage() {
+	if !x.settlesPeriods {
+		return
+	}
+	var open GrantMonth
+	if p := x.Plan; p != nil && p.Period.Open && p.Period.OveragePrice.Known {
+		open.GrantAccount = GrantAccount{Grant: OpenOverageGrant, Plan: p.Period.Plan, Pricing: pricingOf(p.Period.OveragePrice.Price)}
+		open.Credits.Used = x.PeriodSoFar(p.Period, x.used).Overage
+		open.OpenOverage = p.Period.OveragePrice.Of(open.Credits.Used).Millionths
+	}
+	if x.OpenOverage != nil && *x.OpenOverage == open {
+		return
+	}
+	x.endOpenOverage(nil)
+	if open.Credits.Used > 0 {
+		x.post(open.GrantAccount, open.Credits, Revenue{})
+		x.editMonth(open.GrantAccount).OpenOverage += open.OpenOverage
+		x.OpenOverage = new(open)
+	}
+}
+
+// endOpenOverage takes the open overage out of the books, so that it counts once. soldAs is the grant that earns it, or nil.
+func (x *creditChange) endOpenOverage(soldAs *CreditGrant) {
+	was := x.OpenOverage
+	if was == nil || !x.settlesPeriods {
+		return
+	}
+	account := was.GrantAccount
+	x.post(account, CreditMovements{Used: -was.Credits.Used}, Revenue{})
+	if soldAs != nil {
+		account = soldAs.Books.Rate.GrantAccount
+	}
+	x.editMonth(account).OpenOverage -= was.OpenOverage
+	x.OpenOverage = nil
+}

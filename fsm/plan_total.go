@@ -1,0 +1,346 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/internal/kv"
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/plan"
+)
+
+const actionPeriodTotalPut = "period_total.put"
+
+// maxPrepaid bounds a customer's future periods that have a total.
+const maxPrepaid = 60
+
+// PutPeriodTotal states what a customer has paid for the period that has a time. It may be repeated.
+type PutPeriodTotal struct {
+	Account      string     `msgpack:"a"`
+	Entity       string     `msgpack:"e"`
+	At           int64      `msgpack:"t"`
+	Total        plan.Price `msgpack:"p,omitempty"` // unknown: it stays
+	OverageTotal plan.Price `msgpack:"o,omitempty"` // likewise
+}
+
+func (PutPeriodTotal) kind() kind { return kindPutPeriodTotal }
+
+// Needs implements Versioned.
+func (PutPeriodTotal) Needs() Version { return Version10 }
+
+// periodStage says how far a period is.
+type periodStage uint8
+
+const (
+	periodAhead periodStage = iota
+	periodOpen
+	periodWaiting
+	periodWritten
+)
+
+// PeriodTotal is a period at any stage, with its present Sale.
+type PeriodTotal struct {
+	ClosedPeriod
+	stage periodStage
+}
+
+// HasBegun reports whether the period has an ID and a plan.
+func (p *PeriodTotal) HasBegun() bool { return p.stage != periodAhead }
+
+// IsStated reports whether Total is what was paid.
+func (p *PeriodTotal) IsStated() bool { return p.Sale.Total.Known }
+
+// IsInvoiceable reports whether the period's row is written, and has overage.
+func (p *PeriodTotal) IsInvoiceable() bool { return p.stage == periodWritten && p.Overage > 0 }
+
+// Total returns what the period counts as, without overage.
+func (p *PeriodTotal) Total() plan.Price {
+	return cmp.Or(p.Sale.Total, plan.Price{Millionths: p.Sale.Sold, Known: p.Price.Known})
+}
+
+// OverageTotal returns what the overage of an invoiceable period counts as.
+func (p *PeriodTotal) OverageTotal() plan.Price {
+	if !p.IsInvoiceable() {
+		return plan.Price{}
+	}
+	return cmp.Or(p.Sale.OverageTotal, p.OveragePrice.Of(p.Overage))
+}
+
+type periodTotalDocument struct {
+	Start        string      `json:"start"`
+	End          string      `json:"end"`
+	Total        json.Number `json:"total,omitempty"`
+	Stated       bool        `json:"stated"`
+	OverageTotal json.Number `json:"overage_total,omitempty"`
+}
+
+func (p *PeriodTotal) totalDocument() periodTotalDocument {
+	return periodTotalDocument{timestamp(p.Start), timestamp(p.End), p.Total().Number(), p.IsStated(), p.OverageTotal().Number()}
+}
+
+// saleKey has the sale of a period that was restated after its end, since its row never changes.
+func saleKey(a *Assignment, seq uint64) []byte {
+	return binary.BigEndian.AppendUint64(creditPrefix(a.Account, a.ID, creditTotals), seq)
+}
+
+// periodBooks reads the periods of one budget that has a plan.
+type periodBooks struct {
+	r kv.Reader
+	a *Assignment
+	x *creditChange
+}
+
+// unwritten returns the periods that the store has no row of.
+func (b periodBooks) unwritten() (all []PeriodTotal) {
+	add := func(row ClosedPeriod, stage periodStage) {
+		row.Assignment = b.a.ID
+		row.Num = b.a.Num
+		all = append(all, PeriodTotal{row, stage})
+	}
+	p := b.x.Plan
+	for i, ahead := range p.Prepaid {
+		span := plan.Period{Seq: p.Period.Seq + 1 + uint64(i), Start: ahead.Start, End: ahead.End}
+		add(ClosedPeriod{Period: span, Sale: &periodSale{Total: ahead.Total}}, periodAhead)
+	}
+	if p.Period.Open {
+		add(ClosedPeriod{Period: p.Period, Sale: new(b.x.openSale(&p.Period))}, periodOpen)
+	}
+	for _, c := range b.x.Closing {
+		add(c.ClosedPeriod, periodWaiting)
+	}
+	for _, row := range b.x.periods { // a reader is ahead of the log
+		add(row, periodWaiting)
+	}
+	return all
+}
+
+// newest returns up to limit periods that match and have a lower Seq than below, newest first. It reads at most maxScan rows.
+func (b periodBooks) newest(below uint64, limit int, match func(*plan.Period) bool) ([]PeriodTotal, error) {
+	var found []PeriodTotal
+	key := func(seq uint64) []byte { return closedPeriodKey(b.a.Account, b.a.Entity, b.a.Num<<periodSeqBits+seq) }
+	unwritten := slices.DeleteFunc(b.unwritten(), func(p PeriodTotal) bool { return p.Seq >= below || !match(&p.Period) })
+	newestFirst := func(x, y PeriodTotal) int { return cmp.Compare(y.Seq, x.Seq) }
+	slices.SortFunc(unwritten, newestFirst)
+	var from uint64
+	if len(unwritten) >= limit {
+		from = unwritten[limit-1].Seq
+	}
+	read := 0
+	err := scan(b.r, key(from), key(below), true, func(_, value []byte) (bool, error) {
+		row, _, err := all[ClosedPeriod](value)
+		if match(&row.Period) {
+			found = append(found, PeriodTotal{row, periodWritten})
+		}
+		read++
+		return len(found) < limit && read < maxScan, err
+	})
+	found = append(found, unwritten...)
+	slices.SortFunc(found, newestFirst)
+	found = found[:min(len(found), limit)]
+	for i := range found {
+		err = cmp.Or(err, b.readSale(&found[i]))
+	}
+	return found, err
+}
+
+// at returns the period that has a time, or nil.
+func (b periodBooks) at(at int64) (*PeriodTotal, error) {
+	found, err := b.newest(1<<periodSeqBits, 1, func(p *plan.Period) bool { return p.Contains(at) })
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	return &found[0], nil
+}
+
+// readSale gives a period its present sale, in memory of its own.
+func (b periodBooks) readSale(p *PeriodTotal) error {
+	var sale periodSale
+	isRestated, err := getFrom(b.r, saleKey(b.a, p.Seq), &sale)
+	switch {
+	case isRestated || err != nil:
+	case p.Sale != nil:
+		sale = *p.Sale
+	case !neverGranted(&p.Period): // a row from before Version10
+		var grants periodGrants
+		if p.Seq == 1 {
+			grants, err = b.grantsOf(p)
+		}
+		sale = periodSale{Sold: listPrice(&p.Period, grants.adopted), Shares: evenShares(p.Granted + p.RolledIn)}
+	}
+	p.Sale = &sale
+	return err
+}
+
+// periodGrants are the stored grants of a period.
+type periodGrants struct {
+	allowance, overage    CreditGrant
+	adopted, adoptedPrice int64 // of the grants that a first period replaces
+}
+
+func (b periodBooks) grantsOf(p *PeriodTotal) (found periodGrants, err error) {
+	err = eachValue(b.r, creditPrefix(b.a.Account, b.a.ID, creditGrants), func(stored *CreditGrant) {
+		switch g := b.x.present(*stored); {
+		case strings.HasPrefix(g.ID, overageGrantPrefix) && g.Until == p.End && found.overage.Seq == 0:
+			found.overage = g
+		case !g.OfPlan:
+		case strings.HasPrefix(g.ID, planGrantPrefix):
+			if g.CreatedAt < p.End || found.allowance.Seq == 0 {
+				found.allowance = g
+			}
+		case p.Seq == 1:
+			found.adopted += g.Amount
+			found.adoptedPrice += g.Price.Millionths
+		}
+	})
+	return found, err
+}
+
+func (c *PutPeriodTotal) check() *Error {
+	isPrice := func(p plan.Price) bool { return p.Millionths >= 0 && p.Millionths <= plan.MaxPrice }
+	switch {
+	case c.At <= 0 || c.At >= period.MaxTime:
+		return invalid("at", "lies outside the years 1970 to 9998; name a time within the period")
+	case !c.Total.Known && !c.OverageTotal.Known:
+		return invalid("total", "is missing; give total, overage_total or both")
+	case !isPrice(c.Total) || !isPrice(c.OverageTotal):
+		return invalid("total", "is out of range; use 0 to %s", plan.Price{Millionths: plan.MaxPrice, Known: true}.Number())
+	}
+	return nil
+}
+
+func noPeriod(entity string, at int64) *Error {
+	return conflict("%q has no period at %s; name a time within one that `bursar entity paid` lists", entity, timestamp(at))
+}
+
+func (t *txn) applyPutPeriodTotal(c PutPeriodTotal) *Error {
+	tn, refusal := t.account(c.Account)
+	if refusal := cmp.Or(refusal, c.check()); refusal != nil {
+		return refusal
+	}
+	r := tn.entities[c.Entity].planRecord()
+	if r == nil {
+		return noPeriod(c.Entity, c.At)
+	}
+	b := t.materialized(r, 0)
+	x := t.beginCredits(r, b)
+	x.editPlan()
+	if refusal := x.expectPeriod(c.At); refusal != nil {
+		return refusal
+	}
+	books := periodBooks{t.tail.reader(), t.s.assignment(r), x}
+	p, err := books.at(c.At)
+	t.fail(err)
+	if p == nil {
+		return noPeriod(c.Entity, c.At)
+	}
+	if c.OverageTotal.Known && !p.IsInvoiceable() {
+		return conflict("the period of %q at %s has not closed with overage; leave overage_total out", c.Entity, timestamp(c.At))
+	}
+	was := p.totalDocument()
+	p.Sale.Total = cmp.Or(c.Total, p.Sale.Total)
+	p.Sale.OverageTotal = cmp.Or(c.OverageTotal, p.Sale.OverageTotal)
+	if is := p.totalDocument(); is != was {
+		t.restate(books, p)
+		t.keepCredits(r, b, x)
+		t.audit(actionPeriodTotalPut, c.Account, c.Entity, was, is)
+	}
+	return nil
+}
+
+// expectPeriod makes a place for the total of a future period, if a time is in one.
+func (x *creditChange) expectPeriod(at int64) *Error {
+	p := x.Plan
+	if !p.Period.Open || p.Next.Ends || at < p.Period.End {
+		return nil
+	}
+	start, end := x.zones.Period(p.Cadence, at)
+	byStart := func(o prepaidPeriod, start int64) int { return cmp.Compare(o.Start, start) }
+	i, found := slices.BinarySearchFunc(p.Prepaid, start, byStart)
+	if found {
+		return nil
+	}
+	if len(p.Prepaid) == maxPrepaid {
+		return conflict("the customer has totals for %d future periods, the most that it can have; state this one later", maxPrepaid)
+	}
+	p.Prepaid = slices.Insert(slices.Clone(p.Prepaid), i, prepaidPeriod{Start: start, End: end})
+	return nil
+}
+
+// restate brings the books in line with a period's stated totals.
+func (t *txn) restate(books periodBooks, p *PeriodTotal) {
+	x, sale := books.x, p.Sale
+	if p.stage == periodAhead {
+		x.Plan.Prepaid = slices.Clone(x.Plan.Prepaid)
+		x.Plan.Prepaid[p.Seq-x.Plan.Period.Seq-1].Total = sale.Total
+		return
+	}
+	grants, err := books.grantsOf(p)
+	t.fail(err)
+	sold := max(0, sale.Total.Millionths-grants.adoptedPrice)
+	if p.stage == periodOpen {
+		x.restateOpen(sale.Total, sold)
+		return
+	}
+	if sale.Total.Known {
+		x.restateEnded(&p.ClosedPeriod, x.editGrant(grants.allowance), sold-sale.Sold)
+		sale.Sold = sold
+	}
+	if sale.OverageTotal.Known && grants.overage.Books != nil {
+		x.priceOverage(x.editGrant(grants.overage), sale.OverageTotal)
+	}
+	t.put(saleKey(books.a, p.Seq), sale)
+}
+
+// editGrant returns the change's own copy of a stored grant.
+func (x *creditChange) editGrant(stored CreditGrant) *CreditGrant {
+	if x.find(stored.ID) == nil {
+		x.ended = append(x.ended, stored)
+	}
+	return x.find(stored.ID)
+}
+
+// readPeriods calls f with a customer's periods as of a time, unless it has had no plan.
+func (m *Machine) readPeriods(account, entity string, now int64, f func(periodBooks) error) error {
+	var a *Assignment
+	m.View(func(v *View) { a, _ = v.PlanBudget(account, entity, now) })
+	if a == nil {
+		return nil
+	}
+	return m.readCredits(account, a.ID, now, func(r kv.Reader, x *creditChange) error {
+		if x.Plan == nil { // its budget has just been deleted
+			return nil
+		}
+		return f(periodBooks{r, a, x})
+	})
+}
+
+// PeriodTotal returns the customer's period that has a time, or a conflict.
+func (m *Machine) PeriodTotal(account, entity string, at, now int64) (p *PeriodTotal, err error) {
+	err = m.readPeriods(account, entity, now, func(b periodBooks) (err error) {
+		p, err = b.at(at)
+		return err
+	})
+	if err == nil && p == nil {
+		return nil, noPeriod(entity, at)
+	}
+	return p, err
+}
+
+// ListPeriodTotals lists a customer's periods at all stages, newest first. after and next are as in ListCreditGrants.
+func (m *Machine) ListPeriodTotals(
+	account, entity string, now int64, after uint64, limit int,
+) (items []PeriodTotal, next uint64, err error) {
+	const beyondAll = 1 << periodSeqBits
+	size := pageSize(limit)
+	err = m.readPeriods(account, entity, now, func(b periodBooks) (err error) {
+		items, err = b.newest(min(cmp.Or(after, beyondAll), beyondAll), size+1, func(*plan.Period) bool { return true })
+		return err
+	})
+	if len(items) > size {
+		items, next = items[:size], items[size-1].Seq
+	}
+	return items, next, err
+}

@@ -1,0 +1,109 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func totalAt(at, total int64) PutPeriodTotal {
+	return PutPeriodTotal{Account: "acme", Entity: "alice", At: at, Total: priceOf(total)}
+}
+
+// state states a total twice.
+func (s subscriber) state(at, total int64) {
+	s.t.Helper()
+	s.must(totalAt(at, total))
+	s.must(totalAt(at, total))
+}
+
+func payingSubscriber(t *testing.T, v Version) subscriber {
+	s := subscriberOf(newRigAt(t, v))
+	s.catalog["pro"].Price, s.catalog["pro"].OveragePrice.Price = priceOf(4000), priceOf(5)
+	s.put(withOverage("pro"))
+	return s
+}
+
+func TestATotalIsEarnedAsItsCreditsAreUsed(t *testing.T) {
+	s, paused := payingSubscriber(t, LatestVersion), onPlan("pro")
+	s.pay(250)
+	paused.Request.Paused = true
+	s.put(paused)
+	s.state(s.now, 0)
+	s.booked(map[string]Revenue{})
+	s.state(s.now, 2000)
+	s.put(onPlan("pro"))
+	s.pay(250)
+	s.booked(map[string]Revenue{"plan~1 pro": {Sold: 2000, Earned: 1000}})
+	s.renew()
+	s.booked(map[string]Revenue{"plan~1 pro": {Sold: 4000, Lapsed: 200}})
+	if n := s.audited(actionPeriodTotalPut); n != 2 {
+		t.Errorf("%d audit entries for two totals", n)
+	}
+}
+
+func TestAClosedPeriodsTotalChangesOnlyThePresentMonth(t *testing.T) {
+	for _, closedAt := range []Version{Version9, LatestVersion} {
+		s := payingSubscriber(t, closedAt)
+		began := s.now
+		s.pay(100)
+		s.renew()
+		s.must(Upgrade{To: LatestVersion})
+		s.serve(2 * closeWait)
+		past := s.books(began)
+		s.state(began, 1000)
+		s.state(began, 0)
+		s.closed(1400, "100/400/500/0")
+		s.booked(map[string]Revenue{"plan~1 pro": {Earned: -400}})
+		if diff := cmp.Diff(past, s.books(began)); diff != "" {
+			t.Errorf("the past month has changed:\n%s", diff)
+		}
+	}
+}
+
+func TestAPrepaidPeriodIsSoldWhenItBegins(t *testing.T) {
+	s := payingSubscriber(t, LatestVersion)
+	s.state(s.now+45*dayMS, 3000)
+	s.state(s.now+75*dayMS, 1)
+	s.booked(map[string]Revenue{"plan~1 pro": {Sold: 4000}})
+	s.pay(1000)
+	s.renew()
+	s.booked(map[string]Revenue{"plan~1 pro": {Sold: 3000}})
+	s.now += dayMS
+	put := onPlan("pro")
+	put.Request.Anchor = new(s.now)
+	s.put(put)
+	if all, _, err := s.m.ListPeriodTotals("acme", "alice", s.now, 0, 9); err != nil || len(all) != 3 || !all[0].HasBegun() {
+		t.Errorf("after a new billing day: %+v, %v", all, err)
+	}
+	for i := range int64(maxPrepaid) {
+		s.must(totalAt(s.now+(i+1)*32*dayMS, 1))
+	}
+	s.refused(CodeConflict, totalAt(s.now+9000*dayMS, 1))
+	s.refused(CodeConflict, totalAt(testStart-dayMS, 1))
+}
+
+func TestOverageCountsOnceInTheMonthOfItsCalls(t *testing.T) {
+	s := payingSubscriber(t, LatestVersion)
+	began := s.now
+	s.pay(1200)
+	overage := func(at int64) (sum int64) {
+		for _, g := range s.books(at) {
+			if g.Grant != "plan~1" {
+				sum += g.Money.Earned + g.OpenOverage
+			}
+		}
+		return sum
+	}
+	open := overage(began)
+	s.renew()
+	paid := PutPeriodTotal{Account: "acme", Entity: "alice", At: began, OverageTotal: priceOf(600)}
+	s.refused(CodeConflict, paid)
+	s.serve(2 * closeWait)
+	sold := overage(s.now)
+	s.must(paid)
+	if got, want := [4]int64{open, overage(began), sold, overage(s.now)}, [4]int64{1000, 1000, 0, -400}; got != want {
+		t.Errorf("while open, in the past month, when sold and when paid: %v, want %v", got, want)
+	}
+	sound(t, s.m)
+}
