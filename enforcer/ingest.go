@@ -34,7 +34,11 @@ func (e *Enforcer) Ingest(ctx context.Context, items []IngestItem, quorum bool) 
 	if err := e.acceptItems(ctx, items, quorum); err != nil {
 		return err
 	}
-	return e.supersede(ctx, items)
+	if err := e.supersede(ctx, items); err != nil {
+		return err
+	}
+	forgiveResent(items)
+	return nil
 }
 
 func (e *Enforcer) acceptItems(ctx context.Context, items []IngestItem, quorum bool) error {
@@ -169,6 +173,8 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 				it.Reject(RejectNoAccount, "%s", d.Gone())
 			}
 			it.rejectResolve(err)
+		} else if len(behind) > 0 && e.mayBeKnown(it.Event) {
+			it.early = true // only if it is new may it make a budget, which could bring back an erased name
 		} else if !it.early {
 			lacking.add(it, behind)
 		}

@@ -121,6 +121,34 @@ func (e *Enforcer) splitHash(it *IngestItem) {
 	ev.Member, ev.Subjects = member, subjects
 }
 
+// mayBeKnown reports whether the ledger has an event's id, or may have it in a segment.
+func (e *Enforcer) mayBeKnown(ev *fsm.Event) bool {
+	outcome, _ := e.knownAs(ev) // claim reports a failure of the store
+	return outcome != 0 || e.mayBeSealed(ev)
+}
+
+// mayBeSealed reports whether the replica lacks an event's id, and a segment may have it.
+func (e *Enforcer) mayBeSealed(ev *fsm.Event) (isOld bool) {
+	if outcome, _ := e.knownAs(ev); outcome == 0 { // claim reports a failure of the store
+		e.m.View(func(v *fsm.View) { isOld = v.MayHaveForgotten(ev) })
+	}
+	return isOld
+}
+
+func isResent(ev *fsm.Event) bool { return ev.Metadata[fsm.MetadataResent] == "ledger" }
+
+// forgiveResent counts events from a ledger's export as duplicates if their ids are taken. Otherwise a restore would
+// end with an alert about a whole history of rejected events.
+func forgiveResent(items []IngestItem) {
+	for i := range items {
+		if it := &items[i]; it.Code == RejectConflict && isResent(it.Event) {
+			it.Code = ""
+			it.Detail = ""
+			it.Outcome = fsm.Duplicate
+		}
+	}
+}
+
 // forgetErased drops the refused checks that may have an erased name. Compiled plans go with the account's change.
 func (e *Enforcer) forgetErased(c *fsm.Changes) {
 	if !c.Full && len(c.Erased) == 0 {

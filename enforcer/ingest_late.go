@@ -23,16 +23,15 @@ import (
 // reservation. Programs rely on id_conflict then, so such an event replaces the line only if it asks for that.
 
 const (
-	metadataSupersedes = "bursar.supersedes" // with the value held
-	maxReplacements    = 16                  // of one id, one after another
-	maxSuperseding     = 32                  // replacements of one request that are under way at once
+	maxReplacements = 16 // of one id, one after another
+	maxSuperseding  = 32 // replacements of one request that are under way at once
 )
 
 // supersede replaces the events on expiry whose ids have refused items that ask for it. Errors: ErrUnavailable.
 func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 	var late []*IngestItem
 	for i := range items {
-		if it := &items[i]; it.Code == RejectConflict && it.Event.Metadata[metadataSupersedes] == "held" {
+		if it := &items[i]; it.Code == RejectConflict && e.maySupersede(it.Event) {
 			late = append(late, it)
 		}
 	}
@@ -57,6 +56,15 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 		return fmt.Errorf("%w: replace the line of an expired reservation: %w", ErrUnavailable, err)
 	}
 	return nil
+}
+
+// maySupersede reports whether an event asks to replace a line. A ledger's export has the whole history, and its sealed
+// lines are not worth a search each.
+func (e *Enforcer) maySupersede(ev *fsm.Event) bool {
+	if ev.Metadata[fsm.MetadataSupersedes] != "held" {
+		return false
+	}
+	return !isResent(ev) || !e.mayBeSealed(ev)
 }
 
 // retire has the outbox drop an event that is done, unless it may have to correct an event on expiry. s.mu is held.

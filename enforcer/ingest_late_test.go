@@ -16,7 +16,7 @@ func TestALateEventReplacesTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
 		retried := s.node(3).abandonedFor("call", 80, time.Hour)
 		mustDo(t, s.node(1).ingest("reported", 1, ""))
 		time.Sleep(10 * time.Second)
-		asks := map[string]string{metadataSupersedes: "held"}
+		asks := map[string]string{fsm.MetadataSupersedes: "held"}
 		for i, c := range []struct {
 			id         string
 			metadata   map[string]string
@@ -158,7 +158,7 @@ func TestTheLargerOfACallsExpiredReservationsCountsUntilItsReport(t *testing.T) 
 				}
 				now := time.Now().UnixMilli()
 				mustDo(t, s.node(1).e.Ingest(t.Context(), []IngestItem{{Event: &fsm.Event{
-					Account: simAccount, ID: "call", Entities: []string{"alice"}, Reservation: retried.String(), Metadata: map[string]string{metadataSupersedes: "held"},
+					Account: simAccount, ID: "call", Entities: []string{"alice"}, Reservation: retried.String(), Metadata: map[string]string{fsm.MetadataSupersedes: "held"},
 					Hash: [32]byte{1}, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 40}}, At: now, ReceivedAt: now,
 				}}}, true))
 				if s.settle(); s.budget(num).Used != 40 {

@@ -10,6 +10,7 @@
 //	ctl/                      the clients of the API, one file for each resource
 //	dev/                      three nodes in one process, with a demo company
 //	recovery/                 everything out of a cluster, and into a new one: backup, salvage, restore
+//	resend/                   a ledger's export as events, for ingest after a restore
 //	benchcmd/                 measuring a cluster
 //	cmdline/                  the flags, names and ports that those share
 //	login/, clickhouse/       a member's login from a terminal; usage queries by ClickHouse

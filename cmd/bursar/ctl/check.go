@@ -237,6 +237,7 @@ type ingestSummary struct {
 	Accepted   uint64             `json:"accepted"`
 	Duplicates uint64             `json:"duplicates"`
 	Rejected   []client.Rejection `json:"rejected"`
+	Skipped    uint64             `json:"skipped,omitempty"` // lines of a ledger's export
 }
 
 func (sum ingestSummary) write(w io.Writer, format string) error {
@@ -245,6 +246,9 @@ func (sum ingestSummary) write(w io.Writer, format string) error {
 	}
 	fmt.Fprintf(w, "accepted: %s, duplicates: %s, rejected: %d\n",
 		strconv.FormatUint(sum.Accepted, 10), strconv.FormatUint(sum.Duplicates, 10), len(sum.Rejected))
+	if sum.Skipped > 0 {
+		fmt.Fprintf(w, "skipped: %d\n", sum.Skipped)
+	}
 	for _, r := range sum.Rejected {
 		fmt.Fprintf(w, "rejected %s: %s: %s\n", visible(r.ID), visible(r.Code), visible(r.Detail))
 	}

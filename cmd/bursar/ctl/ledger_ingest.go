@@ -25,7 +25,7 @@ const (
 // ingestCmd records one event from its flags, or many from a file.
 type ingestCmd struct {
 	callFlags
-	File        string            `short:"f" help:"Events to record, one JSON object a line; - reads standard input. Events need ids, so that repeating the file counts nothing twice. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
+	File        string            `short:"f" help:"Events to record, one JSON object a line, or the output of bursar ledger list -o ndjson; - reads standard input. Events need ids, so that repeating the file counts nothing twice. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
 	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
 	At          moment            `help:"When it happened; now if omitted." placeholder:"TIME"`
 	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
@@ -103,39 +103,88 @@ func (c *ingestCmd) report(s *Conn, sum ingestSummary) error {
 	return nil
 }
 
-// file records the events in a file through a Recorder. It reports failures to progress, and goes
-// on trying.
+// file records the events in a file, or the calls in a ledger's export. The first line says which it is.
 func (c *ingestCmd) file(ctx context.Context, s *Conn, cl *client.Client, progress io.Writer) error {
 	in, err := OpenInput(c.File)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	var mu sync.Mutex
-	var sum ingestSummary
-	var told sync.Once
-	rec := cl.NewRecorder(client.RecorderOptions{
-		OnRejected: func(_ client.Event, r client.Rejection) {
-			mu.Lock()
-			defer mu.Unlock()
-			sum.Rejected = append(sum.Rejected, r)
-		},
-		OnFailure: func(err error, _ int) {
-			told.Do(func() { fmt.Fprintf(progress, "retrying: %v\n", err) })
-		},
-	})
-	readErr := recordLines(ctx, rec, in)
-	closing, cancel := context.WithTimeout(ctx, ingestCloseMax)
+	lines := bufio.NewReaderSize(in, maxEventLine)
+	sender := &eventSender{client: cl, progress: progress}
+	if isLedgerLine(peekLine(lines)) {
+		err = resendLedger(ctx, s, sender, lines)
+	} else {
+		rec := sender.open(sender.reject)
+		err = errors.Join(recordLines(ctx, rec, lines), sender.close(ctx, rec))
+	}
+	return errors.Join(c.report(s, sender.sum), err)
+}
+
+// peekLine returns the first line that is not blank. It waits for no further one, since a pipe may bring them slowly.
+func peekLine(in *bufio.Reader) []byte {
+	for {
+		_, err := in.Peek(in.Buffered() + 1)
+		head, _ := in.Peek(in.Buffered()) // cannot fail
+		line, _, isWhole := bytes.Cut(bytes.TrimLeft(head, " \t\r\n"), []byte("\n"))
+		if isWhole || err != nil { // the next read meets the error again
+			return line
+		}
+	}
+}
+
+// eventSender sums up what becomes of a file's events. It reports failures to progress, and goes on trying.
+type eventSender struct {
+	client   *client.Client
+	progress io.Writer
+
+	mu         sync.Mutex // also for progress
+	sum        ingestSummary
+	hasRetried bool
+}
+
+func (s *eventSender) open(onRejected func(client.Event, client.Rejection)) *client.Recorder {
+	return s.client.NewRecorder(client.RecorderOptions{OnRejected: onRejected, OnFailure: func(err error, _ int) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !s.hasRetried {
+			fmt.Fprintf(s.progress, "retrying: %v\n", err)
+		}
+		s.hasRetried = true
+	}})
+}
+
+func (s *eventSender) reject(_ client.Event, r client.Rejection) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sum.Rejected = append(s.sum.Rejected, r)
+}
+
+func (s *eventSender) close(ctx context.Context, rec *client.Recorder) error {
+	ctx, cancel := context.WithTimeout(ctx, ingestCloseMax)
 	defer cancel()
-	closeErr := rec.Close(closing)
+	err := rec.Close(ctx)
 	stats := rec.Stats()
-	sum.Accepted, sum.Duplicates = stats.Accepted, stats.Duplicates
-	return errors.Join(c.report(s, sum), readErr, closeErr)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sum.Accepted += stats.Accepted
+	s.sum.Duplicates += stats.Duplicates
+	return err
 }
 
 // recordLines passes each line to rec. It refuses an event without an id, because the file could
 // not be sent again without counting that event twice.
 func recordLines(ctx context.Context, rec *client.Recorder, in io.Reader) error {
+	return eachJSONLine(in, func(e *client.Event) error {
+		if e.ID == "" {
+			return errors.New("the event has no id")
+		}
+		return rec.Record(ctx, *e)
+	})
+}
+
+// eachJSONLine decodes the lines that are not blank. An error names its line.
+func eachJSONLine[T any](in io.Reader, visit func(*T) error) error {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxEventLine)
 	n := 0
@@ -145,14 +194,11 @@ func recordLines(ctx context.Context, rec *client.Recorder, in io.Reader) error 
 		if len(line) == 0 {
 			continue
 		}
-		var e client.Event
-		if err := input.JSON(line, &e); err != nil {
+		var value T
+		if err := input.JSON(line, &value); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
-		if e.ID == "" {
-			return fmt.Errorf("line %d: the event has no id", n)
-		}
-		if err := rec.Record(ctx, e); err != nil {
+		if err := visit(&value); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
 	}
