@@ -327,6 +327,10 @@ func TestUsageReadOpensSumsAndNoMoreThanTheCreatorReads(t *testing.T) {
 	}
 	w.want(403, released, "GET", "/entity-summaries?capability=credits&period=previous", "")
 	w.want(403, released, "GET", "/entities/globex/plan/periods", "")
+	for _, path := range []string{"/closed-periods", "/entities/globex/plan/totals"} {
+		w.want(403, view, "GET", path, "")
+	}
+	w.want(403, view, "PUT", "/entities/globex/plan/total", `{"at":"2026-01-01T00:00:00Z","total":0}`)
 }
 
 func TestALaterDefaultOfTheVendorEndsAViewsAllocation(t *testing.T) {

@@ -124,6 +124,9 @@ var roleMatrix = []roleCase{
 	{"PUT", "/v1/accounts/acme/entity-plans", `{"plans":[{"entity":"alice","plan":""}]}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/plan", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/plan/periods", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"PUT", "/v1/accounts/acme/entities/alice/plan/total", `{"at":"2026-01-01T00:00:00Z","total":1}`, 403, 403, 409, 409, 403, 403, 409, 404},
+	{"GET", "/v1/accounts/acme/entities/alice/plan/totals", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/closed-periods", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/credit-revenue", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/credit-revenue/export", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/policies", "", 403, 200, 200, 200, 403, 200, 200, 404},
@@ -318,6 +321,7 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/cluster/backup", "", 403, 403, 403, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/backup/state", "", 403, 403, 403, 200, 403, 403, 403, 403},
 	{"GET", "/v1/cluster/backup/segment?ledger=acme&through=1", "", 403, 403, 403, 404, 403, 403, 403, 403},
+	{"POST", "/v1/cluster/resume-periods", "", 403, 403, 200, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/reset-time", `{"now":"2001-01-01T00:00:00Z"}`, 403, 403, 400, 400, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/transfer-leadership", "", 403, 403, 200, 200, 403, 403, 403, 403},
 }

@@ -51,6 +51,7 @@ type CreditBalance struct {
 	Overdraft       *int64       `json:"overdraft,omitempty" doc:"of a budget with credit grants: usage and debits beyond them, which the next grant pays"`
 	NextExpiry      *CreditEvent `json:"next_expiry,omitempty" doc:"the credits that expire next, unless they are spent first"`
 	NextRenewal     *CreditEvent `json:"next_renewal,omitempty" doc:"the credits that are granted next"`
+	PlanPaused      bool         `json:"plan_paused,omitempty" doc:"the customer's plan is paused, so its allowance is withheld"`
 }
 
 // CreditEvent is an amount of credits that will expire or be granted.

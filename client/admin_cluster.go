@@ -32,6 +32,8 @@ type Cluster struct {
 	Drill            bool     `json:"drill,omitempty" doc:"the cluster was restored with --drill: it writes to no archive, and sends no backup, alert, mail or log"`
 	DiscardedSecrets []string `json:"discarded_secrets,omitempty" doc:"what restore --discard-secrets has discarded and nobody has entered again; the first 1,000"`
 	PausedRetentions []string `json:"paused_retentions,omitempty" doc:"accounts whose retention a restore has paused; the first 1,000"`
+
+	PeriodsHeldUntil *time.Time `json:"periods_held_until,omitempty" doc:"after a restore, plans' periods get no row and no alert until then, unless they are resumed"`
 }
 
 // LostNode says which calls of a lost machine the ledger may lack. It is also the Details of the alert node.lost.
@@ -134,6 +136,11 @@ type Setup struct {
 // Complete sets the cluster up and signs the owner in, as SignIn does. x.Token is required.
 func (x Setup) Complete(ctx context.Context, endpoints []string, options ...AdminOption) (*Admin, SignedIn, error) {
 	return enter(ctx, endpoints, "/v1/setup", x, options)
+}
+
+// ResumePeriods lets plans' periods close, once the events since a restored backup have been sent again. It is safe to repeat.
+func (a *Admin) ResumePeriods(ctx context.Context) error {
+	return a.send(ctx, http.MethodPost, "/v1/cluster/resume-periods", repeatable, nil, nil)
 }
 
 // ResetTime is the body of POST /v1/cluster/reset-time.

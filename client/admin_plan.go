@@ -80,6 +80,32 @@ type PlanPeriod struct {
 	OverageCharge json.Number `json:"overage_charge,omitempty" doc:"overage at the plan's overage_price; absent: unknown"`
 }
 
+// ClosedPeriod is a PlanPeriod in the list of a whole account.
+type ClosedPeriod struct {
+	Entity   string    `json:"entity" doc:"the customer"`
+	ClosedAt time.Time `json:"closed_at" doc:"when the row was written; its end, if that was before cluster version 10"`
+	PlanPeriod
+}
+
+// PeriodPayment states what a customer has paid for one period in all: after discounts and refunds, and without tax.
+type PeriodPayment struct {
+	At           time.Time   `json:"at" doc:"any time within the period, which may be closed, paused or still to come"`
+	Total        json.Number `json:"total,omitempty" doc:"for all seats, without overage, in the account's invoice currency. Absent: it stays"`
+	OverageTotal json.Number `json:"overage_total,omitempty" doc:"for a closed period's overage, in place of its overage_charge. Absent: it stays"`
+}
+
+// PeriodTotal is what one period of a customer counts as in revenue.
+type PeriodTotal struct {
+	ID           string      `json:"id,omitempty" doc:"of the period; absent until it begins"`
+	Start        time.Time   `json:"start"`
+	End          time.Time   `json:"end"`
+	Plan         string      `json:"plan,omitempty" doc:"absent until the period begins"`
+	Total        json.Number `json:"total,omitempty" doc:"without overage; absent: unknown"`
+	Stated       bool        `json:"stated" doc:"total is what was paid, and not the list price"`
+	Invoiceable  bool        `json:"invoiceable,omitempty" doc:"the period has its row, with overage"`
+	OverageTotal json.Number `json:"overage_total,omitempty" doc:"of an invoiceable period: as stated, or else its overage_charge"`
+}
+
 func entityPlanPath(account, entity string) string {
 	return accountPath(account) + "/entities/" + url.PathEscape(entity) + "/plan"
 }
@@ -103,4 +129,23 @@ func (a *Admin) EntityPlan(ctx context.Context, account, entity string) (EntityP
 // PlanPeriods lists a customer's closed periods, newest first.
 func (a *Admin) PlanPeriods(ctx context.Context, account, entity string) iter.Seq2[PlanPeriod, error] {
 	return pages[PlanPeriod](ctx, a, entityPlanPath(account, entity)+"/periods", nil)
+}
+
+// ClosedPeriods lists the periods of all customers that have closed from a time on, in the order of closing. since may be zero.
+func (a *Admin) ClosedPeriods(ctx context.Context, account string, since time.Time) iter.Seq2[ClosedPeriod, error] {
+	query := url.Values{}
+	if !since.IsZero() {
+		query.Set("since", since.Format(time.RFC3339Nano))
+	}
+	return pages[ClosedPeriod](ctx, a, accountPath(account)+"/closed-periods", query)
+}
+
+// PutPeriodTotal states what was paid for a period. It moves no credits, and is safe to repeat.
+func (a *Admin) PutPeriodTotal(ctx context.Context, account, entity string, p PeriodPayment) (PeriodTotal, error) {
+	return write[PeriodTotal](ctx, a, http.MethodPut, entityPlanPath(account, entity)+"/total", repeatable, p)
+}
+
+// PeriodTotals lists what a customer's periods count as in revenue, newest first.
+func (a *Admin) PeriodTotals(ctx context.Context, account, entity string) iter.Seq2[PeriodTotal, error] {
+	return pages[PeriodTotal](ctx, a, entityPlanPath(account, entity)+"/totals", nil)
 }

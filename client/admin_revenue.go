@@ -13,11 +13,12 @@ type CreditRevenue struct {
 	Month    string       `json:"month" doc:"such as 2026-12, in the account's time zone"`
 	By       string       `json:"by"`
 	Currency string       `json:"currency" doc:"the account's invoice currency"`
-	Items    []RevenueRow `json:"items" nullable:"false" doc:"those that lose most money first"`
+	Items    []RevenueRow `json:"items" nullable:"false" doc:"those that lose most money first: by total_margin, and features by margin"`
 	Next     *string      `json:"next"`
 	Rows     int          `json:"rows" doc:"how many all pages have"`
 	Total    RevenueRow   `json:"total" doc:"of all pages"`
 	Warnings []string     `json:"warnings,omitempty"`
+	Notes    []string     `json:"notes,omitempty" doc:"how to read the figures"`
 }
 
 // RevenueRow is one customer, plan, grant or feature: Opening + Sold − Earned − Lapsed − TakenBack = Deferred.
@@ -36,6 +37,9 @@ type RevenueRow struct {
 	Deferred  json.Number `json:"deferred,omitempty" doc:"of those that remain, paused ones included"`
 	Cost      json.Number `json:"cost,omitempty" doc:"of the month's calls. Absent if the currency is not USD and has no exchange_rate"`
 	Margin    json.Number `json:"margin,omitempty" doc:"earned - cost"`
+
+	OpenOverage json.Number `json:"open_overage,omitempty" doc:"the month's change in the overage of open periods, at its price. Negative when that of an earlier month is sold"`
+	TotalMargin json.Number `json:"total_margin,omitempty" doc:"earned + lapsed + open_overage - cost"`
 
 	Credits *RevenueCredits `json:"credits,omitempty" doc:"absent if the row has several capabilities"`
 }

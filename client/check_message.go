@@ -235,6 +235,9 @@ func explainCredits(why *CheckResponse) string {
 		s += ", with " + amount(reserved) + " reserved"
 	}
 	s += why.needs(amount) + "."
+	if d.PlanPaused {
+		s += " The plan is paused, and its credits are withheld until it resumes."
+	}
 	expiry, renewal := d.NextExpiry, d.NextRenewal
 	renewsFirst := expiry != nil && renewal != nil && !expiry.At.Before(renewal.At)
 	if expiry != nil && !renewsFirst {

@@ -143,6 +143,7 @@ type CreditBalance struct {
 	RenewsAt, Renewing   int64
 
 	ExpiryZone, RenewalZone string `msgpack:",omitempty"` // empty: UTC
+	PlanPaused              bool   `msgpack:",omitempty"`
 }
 
 // CreditBalanceOf returns the credits of a budget as of a time, or nil if it has had no grant.
@@ -156,5 +157,6 @@ func CreditBalanceOf(b fsm.Budget, zones period.Rules, now int64) *CreditBalance
 	x.ExpiresAt, x.Expiring = b.Credits.NextExpiry()
 	x.RenewsAt, x.Renewing = b.Credits.NextRenewal()
 	x.ExpiryZone, x.RenewalZone = b.Credits.ZoneAt(x.ExpiresAt), b.Credits.ZoneAt(x.RenewsAt)
+	x.PlanPaused = b.Credits.IsPaused()
 	return &x
 }

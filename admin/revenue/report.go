@@ -27,6 +27,11 @@ type Customer struct {
 	Features map[string]Use // only for a grouping of calls
 }
 
+// HasPlan reports whether any of the customer's credits are a plan's.
+func (c *Customer) HasPlan() bool {
+	return slices.ContainsFunc(c.Grants, func(g Grant) bool { return g.Plan != "" })
+}
+
 // Grant is a grant's month.
 type Grant struct {
 	fsm.GrantStatement
@@ -48,12 +53,16 @@ type Row struct {
 	capability             string
 	isMixed                bool // of several capabilities, whose credits do not add up
 	usedFree, usedUnpriced int64
+	usedOpen               int64 // as overage that is not sold yet
 	hasPriced, hasUnpriced bool
 }
 
 func rowOf(g *Grant) *Row {
 	r := &Row{GrantStatement: g.GrantStatement, capability: g.Capability, hasUnpriced: g.Pricing == fsm.GrantUnpriced}
 	r.hasPriced = !r.hasUnpriced || g.OpeningMoney != 0 || g.Money != fsm.Revenue{}
+	if g.Grant == fsm.OpenOverageGrant && g.Pricing == fsm.GrantPaid {
+		r.usedOpen = g.Credits.Used
+	}
 	switch g.Pricing {
 	case fsm.GrantFree:
 		r.usedFree = g.Credits.Used
@@ -67,6 +76,7 @@ func (r *Row) add(o *Row) {
 	r.Credits.Add(o.Credits)
 	r.Money.Add(o.Money)
 	r.OpeningCredits, r.OpeningMoney = r.OpeningCredits+o.OpeningCredits, saturate.Add(r.OpeningMoney, o.OpeningMoney)
+	r.OpenOverage, r.usedOpen = saturate.Add(r.OpenOverage, o.OpenOverage), r.usedOpen+o.usedOpen
 	r.Cost = saturate.Add(r.Cost, o.Cost)
 	r.usedFree, r.usedUnpriced = r.usedFree+o.usedFree, r.usedUnpriced+o.usedUnpriced
 	r.hasPriced, r.hasUnpriced = r.hasPriced || o.hasPriced, r.hasUnpriced || o.hasUnpriced
@@ -82,6 +92,11 @@ func (r *Row) margin() int64 {
 		return 0
 	}
 	return r.Money.Earned - r.Cost
+}
+
+// totalMargin also has the money that no sold credit's use has earned. A feature has none, so there it is the margin.
+func (r *Row) totalMargin() int64 {
+	return saturate.Add(r.margin(), saturate.Add(r.Money.Lapsed, r.OpenOverage))
 }
 
 // split divides an amount by some weights, without a remainder. If none is above 0, the first gets all.
@@ -121,7 +136,7 @@ func Group(customers []*Customer, by string) (rows []*Row, total *Row) {
 		}
 	}
 	slices.SortFunc(rows, func(a, b *Row) int {
-		return cmp.Or(cmp.Compare(a.margin(), b.margin()), cmp.Compare(a.Customer, b.Customer), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.totalMargin(), b.totalMargin()), cmp.Compare(a.Customer, b.Customer), cmp.Compare(a.ID, b.ID))
 	})
 	return rows, total
 }
@@ -155,6 +170,7 @@ func (c *Customer) eachGrant(by string, add func(Key, *Row)) {
 func (c *Customer) eachFeature(add func(Key, *Row)) {
 	var all Row
 	c.eachGrant(ByCustomer, func(_ Key, part *Row) { all.add(part) })
+	all.usedUnpriced += all.usedOpen // a feature earns overage only once that is sold
 	uses := map[string]Use{}
 	maps.Copy(uses, c.Features)
 	withoutCall := all.Credits.Used

@@ -19,6 +19,7 @@ func randomCustomers(r *rand.Rand) (all []*Customer, earned, cost int64) {
 			g := Grant{Capability: "credits"}
 			g.GrantAccount = fsm.GrantAccount{Grant: fmt.Sprint("g", j), Plan: fmt.Sprint(r.IntN(3)), Pricing: fsm.GrantPricing(r.IntN(3))}
 			if g.Credits.Used = some(); g.Pricing == fsm.GrantPaid {
+				g.OpenOverage = some()
 				g.OpeningMoney, g.Money = some(), fsm.Revenue{Sold: some(), Earned: some(), Lapsed: some(), TakenBack: some()}
 			}
 			c.Grants, earned = append(c.Grants, g), earned+g.Money.Earned
@@ -43,7 +44,7 @@ func TestEveryGroupingAddsUp(t *testing.T) {
 				}
 				return x.Mul(x, big.NewRat(1e6, 1)).Num().Int64()
 			}
-			for _, title := range []string{"opening", "sold", "earned", "lapsed", "taken_back", "deferred", "cost", "credits_used"} {
+			for _, title := range []string{"opening", "sold", "earned", "lapsed", "taken_back", "deferred", "cost", "credits_used", "open_overage"} {
 				left := cell(total, title)
 				for _, r := range rows {
 					left -= cell(r, title)
@@ -57,7 +58,14 @@ func TestEveryGroupingAddsUp(t *testing.T) {
 				if OfGrants(by) && left != cell(r, "deferred") {
 					t.Fatalf("seed %d, by %s: %+v", seed, by, r.Wire(by, true))
 				}
-				if i > 0 && cell(r, "margin") < cell(rows[i-1], "margin") {
+				rank := "margin"
+				if OfGrants(by) {
+					rank = "total_margin"
+				}
+				if cell(r, rank) != cell(r, "margin")+cell(r, "lapsed")+cell(r, "open_overage") {
+					t.Fatalf("seed %d, by %s: %+v", seed, by, r.Wire(by, true))
+				}
+				if i > 0 && cell(r, rank) < cell(rows[i-1], rank) {
 					t.Fatalf("seed %d, by %s: row %d loses more than the one before", seed, by, i)
 				}
 			}

@@ -37,6 +37,10 @@ func (r *Row) Wire(by string, hasCost bool) client.RevenueRow {
 	if OfGrants(by) {
 		x.Opening, x.Sold, x.Lapsed = money(r.OpeningMoney), money(r.Money.Sold), money(r.Money.Lapsed)
 		x.TakenBack, x.Deferred = money(r.Money.TakenBack), money(r.OpeningMoney+r.Money.Sum())
+		x.OpenOverage = money(r.OpenOverage)
+	}
+	if OfGrants(by) && hasCost {
+		x.TotalMargin = money(r.totalMargin())
 	}
 	return x
 }
@@ -50,7 +54,7 @@ func Header(by string) []string {
 	return append(titles,
 		"currency", "opening", "sold", "earned", "lapsed", "taken_back", "deferred", "cost", "margin", "prices",
 		"metric", "credits_opening", "credits_granted", "credits_used", "credits_used_free", "credits_used_unpriced",
-		"credits_expired", "credits_taken_back", "credits_closing")
+		"credits_expired", "credits_taken_back", "credits_closing", "open_overage", "total_margin")
 }
 
 // Cells returns a row for a spreadsheet, in which users' texts stay texts. What is unknown is empty.
@@ -64,11 +68,18 @@ func Cells(report *client.CreditRevenue, x *client.RevenueRow, decimals func(cap
 		cells = append(cells, string(money))
 	}
 	cells = append(cells, x.Prices)
-	c := x.Credits
+	cells = append(cells, creditCells(x.Credits, decimals)...)
+	return append(cells, string(x.OpenOverage), string(x.TotalMargin)) // last, so that released columns keep their places
+}
+
+// creditColumns counts the metric and its amounts.
+const creditColumns = 9
+
+func creditCells(c *client.RevenueCredits, decimals func(capability string) int) []string {
 	if c == nil {
-		return append(cells, make([]string, len(Header(report.By))-len(cells))...)
+		return make([]string, creditColumns)
 	}
-	cells = append(cells, statement.Inert(c.Capability))
+	cells := []string{statement.Inert(c.Capability)}
 	places := decimals(c.Capability)
 	for _, n := range []int64{c.Opening, c.Granted, c.Used, c.UsedFree, c.UsedUnpriced, c.Expired, c.TakenBack, c.Closing} {
 		cells = append(cells, amount.Decimal(n, places))

@@ -314,6 +314,9 @@ func (w *encoder) refused(d *enforcer.Decision) {
 		w.intField("overdraft", c.Overdraft)
 		w.creditEvent("next_expiry", c.ExpiresAt, c.Expiring, c.ExpiryZone)
 		w.creditEvent("next_renewal", c.RenewsAt, c.Renewing, c.RenewalZone)
+		if c.PlanPaused {
+			w.boolField("plan_paused", true)
+		}
 	}
 	w.end(true)
 }

@@ -118,6 +118,7 @@ func deniedOf(v *fsm.View, account string, d *client.Denial) *enforcer.Denied {
 	}
 	if d.CreditRemaining != nil {
 		by.Credits = &enforcer.CreditBalance{Remaining: *d.CreditRemaining, ExpiresAt: fsm.Forever, RenewsAt: fsm.Forever}
+		by.Credits.PlanPaused = d.PlanPaused
 		if d.Overdraft != nil {
 			by.Credits.Overdraft = *d.Overdraft
 		}

@@ -579,6 +579,7 @@ components:
         overdraft: {type: integer, format: int64, description: 'Of a budget with credit grants: usage beyond them, which the next grant pays.'}
         next_expiry: {$ref: '#/components/schemas/CreditEvent', description: 'The credits that expire next, unless they are spent first.'}
         next_renewal: {$ref: '#/components/schemas/CreditEvent', description: The credits that are granted next.}
+        plan_paused: {type: boolean, description: "The customer's plan is paused, so its allowance is withheld."}
         <<: &budget
           entity: &entity {type: string, description: The entity that has the budget.}
           type: {type: string, description: The entity's type.}

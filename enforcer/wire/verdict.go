@@ -66,6 +66,7 @@ func CreditBalance(b *enforcer.CreditBalance) client.CreditBalance {
 		CreditRemaining: &b.Remaining, Overdraft: &b.Overdraft,
 		NextExpiry:  creditEvent(b.ExpiresAt, b.Expiring, b.ExpiryZone),
 		NextRenewal: creditEvent(b.RenewsAt, b.Renewing, b.RenewalZone),
+		PlanPaused:  b.PlanPaused,
 	}
 }
 

@@ -35,6 +35,7 @@ var irregularActions = map[string]string{
 	"put-retention":           "ledger.retention",
 	"replay-delivery":         "channel.replay",
 	"reprice-events":          "ledger.reprice",
+	"resume-periods":          "cluster.resume_periods",
 	"revoke-member-keys":      "member.revoke_keys",
 	"rotate-directory":        "directory.put",
 	"rotate-keyset":           "keyset.put",

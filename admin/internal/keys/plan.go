@@ -25,6 +25,7 @@ func (h *Handlers) customerPlanRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/periods", ID: "list-plan-periods", Tag: "policies",
 		Summary: "List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage",
 		Reach:   api.OfAccount, Needs: "assignment:read", At: "path.id"}, h.listPlanPeriods)
+	h.planBookRoutes(path)
 }
 
 type putEntityPlanInput struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -91,6 +92,9 @@ func (h *Handlers) revenue(ctx context.Context, in *RevenueInput) (*revenueRepor
 	customers, err := books.read(ctx, dollar)
 	if err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(customers, (*revenue.Customer).HasPlan) {
+		r.Notes = []string{"A plan's period counts at its list price, unless you have stated what was paid. A prepaid year is sold period by period."}
 	}
 	var total *revenue.Row
 	r.rows, total = revenue.Group(customers, in.By)

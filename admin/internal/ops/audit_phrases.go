@@ -57,6 +57,7 @@ var auditPhrases = map[string]string{
 	"entity.policies":  "change the policies of {the entity}",
 	"entity.put":       "add {the entity}[ to {parent}]|change {the entity}[: {changes}]",
 	"entity.unarchive": "unarchive {the entity}",
+	"period_total.put": "set what {the entity} has paid for a period[: {changes}]",
 	"entity_plan.put":  "set the plan of {the entity}[ to {plan}]|change the plan of {the entity}[: {changes}]",
 	"entity_type.put":  "put {the entity type}",
 
@@ -178,6 +179,7 @@ var auditPhrases = map[string]string{
 	"cluster.discard_secrets": "discard the stored secrets",
 	"cluster.drill":           "start a restore drill",
 	"cluster.end_doubt":       "release the amounts that were in doubt after a restore",
+	"cluster.resume_periods":  "resume the closing of periods",
 	"cluster.reset_time":      "reset the cluster's time",
 	"cluster.restore":         "restore the cluster from a backup",
 	"cluster.upgrade":         "upgrade the cluster[: {changes}]",

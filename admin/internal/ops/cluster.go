@@ -26,6 +26,8 @@ func (h *Handlers) clusterRoutes() {
 		Summary: "Transfer leadership to another node", Reach: api.OfAll}, h.transferLeadership)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/reset-time", ID: "reset-time", Tag: "cluster",
 		Summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", Reach: api.OfAll}, h.resetTime)
+	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: "/v1/cluster/resume-periods", ID: "resume-periods", Tag: "cluster",
+		Summary: "Let plans' periods close, after a restore and the resending of events; safe to repeat", Reach: api.OfAll}, h.resumePeriods)
 }
 
 func (h *Handlers) getCluster(context.Context, *api.Nothing) (*api.Response[client.Cluster], error) {
@@ -115,6 +117,13 @@ func (h *Handlers) resetTime(ctx context.Context, in *resetTimeInput) (*api.Resp
 	return h.readCluster()
 }
 
+func (h *Handlers) resumePeriods(ctx context.Context, _ *api.Nothing) (*api.Response[client.Cluster], error) {
+	if err := h.Propose(ctx, fsm.ResumePeriods{}); err != nil {
+		return nil, err
+	}
+	return h.readCluster()
+}
+
 func (h *Handlers) mustHaveNode(name string) error {
 	_, err := h.View(func(v *fsm.View) error {
 		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
@@ -154,6 +163,7 @@ const maxLeftByRestore = 1000
 func addRestore(c *client.Cluster, v *fsm.View) {
 	paused, secrets := v.PausedRetentions(), v.DiscardedSecrets()
 	c.Drill, c.PausedRetentions = v.IsDrill(), paused[:min(len(paused), maxLeftByRestore)]
+	c.PeriodsHeldUntil = api.MomentOrNull(v.PeriodsHeldUntil(api.Now()))
 	for _, name := range secrets[:min(len(secrets), maxLeftByRestore)] {
 		c.DiscardedSecrets = append(c.DiscardedSecrets, name.String())
 	}

@@ -102,6 +102,7 @@ var samples = map[string]sample{
 
 // withoutSample has the PUTs that replace no fields, and why.
 var withoutSample = map[string]string{
+	"put-period-total":   "it is a payment, and no setting",
 	"put-entity-plans":   "it is put-entity-plan for many, and has no list to read back",
 	"put-my-password":    "it is no setting",
 	"put-credit-grant":   "a grant never changes",

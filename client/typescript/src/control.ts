@@ -118,6 +118,7 @@ export type Allowance = {
   "next_renewal"?: CreditEvent;
   "of": "key" | "parent" | "member" | "shared";
   "overdraft"?: Integer;
+  "plan_paused"?: boolean;
   "remaining": Integer | null;
   "reserved"?: Integer;
   "resets_at": string | null;
@@ -232,6 +233,7 @@ export type Balance = {
   "next_renewal"?: CreditEvent;
   "overdraft"?: Integer;
   "period_start": string;
+  "plan_paused"?: boolean;
   "policy"?: string;
   "raised"?: Integer;
   "reserved": Integer;
@@ -492,6 +494,25 @@ export type CheckResponse = {
   "warnings"?: Array<Warning> | null;
 };
 
+export type ClosedPeriod = {
+  "capability": string;
+  "closed_at": string;
+  "end": string;
+  "entity": string;
+  "expired": Integer;
+  "granted": Integer;
+  "id": string;
+  "overage": Integer;
+  "overage_charge"?: number;
+  "plan": string;
+  "price"?: number;
+  "quantity": Integer;
+  "rolled_in": Integer;
+  "rolled_over": Integer;
+  "start": string;
+  "used": Integer;
+};
+
 export type Cluster = {
   "applied": Integer;
   "cluster_version": Integer;
@@ -504,6 +525,7 @@ export type Cluster = {
   "members": Array<ClusterNode>;
   "node": string;
   "paused_retentions"?: Array<string> | null;
+  "periods_held_until"?: string;
   "segments"?: SegmentCopies;
   "state": string;
   "term": Integer;
@@ -610,6 +632,7 @@ export type CreditRevenue = {
   "items": Array<RevenueRow>;
   "month": string;
   "next": string | null;
+  "notes"?: Array<string> | null;
   "rows": Integer;
   "total": RevenueRow;
   "warnings"?: Array<string> | null;
@@ -692,6 +715,7 @@ export type Denial = {
   "next_renewal"?: CreditEvent;
   "overdraft"?: Integer;
   "own"?: Integer;
+  "plan_paused"?: boolean;
   "raised"?: Integer;
   "requested": Integer;
   "reserved": Integer;
@@ -1387,6 +1411,11 @@ export type ListChannel = {
   "next": string | null;
 };
 
+export type ListClosedPeriod = {
+  "items": Array<ClosedPeriod>;
+  "next": string | null;
+};
+
 export type ListCostReport = {
   "items": Array<CostReport>;
   "next": string | null;
@@ -1525,6 +1554,11 @@ export type ListName = {
 
 export type ListPasskey = {
   "items": Array<Passkey>;
+  "next": string | null;
+};
+
+export type ListPeriodTotal = {
+  "items": Array<PeriodTotal>;
   "next": string | null;
 };
 
@@ -1963,6 +1997,23 @@ export type PendingRequest = {
   "id": string;
 };
 
+export type PeriodPayment = {
+  "at": string;
+  "overage_total"?: number;
+  "total"?: number;
+};
+
+export type PeriodTotal = {
+  "end": string;
+  "id"?: string;
+  "invoiceable"?: boolean;
+  "overage_total"?: number;
+  "plan"?: string;
+  "start": string;
+  "stated": boolean;
+  "total"?: number;
+};
+
 export type Person = {
   "email": string;
   "id": string;
@@ -2296,6 +2347,7 @@ export type RefusedBudget = {
   "next_renewal"?: CreditEvent;
   "overdraft"?: Integer;
   "own"?: Integer;
+  "plan_paused"?: boolean;
   "raised"?: Integer;
   "requested": Integer;
   "reserved": Integer;
@@ -2457,10 +2509,12 @@ export type RevenueRow = {
   "lapsed"?: number;
   "margin"?: number;
   "name"?: string;
+  "open_overage"?: number;
   "opening"?: number;
   "prices": "known" | "partly_unknown" | "unknown";
   "sold"?: number;
   "taken_back"?: number;
+  "total_margin"?: number;
 };
 
 export type Review = {
@@ -2930,6 +2984,7 @@ export type TreeRow = {
   "overdraft"?: Integer;
   "parent": string | null;
   "period_start": string;
+  "plan_paused"?: boolean;
   "policy"?: string;
   "raised"?: Integer;
   "reserved": Integer;

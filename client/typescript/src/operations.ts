@@ -775,6 +775,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/children", ids: { "account": account, "id": id }, query });
   }
 
+  /** Iterates over the items of all pages. List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed. */
+  iterClosedPeriods(account: string, query?: { "consistency"?: "linearizable" | "stale"; "since"?: string | Date; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.ClosedPeriod, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/closed-periods", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. List the last 30 runs of a cost report, newest first; for the cluster's providers. */
   iterCostReportRuns(id: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.CostReportRun, void> {
     return this._iterate({ method: "GET", path: "/v1/cost-reports/{id}/runs", ids: { "id": id }, query });
@@ -923,6 +928,11 @@ export class Operations extends ControlPlane {
   /** Iterates over the items of all pages. List your personal tokens, without their secrets. */
   iterMyTokens(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.PersonalToken, void> {
     return this._iterate({ method: "GET", path: "/v1/me/tokens", query });
+  }
+
+  /** Iterates over the items of all pages. List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones. */
+  iterPeriodTotals(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.PeriodTotal, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/totals", ids: { "account": account, "id": id }, query });
   }
 
   /** Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage. */
@@ -1115,6 +1125,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/children", ids: { "account": account, "id": id }, query });
   }
 
+  /** List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed. */
+  listClosedPeriods(account: string, query?: { "consistency"?: "linearizable" | "stale"; "since"?: string | Date; "limit"?: c.Integer; "after"?: string }): Promise<c.ListClosedPeriod> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/closed-periods", ids: { "account": account }, query });
+  }
+
   /** List the last 30 runs of a cost report, newest first; for the cluster's providers. */
   listCostReportRuns(id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListCostReportRun> {
     return this._json({ method: "GET", path: "/v1/cost-reports/{id}/runs", ids: { "id": id }, query });
@@ -1263,6 +1278,11 @@ export class Operations extends ControlPlane {
   /** The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out. */
   listNames(account: string, body: c.NamesQuery, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListName> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/names", ids: { "account": account }, body, query });
+  }
+
+  /** List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones. */
+  listPeriodTotals(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListPeriodTotal> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/plan/totals", ids: { "account": account, "id": id }, query });
   }
 
   /** List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage. */
@@ -1530,6 +1550,11 @@ export class Operations extends ControlPlane {
     return this._send({ method: "PUT", path: "/v1/me/password", body, once: true });
   }
 
+  /** State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat. */
+  putPeriodTotal(account: string, id: string, body: c.PeriodPayment): Promise<c.PeriodTotal> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities/{id}/plan/total", ids: { "account": account, "id": id }, body });
+  }
+
   /** Create a policy or replace one; its bindings stay. */
   putPolicy(account: string, id: string, body: c.Policy): Promise<c.Policy> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/policies/{id}", ids: { "account": account, "id": id }, body });
@@ -1643,6 +1668,11 @@ export class Operations extends ControlPlane {
   /** Reinstate a suspended member and their own API keys; they must sign in again. */
   resumeMember(account: string, id: string): Promise<c.Member> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/resume", ids: { "account": account, "id": id }, once: true });
+  }
+
+  /** Let plans' periods close, after a restore and the resending of events; safe to repeat. */
+  resumePeriods(): Promise<c.Cluster> {
+    return this._json({ method: "POST", path: "/v1/cluster/resume-periods", once: true });
   }
 
   /** Take a manual entry back; the same request again changes nothing. */

@@ -70,6 +70,11 @@ type periodRecord struct {
 	client.PlanPeriod
 }
 
+type totalRecord struct {
+	Entity string `json:"entity"`
+	client.PeriodTotal
+}
+
 // plans records the plans of some entities, with their closed periods. Earlier releases have no such route.
 func (b *specBuilder) plans(ctx context.Context, entities []string) {
 	plans := recorded(b, "plans", func(yield func(client.EntityPlan, error) bool) {
@@ -85,6 +90,15 @@ func (b *specBuilder) plans(ctx context.Context, entities []string) {
 		for _, p := range plans {
 			for closed, err := range b.s.PlanPeriods(ctx, b.Account, p.Entity) {
 				if !yield(periodRecord{p.Entity, closed}, err) {
+					return
+				}
+			}
+		}
+	})
+	recorded(b, "period-totals", func(yield func(totalRecord, error) bool) {
+		for _, p := range plans {
+			for total, err := range b.s.PeriodTotals(ctx, b.Account, p.Entity) {
+				if errors.Is(err, client.ErrNotFound) || !yield(totalRecord{p.Entity, total}, err) {
 					return
 				}
 			}

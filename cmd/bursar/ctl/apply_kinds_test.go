@@ -16,6 +16,7 @@ var withoutRow = map[string]string{
 	"put-credit-grant":    "a payment",
 	"put-credit-debit":    "a payment",
 	"put-entity-plan":     "a customer's subscription",
+	"put-period-total":    "a customer's payment",
 	"put-entity-plans":    "customers' subscriptions",
 	"put-subject-value":   "calls do the same",
 	"put-guarantee":       "a field of a budget",

@@ -30,7 +30,11 @@ func (s *Conn) writeRevenue(ctx context.Context, account string, q client.Revenu
 	if s.Format == OutputJSON {
 		return WriteJSON(s.Out, report)
 	}
-	return writeTable(s.Out, revenueColumns(&report), append(report.Items, report.Total))
+	err = writeTable(s.Out, revenueColumns(&report), append(report.Items, report.Total))
+	for _, note := range report.Notes {
+		fmt.Fprintf(s.Out, "\n%s\n", visible(note))
+	}
+	return err
 }
 
 func revenueColumns(report *client.CreditRevenue) []column[client.RevenueRow] {
@@ -60,9 +64,15 @@ func revenueColumns(report *client.CreditRevenue) []column[client.RevenueRow] {
 	} else {
 		columns = append(columns, earned)
 	}
-	return append(columns,
+	columns = append(columns,
 		money("COST", func(r row) json.Number { return r.Cost }),
-		money("MARGIN", func(r row) json.Number { return r.Margin }),
+		money("MARGIN", func(r row) json.Number { return r.Margin }))
+	if revenue.OfGrants(report.By) {
+		columns = append(columns,
+			money("OPEN OVERAGE", func(r row) json.Number { return r.OpenOverage }),
+			money("TOTAL MARGIN", func(r row) json.Number { return r.TotalMargin }))
+	}
+	return append(columns,
 		column[row]{title: "CURRENCY", cell: func(row) string { return report.Currency }},
 		column[row]{title: "PRICES", cell: func(r row) string { return strings.ReplaceAll(r.Prices, "_", " ") }})
 }

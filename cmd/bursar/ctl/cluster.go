@@ -24,6 +24,8 @@ type clusterCmd struct {
 	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	Scrub     clusterScrubCmd     `cmd:"" help:"Show which nodes have removed the bytes of erased and purged data from their disks."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead."`
+
+	ResumePeriods clusterResumePeriodsCmd `cmd:"" help:"Let plans' periods close, after a restore and the resending of events."`
 }
 
 type nodeRow struct {
@@ -125,6 +127,9 @@ func restoreText(c *client.Cluster) (s string) {
 	}
 	if len(c.PausedRetentions) > 0 {
 		s += "\nA restore has paused the retention of " + visible(strings.Join(c.PausedRetentions, ", ")) + ". To resume it: bursar retention set.\n"
+	}
+	if until := c.PeriodsHeldUntil; until != nil {
+		s += "\nAfter a restore, no plan's period closes until " + until.Format(time.RFC3339) + ". Once the events are sent again: bursar cluster resume-periods.\n"
 	}
 	return s
 }
@@ -273,6 +278,12 @@ type clusterTransferCmd struct {
 
 func (c *clusterTransferCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error { return s.TransferLeadership(ctx, c.To) })
+}
+
+type clusterResumePeriodsCmd struct{ AdminFlags }
+
+func (c *clusterResumePeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.ResumePeriods(ctx) })
 }
 
 type clusterResetTimeCmd struct {

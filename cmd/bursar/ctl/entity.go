@@ -15,7 +15,8 @@ type entityCmd struct {
 	Get       entityGetCmd       `cmd:"" help:"Show an entity."`
 	Move      entityMoveCmd      `cmd:"" help:"Move an entity and its descendants to another parent."`
 	Plan      entityPlanCmd      `cmd:"" help:"Show a customer's plan, or set, change, pause or cancel it."`
-	Periods   entityPeriodsCmd   `cmd:"" help:"List a customer's closed billing periods, with their overage."`
+	Periods   entityPeriodsCmd   `cmd:"" help:"List the closed billing periods of a customer or of all, with their overage."`
+	Paid      entityPaidCmd      `cmd:"" help:"State or list what a customer has paid for its periods."`
 	Policies  entityPoliciesCmd  `cmd:"" help:"Show an entity's policies, or replace them in one step. Alike budgets keep their usage."`
 	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants: their checks are refused."`
 	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`

@@ -259,30 +259,3 @@ func withSeats(plan string, quantity int64) string {
 	}
 	return plan + " (" + strconv.FormatInt(quantity, 10) + " seats)"
 }
-
-type entityPeriodsCmd struct {
-	Account string `arg:"" help:"ID of the account."`
-	Entity  string `arg:"" help:"ID of the customer."`
-	AdminFlags
-}
-
-func (c *entityPeriodsCmd) Run(ctx context.Context, k *kong.Context) error {
-	type row = client.PlanPeriod
-	return c.With(k, func(s *Conn) error {
-		amount := func(title string, of func(row) int64) column[row] {
-			return column[row]{title: title, number: true, cell: func(p row) string { return s.cellAmount(ctx, p.Capability, of(p)) }}
-		}
-		return table(s, []column[row]{
-			{title: "PERIOD STARTED", cell: func(p row) string { return at(&p.Start) }},
-			{title: "PERIOD ENDED", cell: func(p row) string { return at(&p.End) }},
-			{title: "PLAN", cell: func(p row) string { return withSeats(p.Plan, p.Quantity) }},
-			amount("GRANTED", func(p row) int64 { return p.Granted }),
-			amount("USED", func(p row) int64 { return p.Used }),
-			amount("ROLLED OVER", func(p row) int64 { return p.RolledOver }),
-			amount("EXPIRED", func(p row) int64 { return p.Expired }),
-			amount("OVERAGE", func(p row) int64 { return p.Overage }),
-			{title: "CHARGE", number: true, optional: true, cell: func(p row) string { return string(p.OverageCharge) }},
-			{title: "ID", cell: func(p row) string { return p.ID }},
-		}).all(s.PlanPeriods(ctx, c.Account, c.Entity))
-	})
-}

@@ -62,6 +62,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 			accounts := accountsToCheck(ctx, r, admin, o.Accounts)
 			checkCustomerKeys(ctx, r, admin, accounts)
 			checkCredits(ctx, r, admin, accounts)
+			checkWebhooks(ctx, r, admin, accounts)
 			checkPrices(ctx, r.Check("prices", ""), admin, accounts)
 			checkAuditedURLs(ctx, r, admin, accounts)
 			checkTokenExpiries(ctx, r, admin)
@@ -109,6 +110,10 @@ func checkRestore(r *Report, cluster client.Cluster) {
 	}
 	if left := cluster.DiscardedSecrets; len(left) > 0 {
 		r.Check("secrets", "").Fail(fmt.Sprintf("a restore has discarded %s, such as %s", count(len(left), "secret"), left[0]), "enter again those that `bursar cluster status` lists")
+	}
+	if until := cluster.PeriodsHeldUntil; until != nil && !cluster.Drill {
+		r.Check("periods", "").Warn("after a restore, no plan's period closes until "+until.Format(time.RFC3339),
+			"send the events since the backup again, then run `bursar cluster resume-periods`")
 	}
 	if paused := cluster.PausedRetentions; len(paused) > 0 {
 		r.Check("retention", "").Warn(fmt.Sprintf("a restore has paused it for %s, such as %s", count(len(paused), "account"), paused[0]), "run `bursar retention set` for those that `bursar cluster status` lists")

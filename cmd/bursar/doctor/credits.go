@@ -21,7 +21,7 @@ const (
 // budget that never resets got another time zone, or its default another entity.
 type twin struct{ credited, other *client.Balance }
 
-// checkCredits warns of twins and forfeits in the accounts that have credits.
+// checkCredits warns of twins, forfeits and debts in the accounts that have credits.
 func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
 	for _, id := range accounts {
 		c := r.Check("credits", id)
@@ -31,6 +31,7 @@ func checkCredits(ctx context.Context, r *Report, admin *client.Admin, accounts 
 			continue
 		}
 		checkForfeited(ctx, c, admin, id, budgets)
+		checkFinalDebts(ctx, c, admin, id, budgets)
 		twins := twinsAmong(budgets)
 		for _, x := range twins[:min(len(twins), maxTwinsNamed)] {
 			c.Warn(x.String(), x.fix(id))

@@ -128,6 +128,10 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     await frame.getByRole("option").nth(1).click();
     await expect(row("Bob")).toContainText("30");
     await expect(frame.locator("main")).not.toContainText("$");
+    await choose("Group by", "Day");
+    await expect(frame.getByRole("row", { name: /\d{4}-\d\d-\d\d 30/ })).toHaveCount(1);
+    const [days] = await Promise.all([page.waitForEvent("download"), press(/Export|CSV/)]);
+    expect(readFileSync(await days.path(), "utf8")).toMatch(/\b30\.00\b|,30,/);
 
     top = "ann";
     await page.reload();
@@ -146,6 +150,9 @@ test("a customer's admin limits everybody, approves, is alerted and downloads us
     await row("Ann").click();
     await press(/^Approve/);
     await expect.poll(() => may("ann", 35)).toBe(true);
+    await ask(`${base}/entities/globex/plan`, "PUT", { plan: "pro", paused: true });
+    await page.reload();
+    await expect(frame.getByRole("region", { name: "Credit balance" })).toContainText("The plan is paused");
     expect(faults.filter((f) => !f.includes(origin))).toEqual([]);
   } finally {
     site.close();

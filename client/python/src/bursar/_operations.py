@@ -629,6 +629,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
+    def iter_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.ClosedPeriod]:
+        """Iterates over the items of all pages. List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/closed-periods", ids={"account": account}, query={"consistency": consistency, "since": since, "limit": limit, "after": after}))
+
     def iter_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.CostReportRun]:
         """Iterates over the items of all pages. List the last 30 runs of a cost report, newest first; for the cluster's providers."""
         return self._iterate(Operation("GET", "/v1/cost-reports/{id}/runs", ids={"id": id}, query={"consistency": consistency}))
@@ -748,6 +752,10 @@ class Operations(ControlPlane):
     def iter_my_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.PersonalToken]:
         """Iterates over the items of all pages. List your personal tokens, without their secrets."""
         return self._iterate(Operation("GET", "/v1/me/tokens", query={"consistency": consistency}))
+
+    def iter_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.PeriodTotal]:
+        """Iterates over the items of all pages. List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/totals", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.PlanPeriod]:
         """Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
@@ -901,6 +909,10 @@ class Operations(ControlPlane):
         """List an entity's children by id, with or without budgets; archived entities are included."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
+    def list_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> c.ListClosedPeriod:
+        """List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/closed-periods", ids={"account": account}, query={"consistency": consistency, "since": since, "limit": limit, "after": after}))
+
     def list_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListCostReportRun:
         """List the last 30 runs of a cost report, newest first; for the cluster's providers."""
         return self._json(Operation("GET", "/v1/cost-reports/{id}/runs", ids={"id": id}, query={"consistency": consistency}))
@@ -1020,6 +1032,10 @@ class Operations(ControlPlane):
     def list_names(self, account: str, body: c.NamesQuery, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListName:
         """The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out."""
         return self._json(Operation("POST", "/v1/accounts/{account}/names", ids={"account": account}, query={"consistency": consistency}, body=body))
+
+    def list_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPeriodTotal:
+        """List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/totals", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def list_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPlanPeriod:
         """List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
@@ -1233,6 +1249,10 @@ class Operations(ControlPlane):
         """Change your password; all other sessions, all logins and all personal tokens end."""
         self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
 
+    def put_period_total(self, account: str, id: str, body: c.PeriodPayment) -> c.PeriodTotal:
+        """State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan/total", ids={"account": account, "id": id}, body=body))
+
     def put_policy(self, account: str, id: str, body: c.Policy) -> c.Policy:
         """Create a policy or replace one; its bindings stay."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, body=body))
@@ -1324,6 +1344,10 @@ class Operations(ControlPlane):
     def resume_member(self, account: str, id: str) -> c.Member:
         """Reinstate a suspended member and their own API keys; they must sign in again."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/resume", ids={"account": account, "id": id}, repeatable=False))
+
+    def resume_periods(self) -> c.Cluster:
+        """Let plans' periods close, after a restore and the resending of events; safe to repeat."""
+        return self._json(Operation("POST", "/v1/cluster/resume-periods", repeatable=False))
 
     def reverse_manual_entry(self, account: str, id: str) -> c.ManualEntry:
         """Take a manual entry back; the same request again changes nothing."""
@@ -2107,6 +2131,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an entity's children by id, with or without budgets; archived entities are included."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
+    def iter_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.ClosedPeriod]:
+        """Iterates over the items of all pages. List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/closed-periods", ids={"account": account}, query={"consistency": consistency, "since": since, "limit": limit, "after": after}))
+
     def iter_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.CostReportRun]:
         """Iterates over the items of all pages. List the last 30 runs of a cost report, newest first; for the cluster's providers."""
         return self._iterate(Operation("GET", "/v1/cost-reports/{id}/runs", ids={"id": id}, query={"consistency": consistency}))
@@ -2226,6 +2254,10 @@ class AsyncOperations(AsyncControlPlane):
     def iter_my_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.PersonalToken]:
         """Iterates over the items of all pages. List your personal tokens, without their secrets."""
         return self._iterate(Operation("GET", "/v1/me/tokens", query={"consistency": consistency}))
+
+    def iter_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.PeriodTotal]:
+        """Iterates over the items of all pages. List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/totals", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def iter_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.PlanPeriod]:
         """Iterates over the items of all pages. List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
@@ -2379,6 +2411,10 @@ class AsyncOperations(AsyncControlPlane):
         """List an entity's children by id, with or without budgets; archived entities are included."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/children", ids={"account": account, "id": id}, query={"consistency": consistency, "period": period, "limit": limit, "after": after}))
 
+    async def list_closed_periods(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, since: str | datetime | None = None, limit: int | None = None, after: str | None = None) -> c.ListClosedPeriod:
+        """List the closed periods of all customers, in the order of closing, to catch up on credit.period_closed."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/closed-periods", ids={"account": account}, query={"consistency": consistency, "since": since, "limit": limit, "after": after}))
+
     async def list_cost_report_runs(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListCostReportRun:
         """List the last 30 runs of a cost report, newest first; for the cluster's providers."""
         return await self._json(Operation("GET", "/v1/cost-reports/{id}/runs", ids={"id": id}, query={"consistency": consistency}))
@@ -2498,6 +2534,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_names(self, account: str, body: c.NamesQuery, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListName:
         """The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/names", ids={"account": account}, query={"consistency": consistency}, body=body))
+
+    async def list_period_totals(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPeriodTotal:
+        """List what a customer's periods count as in revenue, newest first: prepaid, open and ended ones."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/plan/totals", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     async def list_plan_periods(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListPlanPeriod:
         """List a customer's closed periods, newest first, with what was used, rolled over, expired and is overage."""
@@ -2711,6 +2751,10 @@ class AsyncOperations(AsyncControlPlane):
         """Change your password; all other sessions, all logins and all personal tokens end."""
         await self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
 
+    async def put_period_total(self, account: str, id: str, body: c.PeriodPayment) -> c.PeriodTotal:
+        """State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/entities/{id}/plan/total", ids={"account": account, "id": id}, body=body))
+
     async def put_policy(self, account: str, id: str, body: c.Policy) -> c.Policy:
         """Create a policy or replace one; its bindings stay."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/policies/{id}", ids={"account": account, "id": id}, body=body))
@@ -2802,6 +2846,10 @@ class AsyncOperations(AsyncControlPlane):
     async def resume_member(self, account: str, id: str) -> c.Member:
         """Reinstate a suspended member and their own API keys; they must sign in again."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/resume", ids={"account": account, "id": id}, repeatable=False))
+
+    async def resume_periods(self) -> c.Cluster:
+        """Let plans' periods close, after a restore and the resending of events; safe to repeat."""
+        return await self._json(Operation("POST", "/v1/cluster/resume-periods", repeatable=False))
 
     async def reverse_manual_entry(self, account: str, id: str) -> c.ManualEntry:
         """Take a manual entry back; the same request again changes nothing."""

@@ -88,6 +88,7 @@ Allowance = TypedDict("Allowance", {
     "next_renewal": NotRequired[CreditEvent],
     "of": Literal["key", "parent", "member", "shared"],
     "overdraft": NotRequired[int],
+    "plan_paused": NotRequired[bool],
     "remaining": int | None,
     "reserved": NotRequired[int],
     "resets_at": str | None,
@@ -282,6 +283,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "next_renewal": NotRequired[CreditEvent],
     "overdraft": NotRequired[int],
     "own": NotRequired[int],
+    "plan_paused": NotRequired[bool],
     "raised": NotRequired[int],
     "requested": int,
     "reserved": int,
@@ -496,6 +498,7 @@ Balance = TypedDict("Balance", {
     "next_renewal": NotRequired[CreditEvent],
     "overdraft": NotRequired[int],
     "period_start": str,
+    "plan_paused": NotRequired[bool],
     "policy": NotRequired[str],
     "raised": NotRequired[int],
     "reserved": int,
@@ -712,6 +715,7 @@ Denial = TypedDict("Denial", {
     "next_renewal": NotRequired[CreditEvent],
     "overdraft": NotRequired[int],
     "own": NotRequired[int],
+    "plan_paused": NotRequired[bool],
     "raised": NotRequired[int],
     "requested": int,
     "reserved": int,
@@ -778,6 +782,25 @@ CheckResponse = TypedDict("CheckResponse", {
     "warnings": NotRequired[list[Warning] | None],
 })
 
+ClosedPeriod = TypedDict("ClosedPeriod", {
+    "capability": str,
+    "closed_at": str,
+    "end": str,
+    "entity": str,
+    "expired": int,
+    "granted": int,
+    "id": str,
+    "overage": int,
+    "overage_charge": NotRequired[float],
+    "plan": str,
+    "price": NotRequired[float],
+    "quantity": int,
+    "rolled_in": int,
+    "rolled_over": int,
+    "start": str,
+    "used": int,
+})
+
 LostNode = TypedDict("LostNode", {
     "from": str,
     "node": str,
@@ -827,6 +850,7 @@ Cluster = TypedDict("Cluster", {
     "members": list[ClusterNode],
     "node": str,
     "paused_retentions": NotRequired[list[str] | None],
+    "periods_held_until": NotRequired[str],
     "segments": NotRequired[SegmentCopies],
     "state": str,
     "term": int,
@@ -903,10 +927,12 @@ RevenueRow = TypedDict("RevenueRow", {
     "lapsed": NotRequired[float],
     "margin": NotRequired[float],
     "name": NotRequired[str],
+    "open_overage": NotRequired[float],
     "opening": NotRequired[float],
     "prices": Literal["known", "partly_unknown", "unknown"],
     "sold": NotRequired[float],
     "taken_back": NotRequired[float],
+    "total_margin": NotRequired[float],
 })
 
 CreditRevenue = TypedDict("CreditRevenue", {
@@ -915,6 +941,7 @@ CreditRevenue = TypedDict("CreditRevenue", {
     "items": list[RevenueRow],
     "month": str,
     "next": str | None,
+    "notes": NotRequired[list[str] | None],
     "rows": int,
     "total": RevenueRow,
     "warnings": NotRequired[list[str] | None],
@@ -1729,6 +1756,11 @@ ListChannel = TypedDict("ListChannel", {
     "next": str | None,
 })
 
+ListClosedPeriod = TypedDict("ListClosedPeriod", {
+    "items": list[ClosedPeriod],
+    "next": str | None,
+})
+
 ListCostReport = TypedDict("ListCostReport", {
     "items": list[CostReport],
     "next": str | None,
@@ -1980,6 +2012,22 @@ Passkey = TypedDict("Passkey", {
 
 ListPasskey = TypedDict("ListPasskey", {
     "items": list[Passkey],
+    "next": str | None,
+})
+
+PeriodTotal = TypedDict("PeriodTotal", {
+    "end": str,
+    "id": NotRequired[str],
+    "invoiceable": NotRequired[bool],
+    "overage_total": NotRequired[float],
+    "plan": NotRequired[str],
+    "start": str,
+    "stated": bool,
+    "total": NotRequired[float],
+})
+
+ListPeriodTotal = TypedDict("ListPeriodTotal", {
+    "items": list[PeriodTotal],
     "next": str | None,
 })
 
@@ -2395,6 +2443,7 @@ TreeRow = TypedDict("TreeRow", {
     "overdraft": NotRequired[int],
     "parent": str | None,
     "period_start": str,
+    "plan_paused": NotRequired[bool],
     "policy": NotRequired[str],
     "raised": NotRequired[int],
     "reserved": int,
@@ -2596,6 +2645,12 @@ Overspend = TypedDict("Overspend", {
 PasswordReset = TypedDict("PasswordReset", {
     "password": NotRequired[str],
     "token": str,
+})
+
+PeriodPayment = TypedDict("PeriodPayment", {
+    "at": str,
+    "overage_total": NotRequired[float],
+    "total": NotRequired[float],
 })
 
 WriteResult = TypedDict("WriteResult", {

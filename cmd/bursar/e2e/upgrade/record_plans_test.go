@@ -1,7 +1,11 @@
 package upgrade
 
 import (
+	"errors"
+	"time"
+
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -38,4 +42,25 @@ func (r *recorder) fillAuthority(north string) {
 	r.run("entity", "policies", "north", "returner", "own-entities")
 	r.run("entity", "policies", "north", "returner", "own-entities", "free")
 	r.paths = append(r.paths, north+"policies/own-entities", north+"entities/returner/policies")
+}
+
+// fillPayments states the totals of the subscriber's closed period. It also lets the clock end a last period with overage,
+// and waits for the row, which has a late event.
+func (r *recorder) fillPayments(north string, inPeriod time.Time) {
+	r.run("entity", "paid", "north", "subscriber", "--at", inPeriod.Format(time.RFC3339Nano), "--total", "39.98", "--overage-total", "1.5")
+	r.run("cluster", "resume-periods")
+	r.run("entity", "set", "north", "last-period", "team")
+	end := time.Now().Add(10 * time.Second).Truncate(time.Second)
+	anchor := end.Format(time.RFC3339)
+	r.run("entity", "plan", "north", "last-period", "paid", "--overage-limit", "50", "--anchor", anchor, "--then-cancel", "--at", anchor)
+	time.Sleep(time.Until(end))
+	r.run("ingest", "north", "last-period", "--usage", "requests=120", "--at", end.Add(-time.Second).Format(time.RFC3339))
+	e2e.Eventually(r.T, 3*time.Minute, func() error {
+		var rows client.List[client.PlanPeriod]
+		if err := r.Get(r.via, north+"entities/last-period/plan/periods", &rows); err != nil || len(rows.Items) > 0 {
+			return err
+		}
+		return errors.New("the period has no row")
+	})
+	r.paths = append(r.paths, north+"entities/subscriber/plan/totals", north+"closed-periods")
 }

@@ -451,9 +451,13 @@ func (r *recorder) fillPlan(north string) {
 	r.run("entity", "set", "north", "subscriber", "team")
 	r.run("policy", "set", "north", "paid", "--allowance", "requests=100/month", "--roll-over", "40", "--price", "24.99")
 	r.run("entity", "plan", "north", "subscriber", "paid", "--quantity", "2", "--used", "230", "--overage-limit", "50", "--as-of", "2026-01-01")
+	inPeriod := time.Now()
 	r.run("entity", "plan", "north", "subscriber", "--cancel", "--anchor", "2100-01-01", "--then", "paid", "--at", "2100-01-01")
 	r.run("credit", "grant", "north", "subscriber", "10", "--id", "pack", "--price", "4.5")
 	r.paths = append(r.paths, north+"entities/subscriber/plan", north+"entities/subscriber/plan/periods")
+	if strings.Contains(r.help("cluster"), "resume-periods") {
+		r.fillPayments(north, inPeriod)
+	}
 }
 
 const recordedTree = `

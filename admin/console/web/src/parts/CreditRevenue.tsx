@@ -23,10 +23,15 @@ const titles = {
   lapsed: "Lapsed",
   taken_back: "Taken back",
   deferred: "Deferred",
+  open_overage: "Open overage",
   cost: "Model cost",
   margin: "Margin",
+  total_margin: "Total margin",
 } as const;
 type Figure = keyof typeof titles;
+
+const ofFeatures: Figure[] = ["earned", "cost", "margin"];
+const ofGrants = (Object.keys(titles) as Figure[]).filter((figure) => figure !== "margin");
 
 const shownRows = 20;
 
@@ -72,22 +77,27 @@ export function CreditRevenue({ month }: { month: string }) {
 }
 
 function notesOf(report: Report): string[] {
-  const notes = [...(report.warnings ?? [])];
+  const notes = [...(report.warnings ?? []), ...(report.notes ?? [])];
+  const isOfFeatures = report.by === "feature";
+  if (!isOfFeatures)
+    notes.push(
+      "Total margin is earned, lapsed and open overage, less model cost. Unused credits lapse at their period's end.",
+    );
   if (report.next) notes.push(`The total and the export have all ${report.rows.toLocaleString("en")} rows.`);
-  if (report.total.prices !== "known")
-    notes.push("Credits without a price, and overage that is not billed yet, add cost but no revenue.");
-  if (report.by === "feature") notes.push("A call's feature is its subject or metadata of that name.");
+  if (report.total.prices !== "known") notes.push("Credits without a price add cost but no revenue.");
+  if (isOfFeatures)
+    notes.push("A call's feature is its subject or metadata of that name. It earns overage when that period ends.");
   return notes;
 }
 
 function RevenueTable({ report }: { report: Report }) {
-  const figures: Figure[] = report.by === "feature" ? ["earned", "cost", "margin"] : (Object.keys(titles) as Figure[]);
+  const figures = report.by === "feature" ? ofFeatures : ofGrants;
   const money = new Intl.NumberFormat("en", { style: "currency", currency: report.currency });
   function cell(row: Row, figure: Figure) {
     const value = row[figure];
     if (value === undefined) return <span className="note">Unknown</span>;
     const text = money.format(value).replace("-", "−");
-    const isLoss = figure === "margin" && value < 0;
+    const isLoss = figure.endsWith("margin") && value < 0;
     return isLoss ? <strong>{text}</strong> : text;
   }
   const line = (row: Row) => (

@@ -22,10 +22,11 @@ export function CreditOutlook({ of: b }: { of: Credits }) {
   const { next_expiry: expiry, next_renewal: renewal } = b;
   return (
     <>
+      {b.plan_paused && <b>The plan is paused, and its credits are withheld until it resumes. </b>}
       {Number(b.overdraft) > 0 && <>Overdrawn by {quantity(b.capability, b.overdraft!)}, which the next grant pays. </>}
       {expiry && <>{quantity(b.capability, expiry.amount)} will expire on {dayOf(expiry.at, zone)}. </>}
       {renewal && <>{quantity(b.capability, renewal.amount)} will be added on {dayOf(renewal.at, zone)}.</>}
-      {!expiry && !renewal && Number(b.credit_remaining) > 0 && "Nothing expires."}
+      {!expiry && !renewal && !b.plan_paused && Number(b.credit_remaining) > 0 && "Nothing expires."}
     </>
   );
 }

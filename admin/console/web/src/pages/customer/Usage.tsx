@@ -6,7 +6,7 @@ import { api, download, take } from "../../api/client";
 import { subjectName } from "../../api/defaults";
 import { useAccount, useAsk, useCapabilities, useMainCapability } from "../../api/queries";
 import { isoDay } from "../../api/time";
-import { allGroups, nameOfItem, remaindersOf, type TopItem } from "../../api/top";
+import { allGroups, nameOfItem, remaindersOf, type Top, type TopItem } from "../../api/top";
 import { quantity } from "../../api/words";
 import { Amount } from "../../parts/Amount";
 import { Head } from "../../parts/Card";
@@ -36,6 +36,7 @@ function useGroupings(entity: string) {
     ...(place.root ? inView : impersonal).map((t) => ({ value: `entity:${t.id}`, label: subjectName(t.name || t.id) })),
     ...shown.map((name) => ({ value: `subject:${name}`, label: subjectName(name) })),
     { value: "model", label: "Model" },
+    { value: "day", label: "Day" },
   ];
 }
 
@@ -54,17 +55,22 @@ export function Usage() {
   const by = groupings.find((g) => g.value === wanted) ?? groupings[0]!;
   const type = /^entity:(.+)/.exec(by.value)?.[1];
   const filter = { entity, capability, from: period?.start ?? "", to: period?.end ?? "" };
-  const ranking = { ...filter, exact: true, group_by: type ? "entity" : by.value, entity_type: type, limit: allGroups };
+  const isByDay = by.value === "day";
+  const grouping = isByDay
+    ? ({ bucket: "day", limit: 1 } as const)
+    : { group_by: type ? "entity" : by.value, entity_type: type, limit: allGroups };
+  const ranking = { ...filter, exact: true, ...grouping };
   const { data, error } = useAsk(
     ["usage in view", ranking],
     () => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query: ranking } })),
     { enabled: !!period, refetchInterval },
   );
-  const divisions = groupings.filter((g) => g !== by && !g.value.startsWith("entity:"));
+  const divisions = groupings.filter((g) => g !== by && g.value !== "day" && !g.value.startsWith("entity:"));
   const division = divisions.find((g) => g.value === query.then)?.value;
   function save() {
-    const groups = division ? `${by.value},${division}` : by.value;
-    const options = new URLSearchParams({ ...filter, exact: "true", bucket: "month", group_by: groups });
+    const groups = [by.value, division].filter((group) => group && group !== "day");
+    const options = new URLSearchParams({ ...filter, exact: "true", bucket: isByDay ? "day" : "month" });
+    if (groups.length) options.set("group_by", groups.join(","));
     return download(
       `/v1/accounts/${encodeURIComponent(account)}/usage/export?${options.toString()}`,
       "text/csv",
@@ -120,13 +126,14 @@ export function Usage() {
       {data && (
         <Text size="sm" mb="xs">
           <b>{quantity(capability, data.total.usage[capability] ?? 0)}</b> used
+          {isByDay && `. Days are in ${zone}; the first and the last have only their part of the period.`}
         </Text>
       )}
       <Table
         label="Usage"
         noun="row"
-        rows={data?.items}
-        remainders={data && remaindersOf(data)}
+        rows={data && isByDay ? daysOf(data, capability, zone) : data?.items}
+        remainders={data && !isByDay ? remaindersOf(data) : undefined}
         error={error}
         columns={columnsOf(by.label, capability)}
         id={(item) => `${item.id} ${item.name}`}
@@ -136,6 +143,17 @@ export function Usage() {
       />
     </div>
   );
+}
+
+/** The days that have usage, newest first. */
+function daysOf(top: Top, capability: string, zone: string): TopItem[] {
+  const days = top.series.map(({ bucket, total }) => ({
+    id: isoDay(bucket, zone),
+    name: "",
+    usage: { [capability]: total },
+    events: 0,
+  }));
+  return days.reverse();
 }
 
 function columnsOf(title: string, capability: string): TableColumn<TopItem>[] {

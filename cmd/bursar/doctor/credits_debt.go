@@ -1,0 +1,48 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+)
+
+// Bounds of the search for debts in one account.
+const (
+	maxDebtsChecked = 2_000
+	maxDebtsNamed   = 20
+)
+
+// checkFinalDebts lists the customers who owe credits after their last period. No row will have that, and no renewal pays it.
+func checkFinalDebts(ctx context.Context, c Check, admin *client.Admin, account string, budgets []*client.Balance) {
+	checked, named := 0, 0
+	for _, b := range budgets {
+		owes := b.Overdraft != nil && *b.Overdraft > 0
+		if !owes || b.NextRenewal != nil || b.Subject != "" {
+			continue
+		}
+		if checked == maxDebtsChecked || named == maxDebtsNamed {
+			c.Warn("more customers may owe credits", fmt.Sprintf("see `bursar entity summary %s --type customer --capability %s --sort-by balance`", account, b.Capability))
+			return
+		}
+		checked++
+		plan, err := within(ctx, func(ctx context.Context) (client.EntityPlan, error) { return admin.EntityPlan(ctx, account, b.Entity) })
+		if err != nil {
+			c.unread(err)
+			return
+		}
+		if plan.Status != "ended" || plan.Assignment != b.Assignment {
+			continue
+		}
+		named++
+		decimals, err := within(ctx, func(ctx context.Context) (map[string]int, error) { return decimalsOf(ctx, admin) })
+		if err != nil {
+			c.unread(err)
+			return
+		}
+		owed := ctl.AmountArgument(*b.Overdraft, decimals[b.Capability])
+		c.Warn(fmt.Sprintf("%s owes %s %s after its last period, and no closed period has them as overage", b.Entity, owed, b.Capability),
+			fmt.Sprintf("invoice or waive them, then run `bursar credit grant %s %s %s --id INVOICE --price PRICE`", account, b.Assignment, owed))
+	}
+}
