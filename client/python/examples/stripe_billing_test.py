@@ -9,7 +9,7 @@ import os
 import random
 import time
 from collections.abc import Callable
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
@@ -67,7 +67,9 @@ class Customer(stripe.HTTPClient):
             form, last = dict(parse_qsl(post_data)), f"ii_{len(self.objects)}"
             metadata = {"period": form["metadata[period]"]}
             self.objects[last] = shaped(stripe.InvoiceItem, id=last, amount=int(form["amount"]), metadata=metadata)
-        response = json.dumps(self.objects.get(last) or listing(self.all(last.removesuffix("s"))))
+        wanted = {k: v for k, v in parse_qsl(urlsplit(url).query) if k in ("invoice", "payment_intent")}
+        listed = [o for o in self.all(last.removesuffix("s")) if all(o.get(k, v) == v for k, v in wanted.items())]
+        response = json.dumps(self.objects.get(last) or listing(listed))
         if self.during_request:
             self.during_request.pop()()
         return response, 200, {}
@@ -96,7 +98,7 @@ class Customer(stripe.HTTPClient):
     def subscribe(self, id: str = "sub_1", **fields: Any) -> None:
         usual: Json = dict.fromkeys(["cancel_at", "ended_at", "trial_end", "schedule", "pause_collection"])
         usual.update(customer=self.id, created=self.clock, status="active", items=items("pro"))
-        usual.update(billing_cycle_anchor=BEGAN, cancel_at_period_end=False)
+        usual.update(billing_cycle_anchor=BEGAN, start_date=BEGAN, cancel_at_period_end=False)
         self.emit("customer.subscription.created", stripe.Subscription, id, **usual | fields)
 
     def update(self, **fields: Any) -> None:
@@ -115,7 +117,8 @@ class Customer(stripe.HTTPClient):
         self.emit("subscription_schedule.updated", stripe.SubscriptionSchedule, "sched_1", **fields)
 
     def invoice(self, id: str, status: str, reason: str = "subscription_cycle") -> None:
-        self.emit("invoice.updated", stripe.Invoice, id, customer=self.id, status=status, billing_reason=reason)
+        empty = {"customer": self.id, "currency": "usd", "total": 0, "total_excluding_tax": 0, "lines": listing([])}
+        self.emit("invoice.updated", stripe.Invoice, id, status=status, billing_reason=reason, **empty)
 
     def permit_overage(self) -> None:
         ADMIN.put_entity_plan("acme", self.id, {"plan": "pro", "overage_limit": 1000 * CREDIT})
@@ -227,6 +230,8 @@ def test_overage_is_invoiced_once() -> None:
             reservation.report({"input_tokens": 800, "output_tokens": 9, "iterations": [advisor]}, fixed=price)
     customer.update(billing_cycle_anchor=NOW - 60)  # closes the period
     alerts: list[Any] = list(ADMIN.iter_alerts("acme", event="credit.period_closed", entity=customer.id))
+    customer.billing.catch_up(datetime.fromtimestamp(NOW, UTC))
+    assert len(customer.all("invoiceitem")) == 1
     for alert in alerts * 2:
         customer.billing.on_period_closed(alert["entity"], alert["details"])
     assert [item["amount"] for item in customer.all("invoiceitem")] == [600]
@@ -283,6 +288,9 @@ def test_paused_collection_withholds_only_an_unpaid_period(status: str) -> None:
     assert customer.final_plan()["status"] == "active"
     customer.invoice("in_3", status)
     assert customer.final_plan()["status"] == "paused"
+    with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
+        refusal = client.check(account="acme", entities=[customer.id], usage={"credits": CREDIT}, wait_ms=9000)
+    assert "The plan is paused" in refusal["message"]
     customer.invoice("in_4", "paid")
     assert customer.final_plan()["status"] == "active"
 

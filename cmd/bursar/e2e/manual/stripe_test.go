@@ -17,10 +17,10 @@ func TestTheStripeHandlerEndsInTheSameState(t *testing.T) {
 	r := newReader(t)
 	r.follow(quickStart, section(read(t, quickStart), "Start a node")+section(read(t, quickStart), "Open the setup link"))
 	r.follow(guide, read(t, guide))
-	for _, name := range []string{"stripe_billing.py", "stripe_billing_test.py"} {
+	for _, name := range []string{"stripe_billing.py", "stripe_billing_test.py", "stripe_cash_test.py"} {
 		r.save(name, read(t, examples+name))
 	}
-	p := r.shell("exec python3 -m pytest -q --tb=short --maxfail=5 stripe_billing_test.py")
+	p := r.shell("exec python3 -m pytest -q --tb=short --maxfail=5 stripe_billing_test.py stripe_cash_test.py")
 	if code := p.Wait(5 * e2e.CommandWithin); code != e2e.ExitDone {
 		t.Fatalf("exited with %d:\n%s%s", code, p.Stdout, p.Logged())
 	}
