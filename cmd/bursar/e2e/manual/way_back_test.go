@@ -1,0 +1,118 @@
+package manual
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// shopFunctions are the shell's words for a vendor's calls.
+const shopFunctions = `set -e
+post() { curl -sSf "$BURSAR_ENDPOINT/v1/$1" -H "Authorization: Bearer $BURSAR_TOKEN" -H 'Content-Type: application/json' -d "$2"; }
+call() { curl -sSf http://127.0.0.1:7060/v1/chat/completions -H "Authorization: Bearer $1" -d '{"model":"demo","messages":[{"role":"user","content":"Hi"}]}'; }
+key() { bursar key create acme "$2" "$1" | grep -o 'bk_[A-Za-z0-9]*' | awk 'length > 40' | head -1; }
+use() { bursar ingest acme globex --id "$1" --usage "usd=$2" "${@:3}"; }
+until_listed() { until bursar ledger list acme -o ndjson | grep -c "$1" | grep -qx "$2"; do sleep 0.2; done; }
+globex='"account":"acme","entities":["globex"]'
+expire() { post check '{'$globex',"usage":{"usd":900000000},"wait_ms":9000,"reserve_ttl_ms":1000,"on_expiry":{"event_id":"'$1'"}}'; until_listed "$1" 1; }
+report() { post ingest '{"events":[{'$globex',"id":"'$1'","usage":{"usd":110000000},"metadata":{"bursar.supersedes":"held"}}]}'; until_listed "$1-late" 1; }
+sign_up() { bursar entity set acme "$1" customer; bursar entity plan acme "$1" pro; }
+`
+
+const beforeTheBackup = `
+bursar account set acme --pseudonymize member,end_user --keep
+bursar metric set credits --unit credit --decimals 2 --per-usd 100
+bursar provider set demo --kind demo --models demo
+bursar prices set demo --in 1000 --out 4000
+bursar prices set advisor --in 7000 --out 9000
+bursar policy set acme pro --allowance credits=2000/month --price 25
+bursar default set acme users --subject end_user --budget credits=900/never
+sign_up globex
+export OLD_KEY=$(key old globex)
+use early 0.10 --subject end_user=gone-early
+use refunded-early 0.20
+bursar credit refund acme refunded-early
+use refunded-across 0.30
+expire replaced-across
+bursar ledger list acme -o ndjson > with-names.ndjson
+bursar erase acme end_user:gone-early --yes
+bursar backup night.bursar
+`
+
+const afterTheBackup = `
+sign_up initech
+call "$OLD_KEY"
+call "$(key new globex)"
+call "$(key new initech)"
+until_listed '"model":"demo"' 3
+report replaced-across
+expire replaced-later
+report replaced-later
+use erased 0.01 --subject end_user=gone-later
+use named 0.02 --subject end_user=jane
+use void 0.04
+use adjusted 0.08
+for id in parts refunded-parts; do
+  bursar ingest acme globex --id $id --model demo --usage input_tokens=30 --part advisor:input_tokens=9,output_tokens=4
+done
+bursar credit refund acme refunded-parts
+bursar credit refund acme refunded-across
+bursar ledger void acme void --reason test
+bursar ledger adjust acme adjusted --usage usd=0.16 --reason test
+bursar erase acme end_user:gone-later --yes
+`
+
+const shopBalances = `
+for id in globex initech; do bursar entity plan acme $id -o json | grep '"balance"'; done
+bursar usage acme --by model -o csv
+bursar default values acme users -o json | grep -E '"(value|used)"'
+`
+
+func TestTheRunbookTakesTheWholeClusterBack(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	r := newReader(t)
+	start := section(read(t, quickStart), "Start a node")
+	r.follow(quickStart, start+section(read(t, quickStart), "Open the setup link"))
+	run := func(script, shown string) string {
+		t.Helper()
+		output, err := r.output(step{Command: r.adapt.Replace(shopFunctions) + script, Output: shown})
+		if err != nil {
+			t.Fatalf("%s\n%v", script, err)
+		}
+		return output
+	}
+	_, wayBack, _ := strings.Cut(read(t, "runbook.md"), "**Take the whole cluster back.**")
+	printed := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(wayBack, 3)
+	export, ingest, resume := printed[0][1], printed[1][1], printed[2][1]
+
+	run("export BURSAR_TOKEN=$(cat bursar-cluster/data/node-1/root-token)"+beforeTheBackup, "")
+	run(afterTheBackup, "")
+	want := run(shopBalances, "balance…advisor…jane")
+	run(export, "")
+
+	r.node.Stop(syscall.SIGKILL, time.Minute)
+	run("mv bursar-cluster/data/node-1 aside; bursar restore --node-id node-1 --data-dir bursar-cluster/data/node-1 night.bursar", "resume-periods")
+	r.node = r.shell("exec bursar serve --config bursar-cluster/node-1.yaml")
+	run(fmt.Sprintf("until curl -sf http://%s/readyz; do sleep 0.2; done; bursar cluster status", e2e.Loopback(r.port)), "resume-periods")
+
+	run(ingest+"# exits with 1", `rejected: 1…no entity "initech"`)
+	said := run("sign_up initech\n"+ingest, "accepted: 1,…skipped refunded-across: the ledger has the call without…skipped void: the call is void")
+	if strings.Contains(said, "refunded-early") {
+		t.Errorf("it names a refund that the backup has:\n%s", said)
+	}
+	run("bursar credit refund acme refunded-across\n"+resume+resume, "")
+	run(ingest+"bursar ingest -f with-names.ndjson; bursar ledger verify acme", "accepted: 0,…accepted: 0,")
+	if got := run(shopBalances, ""); got != want {
+		t.Errorf("the balances were\n%s\nand are\n%s", want, got)
+	}
+	left := run("bursar ledger list acme -o ndjson; bursar cluster status", "jane")
+	if strings.Contains(left, "gone-") || strings.Contains(left, "resume-periods") {
+		t.Errorf("an erased name is back, or periods are still held:\n%s", left)
+	}
+}
