@@ -318,7 +318,8 @@ func (l *planLife) useLate() {
 	ended, isRestored := m.month, drawOne(l, "restore", false, false, true)
 	someAmount := func() int64 { return drawOne[int64](l, "late", 7, 300, 1200, 6000) }
 	rowWaits := ended.mayOverdraw || isRestored
-	isLikeTwinInPause := rowWaits && m.rollOver(m.wanted) == 0 // roll-over would be withheld, and no date reaches that
+	// No date reaches withheld credits that roll over, or that have paid a debit at the boundary.
+	isLikeTwinInPause := rowWaits && m.rollOver(m.wanted) == 0 && m.debt == 0
 	if m.wanted.paused && !isLikeTwinInPause {
 		return
 	}

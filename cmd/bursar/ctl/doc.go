@@ -10,7 +10,7 @@
 //	entity*.go     entities, their types and their tree
 //	budget*.go     budgets (the API's assignments), capabilities, balances, credits, defaults, raises, requests
 //	key*.go        API keys, and what is done with a key alone, at a gateway
-//	plan.go        allowances, customers' plans and their periods
+//	plan*.go       allowances, customers' plans and their periods
 //	policy*.go     policies, refusals, and what a proposed policy would deny
 //	member*.go     people, their roles, SCIM and erasure
 //	auth_*.go      logins, your own sign-in, SSO, access tokens and trusted issuers

@@ -59,6 +59,7 @@ var usualFields = map[string]string{
 	"POST /v1/quote":                   `{"model":"small","usage":{"input_tokens":5}}`,
 	"PUT ~/policies/{id}":              `{"allowance":{"capability":"usd","amount":5,"cadence":"month"}}`,
 	"PUT ~/entity-plans":               `{"plans":[{"entity":"team","plan":"$policies"}]}`,
+	"PUT ~/entities/{id}/plan/total":   `{"total":5}`,
 	"GET ~/policies/effective":         `{"entity":"team"}`,
 	"PUT /v1/cost-reports/{id}":        usualCostReport,
 	"PUT ~/cost-reports/{id}":          usualCostReport,
@@ -71,9 +72,10 @@ var usualFields = map[string]string{
 
 // comesAfter names a route whose usual request must come first.
 var comesAfter = map[string]string{
-	"DELETE ~":                        "POST ~/freeze",
-	"GET ~/scim":                      "PUT ~/scim",
-	"DELETE ~/defaults/{id}/subjects": "PUT ~/defaults/{id}/subjects",
+	"DELETE ~":                                     "POST ~/freeze",
+	"PUT ~/entities/{id}/plan/total":               "PUT ~/entities/{id}/plan",
+	"GET ~/scim":                                   "PUT ~/scim",
+	"DELETE ~/defaults/{id}/subjects":              "PUT ~/defaults/{id}/subjects",
 	"PUT ~/assignments/{id}/credit-debits/{debit}": "PUT ~/assignments/{id}/credit-grants/{grant}",
 	"GET ~/assignments/{id}/credit-debits/{debit}": "PUT ~/assignments/{id}/credit-grants/{grant}",
 }

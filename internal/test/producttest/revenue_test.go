@@ -60,7 +60,7 @@ func TestMarginsOfAClosedMonth(t *testing.T) {
 		has("month=2027-01&entity=globex", "globex 35-=,  35-=")
 		do("PUT ~/invoice", object{"currency": "EUR", "exchange_rate": "0.9"})
 		has("month=2027-01&entity=globex", "globex 35-18=17,  35-18=17")
-		const february = "2027-02,globex,'=Globex,EUR,10.00,25.00,0.00,0.00,0.00,35.00,0.00,0.00,known,credits,250,1000,0,0,0,0,0,1250\n"
+		const february = "2027-02,globex,'=Globex,EUR,10.00,25.00,0.00,0.00,0.00,35.00,0.00,0.00,known,credits,250,1000,0,0,0,0,0,1250,0.00,0.00\n"
 		if sheet := string(do("GET ~/credit-revenue/export?month=2027-02", nil).body); !strings.Contains(sheet, february) {
 			t.Errorf("the export lacks %s%s", february, sheet)
 		}

@@ -32,8 +32,8 @@ var allowanceBugs = []bug{
 		name:   "allowance: a running call does not draw on what has rolled over",
 		breaks: "it burns a pack, and the rolled credits expire",
 		file:   "fsm/credit_payment.go",
-		old:    "min(g.Rolled, g.Remaining)",
-		new:    "min(0, g.Remaining)",
+		old:    "min(amount-paid, g.Rolled)",
+		new:    "min(0, g.Rolled)",
 		test:   "TestAPlanAgreesWithItsModelForThreeYears",
 	},
 	{
