@@ -318,8 +318,7 @@ func (l *planLife) useLate() {
 	ended, isRestored := m.month, drawOne(l, "restore", false, false, true)
 	someAmount := func() int64 { return drawOne[int64](l, "late", 7, 300, 1200, 6000) }
 	rowWaits := ended.mayOverdraw || isRestored
-	// No date reaches withheld credits that roll over, or that have paid a debit at the boundary.
-	isLikeTwinInPause := rowWaits && m.rollOver(m.wanted) == 0 && m.debt == 0
+	isLikeTwinInPause := rowWaits && m.rollOver(m.wanted) == 0 // roll-over would be withheld, and no date reaches that
 	if m.wanted.paused && !isLikeTwinInPause {
 		return
 	}
@@ -328,6 +327,9 @@ func (l *planLife) useLate() {
 		l.wait(drawOne(l, "delay", 20, dayMS))
 		l.must(settle(1, late))
 		l.spent(late.ID, late.Charges[0].Amount, ended)
+		return
+	}
+	if m.debt > 0 && m.overage() == 0 { // the boundary pays the debit with credits that the twin's overdraft takes first
 		return
 	}
 	if m.short.owed > 0 { // the twin's calls share one overdraft with earlier ones, whose refunds then find other payers
@@ -376,6 +378,9 @@ func (l *planLife) restate() {
 	p, total := m.ended[max(0, len(m.ended)-drawOne(l, "back", 1, 1, 3))], drawOne[int64](l, "total", 0, 9_999_999, 700_000_000)
 	if m.month != nil && drawOne(l, "open", true, false) {
 		p = m.month
+	}
+	if p.Start == p.End { // a new anchor has ended it in its first millisecond, so no time names it
+		return
 	}
 	l.state(p.End-1, total)
 	m.billed += total - p.billed
