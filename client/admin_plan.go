@@ -33,6 +33,8 @@ type EntityPlan struct {
 	Used         *int64      `json:"used,omitempty" unit:"capability" label:"opening usage" omitted:"stays" minimum:"0" maximum:"1000000000000000000" doc:"what the customer had used in its period before it got its first plan. It counts once. The present usage is period.used"`
 	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing"`
 
+	ExtendTo *time.Time `json:"extend_to,omitempty" since:"10" doc:"a later end of the present period, such as a trial's, without new credits. It replaces anchor, and delays an earlier then.at. Responses do not repeat it"`
+
 	Status      string       `json:"status,omitempty" readOnly:"true" enum:"none,scheduled,active,paused,ending,ended" doc:"scheduled: it begins later. ending: cancelled, and the period's credits last until its end"`
 	PlanName    string       `json:"plan_name,omitempty" readOnly:"true"`
 	Capability  string       `json:"capability,omitempty" readOnly:"true"`

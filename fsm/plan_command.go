@@ -31,6 +31,7 @@ type PlanPut struct {
 	AsOf    int64        `msgpack:"t,omitempty"` // the item is ignored if an earlier write had a later time; 0: it never is
 
 	Authors PlanAuthors `msgpack:"h,omitempty"` // from Version10 on
+	Extends bool        `msgpack:"x,omitempty"` // the open period lasts until the request's anchor; likewise
 }
 
 // PlanAuthor says from how high up one of a customer's plans was set. The plan's binding gets that when the plan begins.
@@ -56,7 +57,7 @@ func (PutPlans) kind() kind { return kindPutPlans }
 
 // Needs implements Versioned.
 func (c PutPlans) Needs() Version {
-	if slices.ContainsFunc(c.Items, func(put PlanPut) bool { return len(put.Authors) > 0 }) {
+	if slices.ContainsFunc(c.Items, func(put PlanPut) bool { return len(put.Authors) > 0 || put.Extends }) {
 		return Version10
 	}
 	return Version9
@@ -104,7 +105,7 @@ func (t *txn) applyPutPlans(c PutPlans) *Error {
 		return err
 	}
 	for _, put := range writes {
-		if err := t.checkTakesPlan(tn, put); err != nil {
+		if err := cmp.Or(t.checkTakesPlan(tn, put), t.checkExtension(tn, put)); err != nil {
 			return err
 		}
 	}
@@ -254,6 +255,9 @@ func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
 	p.Borrowed = borrowed
 	p.Authors = put.Authors
 	p.FollowEdits(x.termsOf, Forever)
+	if put.Extends {
+		x.extendPeriod(*put.Request.Anchor)
+	}
 	var opening int64
 	if p.Period.Seq == 0 && terms != nil {
 		found := t.prepareFirstPeriod(r, x, terms)

@@ -16,7 +16,9 @@ func isBoundary(c period.Cadence, at int64, zones period.Rules) bool {
 // hasBoundary reports whether an anchor is no news. The one that was given last may have left the schedule, by a change to
 // periods of another length.
 func (s *Subscription) hasBoundary(anchor int64, zones period.Rules) bool {
-	if s.Anchor != nil && *s.Anchor == anchor {
+	wasGiven := s.Anchor != nil && *s.Anchor == anchor
+	endsExtension := s.Extended && anchor == s.Period.End
+	if wasGiven || endsExtension {
 		return true
 	}
 	if !s.Cadence.Anchored {

@@ -53,6 +53,10 @@ type Subscription struct {
 	At      int64          `msgpack:"t"` // of the latest change, which a node may have asked for just ahead of the log's time
 
 	BeforePause *Choice `msgpack:"b,omitempty"` // the last that the open period has followed, while it is paused
+
+	// Extended says that the open period outlasts its cadence. That gets the new anchor only at the period's end, because the
+	// budgets below the customer restart with it.
+	Extended bool `msgpack:"ex,omitempty"`
 }
 
 // Step says what a change has done to the periods. Take says what is to be granted.
@@ -109,6 +113,8 @@ func (s *Subscription) choose(next Choice, anchor *int64, zones period.Rules) (s
 	closes := isOver || hasNewAnchor || outgrowsPeriod
 
 	if s.Period.Open && closes {
+		s.Cadence.Anchor = s.BillingDay()
+		s.Extended = false
 		s.Period.Open, s.Period.End = false, min(s.Period.End, s.At)
 		step.Closed = new(s.Period)
 		step.RollOver = min(before.RollOver(), next.RollOver()) // so a trial's credits do not roll into a plan
@@ -128,6 +134,14 @@ func (s *Subscription) choose(next Choice, anchor *int64, zones period.Rules) (s
 		s.Period.OveragePrice = cmp.Or(s.Period.OveragePrice, next.Terms.OveragePrice)
 	}
 	return step
+}
+
+// BillingDay returns a boundary of the coming periods.
+func (s *Subscription) BillingDay() int64 {
+	if s.Extended {
+		return s.Period.End
+	}
+	return s.Cadence.Anchor
 }
 
 // open begins the period that contains At, unless there is no plan.

@@ -75,9 +75,11 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 		return nil, err
 	}
 	ofFirstPlan := make([][]string, len(given))
+	before := make([]client.EntityPlan, len(given))
 	h.Machine().View(func(v *fsm.View) {
 		for i := range given {
 			ofFirstPlan[i] = firstPlanWarnings(v, account, &given[i])
+			before[i] = wirePlan(v, account, given[i].Entity)
 		}
 	})
 	if err := h.Propose(ctx, put); err != nil {
@@ -93,6 +95,7 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 			x.Warnings = []string{"as_of: it is older than that of an earlier write, so nothing has changed"}
 		} else {
 			h.Machine().View(func(v *fsm.View) { x.Warnings = append(ofFirstPlan[i], planWarnings(v, account, &given[i], &x)...) })
+			x.Warnings = append(x.Warnings, periodWarnings(&before[i], &x)...)
 		}
 		stored = append(stored, x)
 	}

@@ -102,6 +102,29 @@ func planWarnings(v *fsm.View, account string, given, stored *client.EntityPlan)
 	return append(warnings, budgets.CreditCapWarnings(v, account, given.Entity, stored.Capability)...)
 }
 
+// periodWarnings says that a write has refilled a running period, or that its change of plans waits for the period's end.
+func periodWarnings(before, after *client.EntityPlan) []string {
+	if before.Period == nil || after.Period == nil || after.Plan == "" {
+		return nil
+	}
+	const refills = "anchor: a new billing day closes the period early, and the whole allowance of plan %q is granted again; " +
+		"for more days without more credits, extend the present period (--extend-to)"
+	const waits = "plan: the credits of %q begin only on %s, when the period of %q ends; to begin at once, make the present time the billing day (anchor)"
+	const usualExtension = 90 * 24 * time.Hour // a longer one may have a mistyped year
+	isNewPeriod := after.Period.ID != before.Period.ID
+	closesEarly := isNewPeriod && after.Period.Start.Before(before.Period.End)
+	changesPlan := after.Plan != before.Plan
+	switch {
+	case closesEarly && !changesPlan:
+		return []string{fmt.Sprintf(refills, after.Plan)}
+	case !isNewPeriod && after.Period.End.Sub(before.Period.End) > usualExtension:
+		return []string{"extend_to: no credits are granted or sold until " + after.Period.End.Format(time.RFC3339)}
+	case changesPlan && !after.Paused && after.Period.Plan != after.Plan:
+		return []string{fmt.Sprintf(waits, after.Plan, after.Period.End.Format(time.RFC3339), after.Period.Plan)}
+	}
+	return nil
+}
+
 // bindingWarnings says which of some policies have an allowance that an ordinary binding does not give to the entities.
 func (h *Handlers) bindingWarnings(account string, policies, entities []string) (warnings []string) {
 	const noCredits = "allowance: a binding gives %q the rules of plan %q, but its allowance neither pays for calls nor limits them; use `bursar entity plan`"

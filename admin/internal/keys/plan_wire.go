@@ -52,6 +52,10 @@ func domainPlan(field string, x *client.EntityPlan) (fsm.PlanPut, error) {
 	if x.Anchor != nil {
 		put.Request.Anchor = new(x.Anchor.UnixMilli())
 	}
+	if x.ExtendTo != nil {
+		put.Extends = true
+		put.Request.Anchor = new(x.ExtendTo.UnixMilli())
+	}
 	if x.AsOf != nil {
 		put.AsOf = max(1, x.AsOf.UnixMilli()) // 0 would be none
 	}
@@ -64,6 +68,9 @@ func domainPlan(field string, x *client.EntityPlan) (fsm.PlanPut, error) {
 		later.Price = cmp.Or(later.Price, price)
 	}
 	put.Request.Then = &plan.Change{At: x.Then.At.UnixMilli(), Choice: later, OverageLimit: x.Then.OverageLimit}
+	if put.Extends {
+		put.Request.Then.At = max(put.Request.Then.At, *put.Request.Anchor)
+	}
 	return put, err
 }
 
@@ -80,7 +87,7 @@ func wirePlan(v *fsm.View, account, entity string) client.EntityPlan {
 		Plan:         p.Choice.Plan,
 		Quantity:     p.Choice.Quantity,
 		Price:        p.Choice.Price.Number(),
-		Anchor:       new(api.Moment(p.Cadence.Anchor)),
+		Anchor:       new(api.Moment(p.BillingDay())),
 		Paused:       p.Paused,
 		OverageLimit: p.OverageLimit,
 		Status:       p.Status(),

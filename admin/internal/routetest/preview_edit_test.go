@@ -330,7 +330,7 @@ func TestAnOlderProgramKeepsWhatItCannotKnow(t *testing.T) {
 		{"providers", "6", "policies/c", `{"name":"C"%s}`, `,"providers":{"block":["x"]}`},
 	}
 	p := newPlane(t)
-	tested := map[string]bool{}
+	tested := map[string]bool{"extend_to": true} // it is not stored, so there is nothing to keep
 	for _, c := range cases {
 		tested[c.field] = true
 		// Without the header a program is of 0.6.0, which clears what it knows by leaving it out.

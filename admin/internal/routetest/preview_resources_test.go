@@ -82,7 +82,7 @@ var samples = map[string]sample{
 			"members":{"allow":["*@acme.test"],"deny":["a@acme.test"]},"models":{"allow":["gpt-*"],"block":["o1*"]},"tools":{"allow":["a/*"],"block":["a/b"]},"providers":{"allow":["x*"],"block":["xy"]},
 			"rate_limits":[{"capability":"requests","limit":60,"every":"minute","burst":9,"per":"member"}],"wait_for_approval_ms":60000,"models_except":["team-a"],"max_key_days":90,
 			"allowance":{"capability":"usd","amount":5000000000,"cadence":{"every":"month","count":2,"timezone":"Europe/Berlin"},"roll_over":400,"price":24.99,"overage_price":0.03}}`},
-	"put-entity-plan": {path: "accounts/acme/entities/team-b/plan", only: "quantity", one: `{"plan":"paid","quantity":5,"entity":"team-b","anchor":"2026-01-17T09:00:00Z"}`,
+	"put-entity-plan": {path: "accounts/acme/entities/team-b/plan", except: "extend_to", only: "quantity", one: `{"plan":"paid","quantity":5,"entity":"team-b","anchor":"2026-01-17T09:00:00Z"}`,
 		full: `{"entity":"team-b","plan":"paid","quantity":3,"anchor":"2026-01-17T09:00:00Z","overage_limit":9,"price":20,"used":1,"as_of":"2026-01-01T00:00:00Z",
 			"then":{"at":"2999-01-01T00:00:00Z","plan":"paid","quantity":2,"price":19,"overage_limit":3}}`},
 	"put-policy-bindings":  {path: "accounts/acme/policies/careful/bindings", full: `{"entities":["team-a"],"keys":["$key"]}`, only: "entities", one: `{"entities":["team-b"]}`},

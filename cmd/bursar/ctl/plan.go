@@ -83,6 +83,7 @@ type entityPlanCmd struct {
 	Cancel           bool      `names:"plan" help:"Have no plan: no further allowance comes. What remains lasts until the period ends, and packs stay."`
 	Quantity         *int64    `names:"quantity" help:"Seats. Default: 1." placeholder:"N"`
 	Anchor           string    `names:"anchor" help:"Any boundary of the customer's periods. A new one starts a full period. Default: the stored one, or now." placeholder:"TIME"`
+	ExtendTo         moment    `names:"extend_to" help:"Move the end of the present period, such as a trial's, and of its pending change. It grants no credits." placeholder:"TIME"`
 	Then             *string   `names:"then" xor:"then" help:"The plan that follows at --at." placeholder:"PLAN"`
 	ThenCancel       bool      `names:"then" xor:"then" help:"Cancel at --at."`
 	NoThen           bool      `names:"then" xor:"then" help:"With --keep: drop the pending change."`
@@ -120,7 +121,7 @@ func (c *entityPlanCmd) Run(ctx context.Context, k *kong.Context) error {
 		if namesPlan {
 			s.changes.named = append(s.changes.named, c.replacedFields(&stored)...)
 		}
-		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil()})
+		want := copyFlags(k, client.EntityPlan{Plan: text(c.Plan), AsOf: c.AsOf.orNil(), ExtendTo: c.ExtendTo.orNil()})
 		if !namesPlan {
 			want.Plan = stored.Plan
 		}
