@@ -16,7 +16,7 @@ type Policy struct {
 	Name       string      `json:"name" required:"false"`
 	Mode       string      `json:"mode,omitempty" unset:"enforce" enum:"enforce,observe" doc:"observe: refuse nothing, and list and count what would have been refused. Default enforce"`
 	Models     ModelLists  `json:"models" required:"false" doc:"names and patterns (openai/*); a model is compared by all names that the price book has for it, without regard to case"`
-	IPs        IPLists     `json:"ips" label:"IP addresses" matches:"ranges" required:"false" doc:"addresses and CIDR ranges"`
+	IPs        IPLists     `json:"ips" label:"IP addresses" required:"false" doc:"addresses and CIDR ranges"`
 	Members    MemberLists `json:"members" required:"false" doc:"names and patterns (*@acme.test)"`
 	RateLimits []RateLimit `json:"rate_limits" file:"rates" required:"false" nullable:"false"`
 	Concurrent *int64      `json:"concurrent" label:"concurrency limit" required:"false" minimum:"1" doc:"concurrency limit: the most open reservations; null: no limit"`

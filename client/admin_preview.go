@@ -19,6 +19,7 @@ type Write struct {
 type PreviewRequest struct {
 	Write
 	After []Write `json:"after,omitempty" maxItems:"100" doc:"writes to assume first, such as that of an entity which the write needs; of the same account, or of the cluster"`
+	With  []Write `json:"with,omitempty" maxItems:"1000" doc:"writes between those of after and this one. The warnings of who is stopped or freed are of them all together"`
 }
 
 // Preview says what a write would do. It has nothing that its caller may not read.
@@ -62,10 +63,12 @@ type ChangeWords struct {
 
 // WriteWarning is a consequence of a write.
 type WriteWarning struct {
-	Code     string `json:"code" doc:"cleared, unbound, matches_nothing, second_budget, other_zone, other_limit_applies, stops_callers, frees_callers, starts_at_zero, small_amount, price_lost, needs_price, takes_models, no_spare, no_effect, lifts_limit, changes_models or advice; later versions may add others"`
+	Code     string `json:"code" doc:"cleared, unbound, matches_nothing, second_budget, other_zone, other_limit_applies, stops_callers, frees_callers, starts_at_zero, small_amount, price_lost, needs_price, takes_models, no_spare, no_effect, lifts_limit, lifts_rule, changes_models, goes_on, discounts_multiply or advice; later versions may add others"`
 	Detail   string `json:"detail"`
 	Keepable bool   `json:"keepable,omitempty" doc:"it follows from what the body leaves out, so only would prevent it"`
 	Expected bool   `json:"expected,omitempty" doc:"it is what such a write is usually for, and needs no confirmation"`
+
+	OfCallers bool `json:"of_callers,omitempty" doc:"it says who is stopped or freed, so a further write can make it untrue"`
 }
 
 // Preview says what a write would do, and changes nothing. If the write would fail, it returns that error.

@@ -20,7 +20,7 @@
 //	managedBy:"source"     the list's items that have that field are kept by something else, so no write lists them
 //	label:"alerts"         what people call it, if not its name. %s stands for the label of the object that has it
 //	item:"per-member"      a word before the name of each budget in the list
-//	rule:"block"           the list blocks or allows what it names; matches:"ranges" on its object says that they are addresses
+//	rule:"block"           the list blocks or allows what it names
 //	cleared:"…"            a sentence that says what follows if a write clears it
 //	entity:"team"           it names an entity, which errors call so. below:"under": only one below the resource's field under counts
 //	file:"rates"           its key in a file of apply, which also takes its name and an alias:"metric". "-": none

@@ -1,6 +1,9 @@
 package access
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -9,8 +12,11 @@ import (
 // the default policy, and the keys and policies of the sandbox's entities.
 func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 	n := 0
-	for name := range c.Names {
+	for _, name := range s.policiesConcerned(c) {
 		for entity := range s.bindings[fsm.EntityID{Account: c.Account, ID: name}] {
+			if c.Names[entity] { // the sample is of those that a list leaves out
+				continue
+			}
 			if n++; c.Full(n) {
 				break
 			}
@@ -32,6 +38,21 @@ func (s *State) SandboxRows(c *fsm.SandboxCopy) {
 			c.Row(policyRow(c.Account, b.Policy))
 		}
 	}
+}
+
+// policiesConcerned returns the ids of the policies that the scope names, and of those with a guardrail that it changes.
+func (s *State) policiesConcerned(c *fsm.SandboxCopy) []string {
+	ids := slices.Collect(maps.Keys(c.Names))
+	if !c.Guardrails {
+		return ids
+	}
+	isNamed := func(guardrail string) bool { return c.Names[guardrail] }
+	for id, p := range s.policies {
+		if id.Account == c.Account && slices.ContainsFunc(p.Guardrails, isNamed) {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
 }
 
 // copyOwnKeys adds what moves with the scope's members.

@@ -53,7 +53,7 @@ func (c MoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error
 	next := *old
 	next.UpdatedAt = v.Now()
 	next.Grants = slices.DeleteFunc(slices.Clone(old.Grants), func(g Grant) bool { return g.Role == Ordinary && g.Entity == c.From && g.Source == "" })
-	if !holdsRoleAt(c.To) || !s.maySpendAt(v, &next, c.To) {
+	if !holdsRoleAt(c.To) || !s.MaySpendAt(v, &next, c.To) {
 		joined := givenBy([]Grant{{Role: Ordinary, Entity: c.To}}, c.By, "")
 		if next.Grants, err = s.add(v, s.rights(v, c.Account, c.By), old, next.Grants, joined); err != nil {
 			return p, err
@@ -109,8 +109,8 @@ func (s *State) moveOf(v fsm.ModuleView, m *Member, to string, selected func(*fs
 	return move
 }
 
-// maySpendAt reports whether a member's roles allow own keys at an entity, once the member is active.
-func (s *State) maySpendAt(v fsm.ModuleView, m *Member, entity string) bool {
+// MaySpendAt reports whether a member's roles allow own keys at an entity, once the member is active.
+func (s *State) MaySpendAt(v fsm.ModuleView, m *Member, entity string) bool {
 	r := &Rights{Account: m.Account, ID: m.ID, Grants: m.Grants}
 	j := s.Judge(v, r, Write("key"), entity)
 	return j.Allowed() || s.MayOwnKeyAt(v, r, entity)
@@ -128,7 +128,7 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 	var places []string
 	for _, r := range slices.Backward(rules) { // the first one wins
 		held := slices.ContainsFunc(next.Grants, Grant{Role: r.Role, Entity: r.Entity}.same)
-		if r.MoveKeys && held && r.Entity != next.Account && s.maySpendAt(v, next, r.Entity) {
+		if r.MoveKeys && held && r.Entity != next.Account && s.MaySpendAt(v, next, r.Entity) {
 			to, places = r.Entity, append(places, r.Entity)
 			joins = !slices.ContainsFunc(old.Grants, Grant{Role: r.Role, Entity: r.Entity}.same)
 		}
@@ -138,7 +138,7 @@ func (s *State) moveWithGroups(t *fsm.Txn, v fsm.ModuleView, old, next *Member, 
 	}
 	follows := func(entity, spendsAt string) bool {
 		heldByGroup := slices.ContainsFunc(places, func(place string) bool { return v.Within(next.Account, entity, place) })
-		return !s.maySpendAt(v, next, spendsAt) || joins && !heldByGroup
+		return !s.MaySpendAt(v, next, spendsAt) || joins && !heldByGroup
 	}
 	move := s.moveOf(v, next, to, func(e *fsm.Entity) bool { return follows(e.ID, e.Parent) })
 	move.Stays = s.spendingPlaces(v, next)

@@ -97,7 +97,7 @@ func (c MoveMember) changesTeam(s *State, v fsm.ModuleView, m *Member) bool {
 // spendingPlaces returns the entities at which a member's roles let them have own keys.
 func (s *State) spendingPlaces(v fsm.ModuleView, m *Member) (places []string) {
 	for _, g := range m.Grants {
-		if s.maySpendAt(v, m, g.Entity) {
+		if s.MaySpendAt(v, m, g.Entity) {
 			places = append(places, g.Entity)
 		}
 	}

@@ -7,15 +7,21 @@
 //
 // Of the packages beside it, it may import api.
 //
-//	routes.go         the two routes
-//	target.go         which resources a write is about, and how they are read
-//	edit.go           filling in the fields that a write keeps, until no other write comes first
-//	preview.go        a write in a sandbox
-//	move.go           a member's limits and models before and after a move
-//	warn_no_effect.go limits and models that a stricter rule overrules
-//	warn_cleared.go   what is cleared or unbound
-//	warn_budgets.go   second budgets, other limits, usage that does not count, and who is stopped or freed
-//	warn_names.go     names that match nothing
-//	warn_routes.go    models that a provider takes from another
-//	warn_prices.go    prices that are lost or missing, and discounts that match nothing
+//	routes.go            the two routes
+//	target.go            which resources a write is about, and how they are read
+//	edit.go              filling in the fields that a write keeps, until no other write comes first
+//	sandbox.go           what the copy has
+//	preview.go           a write in a sandbox
+//	callers.go           the rules in effect before and after, and whom their differences concern
+//	callers_limits.go    who loses a hard limit
+//	callers_policies.go  who loses or gains a policy's restriction
+//	callers_status.go    who is switched off or on, and what outlasts an ending
+//	move.go              a member's limits and models before and after a move
+//	warn_no_effect.go    limits and models that a stricter rule overrules
+//	warn_cleared.go      the fields that are cleared
+//	warn_budgets.go      second budgets, other limits, usage that does not count, and budgets that are used up
+//	warn_names.go        names that match nothing
+//	warn_routes.go       models that change or lose their provider
+//	warn_prices.go       prices that are lost or missing, and discounts that match nothing
+//	warn_discounts.go    discounts that multiply
 package preview

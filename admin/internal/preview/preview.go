@@ -33,6 +33,7 @@ const (
 // run is one preview.
 type run struct {
 	*target
+	all     []*target // the writes whose effects on callers are reported; the last is target
 	real    *api.API
 	sandbox *api.API
 	box     *fsm.Sandbox
@@ -43,6 +44,15 @@ type run struct {
 	patterns map[string]bool // that have been compared with them
 
 	ledgerReads int // see hasCallsSince
+
+	findings     map[finding]audience
+	clearedLists map[string]client.WriteWarning // see explainsList
+	statedLimits map[string]bool                // in the writes, as JSON
+}
+
+// writes reports whether one of the reported writes is of a kind.
+func (p *run) writes(kind string) bool {
+	return slices.ContainsFunc(p.all, func(t *target) bool { return t.kind == kind })
 }
 
 type previewInput struct{ Body client.PreviewRequest }
@@ -52,22 +62,24 @@ func (h *Handlers) preview(ctx context.Context, in *previewInput) (*api.Response
 	if err != nil {
 		return nil, err
 	}
-	earlier := make([]*target, len(in.Body.After))
-	for i, w := range in.Body.After {
-		field := fmt.Sprintf("after[%d]", i)
-		if earlier[i], err = targetOf(h.API, w, field); err != nil {
-			return nil, err
-		}
-		if other := earlier[i].account; other != "" && other != t.account {
-			return nil, api.InvalidField(field+".path", "is in account %q, and the write is not; preview each account by itself", other)
-		}
+	earlier, err := h.companions(t.account, "after", in.Body.After)
+	if err != nil {
+		return nil, err
 	}
-	for _, w := range append(earlier, t) { // before the caller holds one of the few sandboxes
+	all, err := h.companions(t.account, "with", in.Body.With)
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, t)
+	for _, w := range slices.Concat(earlier, all) { // before the caller holds one of the few sandboxes
 		if err := h.PrecheckPreview(ctx, w.Write); err != nil {
 			return nil, err
 		}
 	}
-	p := &run{target: t, real: h.API, patterns: map[string]bool{}}
+	p := &run{
+		target: t, all: all, real: h.API, patterns: map[string]bool{},
+		findings: map[finding]audience{}, clearedLists: map[string]client.WriteWarning{}, statedLimits: map[string]bool{},
+	}
 	select {
 	case sandbox := <-h.sandboxes:
 		defer func() { h.sandboxes <- sandbox }()
@@ -91,80 +103,37 @@ func (h *Handlers) preview(ctx context.Context, in *previewInput) (*api.Response
 	if err := p.try(ctx); err != nil {
 		return nil, err
 	}
+	p.out.Warnings = api.OrNone(p.out.Warnings)
 	return &api.Response[client.Preview]{Index: index, Body: p.out}, nil
 }
 
-// open copies what the writes concern.
-func (p *run) open(ctx context.Context, earlier []*target) (err error) {
-	who := api.Caller(ctx)
-	scope := fsm.SandboxScope{Account: p.account, Names: map[string]bool{who.Actor().ID: true}}
-	scope.Models = p.concernsModels()
-	if rights := who.In(p.account); rights != nil {
-		scope.Names[rights.ID] = true
+// companions returns the targets of further writes in an account. list names them in errors.
+func (h *Handlers) companions(account, list string, writes []client.Write) (all []*target, _ error) {
+	for i, w := range writes {
+		field := fmt.Sprintf("%s[%d]", list, i)
+		t, err := targetOf(h.API, w, field)
+		if err != nil {
+			return nil, err
+		}
+		if t.account != "" && t.account != account {
+			return nil, api.InvalidField(field+".path", "is in account %q, and the write is not; preview each account by itself", t.account)
+		}
+		all = append(all, t)
 	}
-	for _, t := range append(earlier, p.target) {
-		if t.isEdit() {
-			if t.Body, _, err = t.complete(ctx, p.real); err != nil {
-				return err
-			}
-		}
-		scope.Below, scope.Prices = scope.Below || t.kind == kindDefault, scope.Prices || t.kind == kindPrices
-		if t.kind == kindPrices {
-			continue
-		}
-		location, _, _ := strings.Cut(t.Path, "?")
-		for segment := range strings.SplitSeq(location, "/") {
-			name, _ := url.PathUnescape(segment)
-			scope.Names[name] = true
-		}
-		addNames(scope.Names, change.Decode(t.Body))
-	}
-	p.real.Machine().View(func(v *fsm.View) {
-		if p.movesMember() {
-			scope.Members = []string{people.Of(v).Email(p.account, p.id)}
-		}
-		if d := v.Default(p.account, p.id); d != nil && p.kind == kindDefault {
-			scope.Names[d.Under], scope.Names[d.Subject] = true, true // those who would lose its budgets
-		}
-	})
-	if _, err := p.real.BookAt(0); err != nil { // compiled once, and not in each sandbox
-		return err
-	}
-	if p.box, err = p.real.Machine().Sandbox(scope); err != nil {
-		return err
-	}
-	p.sandbox.Use(p.box)
-	p.scope = p.sandbox.ScopeOf(p.account)
-	return nil
-}
-
-// call makes the write, whose body is complete.
-func (t *target) call(ctx context.Context, sandbox *api.API) ([]byte, error) {
-	if t.isEdit() {
-		ctx = api.WithAllFields(ctx)
-	}
-	return sandbox.Call(ctx, t.Method, t.Path, t.Body)
-}
-
-func addNames(names map[string]bool, value any) {
-	switch value := value.(type) {
-	case string:
-		names[value] = true
-	case []any:
-		for _, item := range value {
-			addNames(names, item)
-		}
-	case object:
-		for _, field := range value {
-			addNames(names, field)
-		}
-	}
+	return all, nil
 }
 
 // try makes the write in the sandbox, and notes what it has done.
 func (p *run) try(ctx context.Context) error {
+	now := api.Now()
+	rules, providers, discounts := p.readRules(now), p.providers(), p.doubleDiscounts(ctx)
+	if err := p.callCompanions(ctx); err != nil {
+		return err
+	}
 	if p.kind == kindPrices {
-		return p.tryPrices(ctx)
+		err := p.tryPrices(ctx)
+		p.warnOfNew("discounts_multiply", discounts, p.doubleDiscounts(ctx))
+		return err
 	}
 	before, err := p.observe(ctx, p.target)
 	if err != nil {
@@ -174,10 +143,6 @@ func (p *run) try(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	now := api.Now()
-	budgets := p.box.Budgets(p.account, now)
-	governed := p.governed(ctx, p.id)
-	providers := p.providers()
 	overruled, terms := p.overruled(ctx), p.termsAt(ctx, "from")
 
 	body, err := p.call(ctx, p.sandbox)
@@ -191,10 +156,11 @@ func (p *run) try(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.compareRules(ctx, rules, p.readRules(now))
 	for _, w := range p.written(response) {
 		if before[w.id] != nil || after[w.id] != nil {
-			result, changed := p.compare(w.id, before[w.id], after[w.id])
-			p.warnOfLosses(result, governed, before[w.id], after[w.id], w.given, changed)
+			result := p.compare(w.id, before[w.id], after[w.id])
+			p.warnOfLosses(result, before[w.id], after[w.id], w.given)
 			p.warnOfTerms(ctx, before[w.id], after[w.id], w.given)
 			p.warnOfNames(ctx, after[w.id])
 			p.warnOfSelfHosted(after[w.id])
@@ -208,13 +174,55 @@ func (p *run) try(ctx context.Context) error {
 	p.warnOfTakenModels(ctx, providers, p.providers())
 	p.warnOfAliasesWithoutSpare(ctx, providers, p.providers())
 	p.passOnAdvice(change.Texts(response["warnings"]))
-	p.warnOfBudgets(ctx, budgets, p.box.Budgets(p.account, now))
-	p.warnOfNoEffect(overruled, p.overruled(ctx))
-	p.describeMove(terms, p.termsAt(ctx, "to"))
 	p.warnOfTeamWithoutRole(ctx)
+	if p.repeatsStored(before) { // its author has seen these warnings
+		p.out.Warnings = nil
+	}
+	p.warnOfFindings()
+	p.warnOfLostAccess()
+	p.warnOfUnservedModels(ctx, providers, p.providers())
+	p.warnOfNew("discounts_multiply", discounts, p.doubleDiscounts(ctx))
+	p.warnOfNew("no_effect", overruled, p.overruled(ctx))
+	p.describeMove(terms, p.termsAt(ctx, "to"))
 	// Another kind of write reaches only what it names.
-	p.out.Sample = p.out.Sample || p.box.Sampled && slices.Contains([]string{kindBudget, kindDefault, kindPolicy, kindBindings}, p.kind)
+	reachesMore := p.acts || slices.ContainsFunc([]string{kindBudget, kindDefault, kindPolicy, kindBindings, kindGuardrail}, p.writes)
+	if p.box.Sampled && reachesMore {
+		p.out.Sample = true
+	}
 	return nil
+}
+
+// callCompanions makes the reported writes but the last. An edit among several builds on the writes before it.
+func (p *run) callCompanions(ctx context.Context) (err error) {
+	for _, t := range p.all {
+		if t.isEdit() && len(p.all) > 1 {
+			t.Body, _, err = t.complete(ctx, p.sandbox)
+		}
+		if err == nil && t != p.target {
+			_, err = t.call(ctx, p.sandbox)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// repeatsStored reports whether the write has changed nothing, and has asked for nothing else.
+func (p *run) repeatsStored(before map[string]object) bool {
+	isChanged := func(r client.WriteResult) bool { return r.Action != "none" }
+	if len(p.out.Resources) == 0 || slices.ContainsFunc(p.out.Resources, isChanged) {
+		return false
+	}
+	mayIgnoreParts := p.kind == kindPlan || p.kind == kindPlans || p.kind == kindBindings
+	if !mayIgnoreParts {
+		return true
+	}
+	stored, given := before[p.id], p.setting.Writable(change.Decode(p.Body))
+	if given["entity"] == nil { // the path has it
+		given["entity"] = stored["entity"]
+	}
+	return len(p.scope.Diff(p.setting, stored, p.setting.Replace(stored, given))) == 0
 }
 
 // capabilityInPath returns the capability of the budget whose credits or raises the write changes, or "".
@@ -254,8 +262,8 @@ func (p *run) written(response object) (all []written) {
 	return []written{{p.id, given[0]}}
 }
 
-// compare notes how a resource has changed, and returns that with the differences.
-func (p *run) compare(id string, before, after object) (client.WriteResult, []change.Difference) {
+// compare notes how a resource has changed, and returns that.
+func (p *run) compare(id string, before, after object) client.WriteResult {
 	result := client.WriteResult{Resource: p.kind, ID: id, Name: id, Action: "change"}
 	resource := after
 	if after == nil {
@@ -283,7 +291,7 @@ func (p *run) compare(id string, before, after object) (client.WriteResult, []ch
 	for _, d := range changed {
 		p.change(result, d)
 	}
-	return result, changed
+	return result
 }
 
 func (p *run) change(of client.WriteResult, d change.Difference) {
@@ -327,7 +335,6 @@ func (p *run) compareDisplaced(ctx context.Context, t *target, before map[string
 	after, err := p.observe(ctx, t)
 	if len(p.scope.Diff(p.setting, before[t.id], after[t.id])) > 0 {
 		p.compare(t.id, before[t.id], after[t.id])
-		p.warn(client.WriteWarning{Code: "unbound"}, "Policy %s replaces %s as the account's only default policy, so %s now governs only what it is bound to.", p.id, t.id, t.id)
 	}
 	return err
 }
@@ -341,6 +348,11 @@ func (p *run) warn(w client.WriteWarning, format string, args ...any) {
 	default:
 		p.out.Warnings = append(p.out.Warnings, w)
 	}
+}
+
+func (p *run) operates(ctx context.Context) (operates bool) {
+	p.real.Machine().View(func(v *fsm.View) { operates = api.Caller(ctx).Operates(v) })
+	return operates
 }
 
 // readsAll reports whether the caller has a permission for the whole account.

@@ -31,6 +31,10 @@ const (
 	kindBindings = "policy_bindings"
 	kindPlans    = "entity_policies"
 	kindPrices   = "prices"
+
+	kindPlan      = "entity_plan"
+	kindGuardrail = "guardrail"
+	kindProvider  = "provider"
 )
 
 // roots are the collections below /v1 whose writes change only the replicated state.
@@ -106,6 +110,11 @@ func targetOf(a *api.API, w client.Write, field string) (*target, error) {
 }
 
 func (t *target) movesMember() bool { return t.kind == "member" && t.acts }
+
+// swapsPlan reports whether the write gives a customer a plan, whose rules are then the chosen ones.
+func (t *target) swapsPlan() bool {
+	return t.kind == kindPlan && change.Text(change.Decode(t.Body)["plan"]) != ""
+}
 
 // concernsModels reports whether the write may change which models somebody can call.
 func (t *target) concernsModels() bool {

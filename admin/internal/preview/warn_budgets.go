@@ -69,46 +69,43 @@ func identityOf(b *fsm.BudgetState) change.Budget {
 
 func exhausted(b *fsm.BudgetState) bool { return b != nil && b.Leased() && b.Current.Left() <= 0 }
 
-// group collects the spenders of which the same thing is true, so that a default gets one warning and not thousands.
-type group struct {
-	client.WriteWarning // its Detail has whoMark in the place of the spenders
-	who                 []string
-}
-
-const whoMark = "\x00"
-
-func (p *run) warnOfBudgets(ctx context.Context, was, is []fsm.BudgetState) {
+// compareBudgets notes what new and changed budgets mean for their spenders.
+func (p *run) compareBudgets(ctx context.Context, was, is []fsm.BudgetState) {
 	before, after := p.readable(ctx, was), p.readable(ctx, is)
 	hidden := after.hiddenOf(is)
-	groups := map[string]*group{}
 	for spender, all := range after {
 		if p.movesMember() && spender.Subject != "" { // describeMove has these
 			continue
 		}
 		for _, b := range all {
-			for _, w := range p.effects(ctx, b, before, after, hidden) {
-				if groups[w.Detail] == nil {
-					groups[w.Detail] = &group{WriteWarning: w}
-				}
-				groups[w.Detail].who = append(groups[w.Detail].who, p.scope.Spender(spender.Entity, spender.Subject))
+			for _, f := range p.effects(ctx, b, before, after, hidden) {
+				p.note(f, spender)
 			}
 		}
 	}
-	for _, detail := range sortedKeys(groups) {
-		g := groups[detail]
-		p.warn(g.WriteWarning, "%s", strings.ReplaceAll(detail, whoMark, change.Some(slices.Compact(slices.Sorted(slices.Values(g.who))))))
-	}
+}
+
+// refusal says that a budget is used up.
+func (p *run) refusal(b *fsm.BudgetState) finding {
+	reason := "nothing remains of the " + p.shortName(b) + ", whose limit is " + p.limit(b)
+	return found("stops_callers", "Calls of "+whoMark+" are refused at once: "+reason+".")
 }
 
 // effects returns what the write means for the spender of one budget.
-func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hidden budgets) (all []client.WriteWarning) {
+func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hidden budgets) (all []finding) {
 	old := before.same(b)
 	add := func(code string, expected bool, detail string) {
-		all = append(all, client.WriteWarning{Code: code, Detail: detail, Expected: expected})
+		all = append(all, found(code, detail).expectedIf(expected))
 	}
 	if old != nil && old.Limit == b.Limit && old.Unlimited == b.Unlimited && old.Enforcement == b.Enforcement {
-		if tookCredits := p.kind == kindDebit || p.kind == kindGrant; tookCredits && exhausted(b) && !exhausted(old) {
-			add("stops_callers", false, "Calls of "+whoMark+" are refused at once: no credits remain of the "+p.shortName(b)+".")
+		switch {
+		case exhausted(b) == exhausted(old):
+		case exhausted(old):
+			add("frees_callers", true, "The "+p.shortName(b)+" no longer refuses the calls of "+whoMark+".")
+		case b.Current.Credits == nil:
+			all = append(all, p.refusal(b))
+		default:
+			add("stops_callers", p.kind == kindPlan, "Calls of "+whoMark+" are refused at once: no credits remain of the "+p.shortName(b)+".")
 		}
 		return all
 	}
@@ -126,7 +123,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	if old == nil && twin == nil && replaced == nil && b.Default == "" && p.startsAtZero(ctx, b) {
 		add("starts_at_zero", false, "The new "+name+" of "+whoMark+" starts at zero, so earlier calls of this period do not count."+p.backfillAdvice(b))
 	}
-	prepaid := b.Cadence.Every == fsm.EveryNever && b.Limit == 0 && old == nil // credits are still to be granted
+	prepaid := isPrepaid(&b.Assignment) && old == nil // credits are still to be granted
 	raised := old == nil && (b.Policy == "" && b.Default == "") || old != nil && (b.Unlimited || b.Limit > old.Limit || old.Leased() && !b.Leased())
 	var lower *fsm.BudgetState
 	if raised {
@@ -134,7 +131,7 @@ func (p *run) effects(ctx context.Context, b *fsm.BudgetState, before, after, hi
 	}
 	switch {
 	case exhausted(b) && !exhausted(old):
-		add("stops_callers", prepaid, "Calls of "+whoMark+" are refused at once: nothing remains of the "+name+", whose limit is "+p.limit(b)+".")
+		all = append(all, p.refusal(b).expectedIf(prepaid))
 	case lower != nil && exhausted(lower):
 		add("other_limit_applies", false, "Calls of "+whoMark+" are still refused: nothing remains of the "+p.fullName(lower)+", whose limit is "+p.limit(lower)+".")
 	case raised && exhausted(p.lowerLimit(b, twin, hidden)): // their callers are told as much

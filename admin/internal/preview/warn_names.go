@@ -203,7 +203,7 @@ func (p *run) checkSubject(name string) {
 func (p *run) passOnAdvice(warnings []string) {
 	for _, detail := range warnings {
 		switch {
-		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // compareDisplaced has said it
+		case strings.HasPrefix(detail, "default:") && len(p.out.Resources) > 1: // comparePolicies has said it
 		case strings.HasSuffix(detail, api.MayNotKnow): // warnOfLosses has said it
 		case strings.Contains(detail, "the price book has no model"):
 			p.warn(matchesNothing, "%s", detail)

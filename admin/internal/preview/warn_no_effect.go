@@ -35,11 +35,12 @@ func (p *run) overruled(ctx context.Context) []string {
 	return nil
 }
 
-func (p *run) warnOfNoEffect(before, after []string) {
+// warnOfNew warns of the sentences that the write has made true.
+func (p *run) warnOfNew(code string, before, after []string) {
 	known := api.SetOf(before)
 	for _, sentence := range after {
 		if !known[sentence] {
-			p.warn(client.WriteWarning{Code: "no_effect"}, "%s", sentence)
+			p.warn(client.WriteWarning{Code: code}, "%s", sentence)
 		}
 	}
 }

@@ -3,9 +3,7 @@ package preview
 import (
 	"context"
 	"maps"
-	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -20,7 +18,7 @@ const maxRouteComparisons = 50_000
 
 // providers returns the sandbox's providers if the write sets or deletes one, and otherwise nothing.
 func (p *run) providers() (all []gateway.Provider) {
-	if p.Method == http.MethodPost || !strings.Contains(p.Path, "/providers/") {
+	if !p.writes(kindProvider) {
 		return nil
 	}
 	sellers, err := p.real.Sellers()
@@ -38,8 +36,7 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	if at < 0 || len(after) == 1 {
 		return
 	}
-	var operates bool
-	p.real.Machine().View(func(v *fsm.View) { operates = api.Caller(ctx).Operates(v) })
+	operates := p.operates(ctx)
 
 	taken, work := map[string][]string{}, 0
 	for _, name := range knownNames(after, operates) {
@@ -70,14 +67,47 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 	}
 }
 
+// warnOfUnservedModels names the models that have lost their last provider.
+func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.Provider) {
+	if len(before) == 0 {
+		return
+	}
+	operates := p.operates(ctx)
+	isUntouched := func(x gateway.Provider) bool {
+		return !slices.ContainsFunc(p.all, func(t *target) bool { return t.kind == kindProvider && t.id == x.ID })
+	}
+	written := slices.DeleteFunc(slices.Clone(before), isUntouched)
+	var lost []string
+	work := 0
+	for _, name := range knownNames(before, operates) {
+		if !surelyServes(written, name) {
+			continue
+		}
+		if work += len(after); work > maxRouteComparisons {
+			p.out.Sample = true
+			break
+		}
+		if len(gateway.Candidates(after, name)) == 0 {
+			lost = append(lost, name)
+		}
+	}
+	if len(lost) > 0 {
+		w := client.WriteWarning{Code: "stops_callers", OfCallers: true, Expected: len(before) == len(after)} // a shorter list has its own warning
+		p.warn(w, "No provider is left for %s, so such calls are refused.", change.Some(lost))
+	}
+}
+
+func surelyServes(providers []gateway.Provider, model string) bool {
+	return slices.ContainsFunc(gateway.Candidates(providers, model), func(r client.Route) bool { return !wasOnlyAGuess(providers, r, model) })
+}
+
 // warnOfAliasesWithoutSpare names the aliases that the write leaves behind their models: a new alias, or an old one
 // beside a new provider.
 func (p *run) warnOfAliasesWithoutSpare(ctx context.Context, before, after []gateway.Provider) {
 	if len(after) < 2 {
 		return
 	}
-	var operates bool
-	p.real.Machine().View(func(v *fsm.View) { operates = api.Caller(ctx).Operates(v) })
+	operates := p.operates(ctx)
 	former := api.SpareSearch{Providers: before, Account: p.account, Operates: operates}
 	present := api.SpareSearch{Providers: after, Account: p.account, Operates: operates}
 	warning := client.WriteWarning{Code: "no_spare", Expected: true} // one of two providers has to get the alias first

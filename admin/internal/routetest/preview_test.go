@@ -40,8 +40,8 @@ func TestAPreviewNamesTheConsequences(t *testing.T) {
 	for _, c := range []struct{ path, body, want string }{
 		{"policies/careful", `{}`, "cleared: gpt-4o is no longer blocked for team-a."},
 		{"policies/careful", `{"models":{"block":["gpt-*"]}}`, "stops_callers: gpt-* is now blocked for team-a."},
-		{"policies/careful/bindings", `{"entities":["team-b"]}`, "unbound: Policy careful no longer applies to team-a."},
-		{"policies/new", `{"default":true}`, "unbound: Policy new replaces other as the account's only default policy, so other now governs only what it is bound to."},
+		{"policies/careful/bindings", `{"entities":["team-b"]}`, "unbound: Policy careful no longer applies to team-a.\nlifts_rule: gpt-4o is no longer blocked for team-a.\nstops_callers: gpt-4o is now blocked for team-b."},
+		{"policies/new", `{"default":true}`, "unbound: Policy other no longer applies to the whole account. An account has one default policy; to keep both, bind one of them to acme."},
 		{"policies/new", `{"models":{"block":["opus*"]}}`, `matches_nothing: models.block: "opus*" matches no model that the price book or a provider names. To match it anywhere in a name, write *opus*.`},
 		{"policies/new", `{"tools":{"block":["gihub/delete"]}}`, `matches_nothing: tools.block: "gihub/delete" matches no MCP server. Write it as SERVER/TOOL, such as github/delete_repo.`},
 		{"assignments", budget("team-a", 400, month), "stops_callers: Calls of team-a are refused at once: nothing remains of the monthly tokens budget (UTC), whose limit is 400 tokens."},

@@ -811,6 +811,7 @@ export type EntityPlan = {
   "cadence"?: Cadence;
   "capability"?: string;
   "entity"?: string;
+  "extend_to"?: string;
   "ignored"?: boolean;
   "next_renewal"?: CreditEvent;
   "overage_limit"?: Integer;
@@ -2120,6 +2121,7 @@ export type PreviewRequest = {
   "method": "PUT" | "PATCH" | "POST" | "DELETE";
   "only"?: Array<string> | null;
   "path": string;
+  "with"?: Array<Write> | null;
 };
 
 export type PriceBook = {

@@ -1126,6 +1126,7 @@ EntityPlan = TypedDict("EntityPlan", {
     "cadence": NotRequired[Cadence],
     "capability": NotRequired[str],
     "entity": NotRequired[str],
+    "extend_to": NotRequired[str],
     "ignored": NotRequired[bool],
     "next_renewal": NotRequired[CreditEvent],
     "overage_limit": NotRequired[int],
@@ -2691,6 +2692,7 @@ PreviewRequest = TypedDict("PreviewRequest", {
     "method": Literal["PUT", "PATCH", "POST", "DELETE"],
     "only": NotRequired[list[str] | None],
     "path": str,
+    "with": NotRequired[list[Write] | None],
 })
 
 PriceDiscount = TypedDict("PriceDiscount", {

@@ -1,0 +1,91 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/input"
+)
+
+// maxCommands bounds the warnings of one kind that each have a command of their own.
+const maxCommands = 10
+
+// compareEntities notes who is frozen or archived, and the plans that outlast that.
+func (p *run) compareEntities(ctx context.Context, before, after *rulesInEffect) {
+	byEntity := map[string][]finding{}
+	readsPlan := api.SetOf(p.visible(ctx, after, "assignment:read"))
+	plans := 0
+	for _, id := range p.visible(ctx, after, "entity:read") {
+		was, is := before.callers[id], after.callers[id]
+		if was == nil || is.key != nil {
+			continue
+		}
+		switch wasOff, isOff := was.Archived || before.frozen, is.Archived || after.frozen; {
+		case isOff && !wasOff:
+			byEntity[id] = []finding{found("stops_callers", "All calls of "+whoMark+" are refused at once.").expected()}
+		case wasOff && !isOff:
+			byEntity[id] = []finding{found("frees_callers", "Calls of "+whoMark+" are accepted again.").expected()}
+		}
+		if is.Archived && !was.Archived && is.plan != "" && readsPlan[id] {
+			plans++
+			command := p.command("entity plan", id, plans) + " --cancel"
+			detail := "Plan " + is.plan + " of " + whoMark + " goes on, and each renewal counts as sold. To end that, cancel the plan: " + command
+			p.note(found("goes_on", detail), fsm.Spender{Entity: id})
+		}
+	}
+	p.noteTopmost(after, byEntity)
+}
+
+// command returns the command of the nth warning of a kind. Later ones share a command, and so a warning.
+func (p *run) command(words, id string, n int) string {
+	if n > maxCommands {
+		id = "ID"
+	}
+	return fmt.Sprintf("bursar %s %s %s", words, input.ShellWord(p.account), input.ShellWord(id))
+}
+
+// compareKeys notes the keys that stop, work again, lose their expiry or outlast their owner's role.
+func (p *run) compareKeys(ctx context.Context, before, after *rulesInEffect) {
+	misplaced := 0
+	for _, id := range p.visible(ctx, after, "key:read") {
+		was, is, key := before.callers[id], after.callers[id], fsm.Spender{Entity: id}
+		if was == nil || was.key == nil || is.key == nil {
+			continue
+		}
+		switch {
+		case was.canCall() && is.status != access.Active:
+			f := found("stops_callers", "Calls of "+whoMark+" are refused at once, as "+string(is.status)+".")
+			p.note(f.expectedIf(is.status != access.Expired), key)
+		case was.status != access.Active && is.canCall():
+			f := found("frees_callers", "Calls of "+whoMark+" were refused as "+string(was.status)+", and are accepted again.")
+			p.note(f.expectedIf(was.status != access.Expired), key)
+		}
+		if was.key.ExpiresAt != 0 && is.key.ExpiresAt == 0 {
+			p.note(found("cleared", "The expiry of "+whoMark+" is removed."), key)
+		}
+		if is.canCall() && was.isPlaced && !is.isPlaced && is.owner != "" {
+			misplaced++
+			const format = "%s has no role in %s any more, but their %s can still spend there. To stop that, disable the key: %s"
+			p.note(found("goes_on", fmt.Sprintf(format, is.owner, is.key.Entity, whoMark, p.command("key disable", id, misplaced))), key)
+		}
+	}
+}
+
+// warnOfLostAccess names the callers that a deletion stops, and that are no entities.
+func (p *run) warnOfLostAccess() {
+	stops := client.WriteWarning{Code: "stops_callers", Expected: true, OfCallers: true}
+	for _, t := range p.all {
+		switch {
+		case t.Method != http.MethodDelete:
+		case t.kind == "trust":
+			p.warn(stops, "Calls with the tokens of trust %s are refused at once.", t.id)
+		case t.kind == "mcp_server":
+			p.warn(stops, "Calls of the tools of MCP server %s are refused at once.", t.id)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package preview
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/change"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// open copies what the writes concern.
+func (p *run) open(ctx context.Context, earlier []*target) (err error) {
+	who := api.Caller(ctx)
+	scope := fsm.SandboxScope{Account: p.account, Names: map[string]bool{who.Actor().ID: true}}
+	if rights := who.In(p.account); rights != nil {
+		scope.Names[rights.ID] = true
+	}
+	for i, t := range slices.Concat(earlier, p.all) {
+		isReported := i >= len(earlier)
+		if isReported {
+			addLimits(p.statedLimits, change.Decode(t.Body))
+		}
+		isCompletedLater := isReported && len(p.all) > 1 // see callCompanions
+		if t.isEdit() && !isCompletedLater {
+			if t.Body, _, err = t.complete(ctx, p.real); err != nil {
+				return err
+			}
+		}
+		t.widen(&scope, p.real.Machine())
+	}
+	if _, err := p.real.BookAt(0); err != nil { // compiled once, and not in each sandbox
+		return err
+	}
+	if p.box, err = p.real.Machine().Sandbox(scope); err != nil {
+		return err
+	}
+	p.sandbox.Use(p.box)
+	p.scope = p.sandbox.ScopeOf(p.account)
+	return nil
+}
+
+// widen adds what the write concerns to a scope.
+func (t *target) widen(scope *fsm.SandboxScope, m *fsm.Machine) {
+	if t.kind == kindPrices {
+		scope.Prices = true
+		return
+	}
+	location, _, _ := strings.Cut(t.Path, "?")
+	for segment := range strings.SplitSeq(location, "/") {
+		name, _ := url.PathUnescape(segment)
+		scope.Names[name] = true
+	}
+	addNames(scope.Names, change.Decode(t.Body))
+	addNames(scope.Names, change.Decode(t.From))
+	m.View(func(v *fsm.View) {
+		switch {
+		case t.concernsModels():
+			scope.Models = true
+		case t.kind == kindGuardrail:
+			scope.Guardrails = true
+		case t.kind == "member":
+			scope.Members = append(scope.Members, people.Of(v).Email(t.account, t.id))
+		case t.kind == "entity" && t.acts, t.kind == kindPlan: // budgets below a customer follow its billing day
+			scope.Moved = append(scope.Moved, t.id)
+		case t.kind == kindDefault:
+			scope.Below = true
+			if d := v.Default(t.account, t.id); d != nil { // those who would lose its budgets
+				scope.Names[d.Under] = true
+				scope.Names[d.Subject] = true
+			}
+		}
+	})
+}
+
+// call makes the write, whose body is complete.
+func (t *target) call(ctx context.Context, sandbox *api.API) ([]byte, error) {
+	if t.isEdit() {
+		ctx = api.WithAllFields(ctx)
+	}
+	return sandbox.Call(ctx, t.Method, t.Path, t.Body)
+}
+
+func addNames(names map[string]bool, value any) {
+	switch value := value.(type) {
+	case string:
+		names[value] = true
+	case []any:
+		for _, item := range value {
+			addNames(names, item)
+		}
+	case object:
+		for _, field := range value {
+			addNames(names, field)
+		}
+	}
+}
