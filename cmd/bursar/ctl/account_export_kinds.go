@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -72,10 +71,12 @@ func (b *specBuilder) budgets(ctx context.Context, stored []any) any {
 			continue
 		}
 		o := change.ObjectOf(a)
+		b.ofCustomers[budgetName(o)] = a.CustomerManaged
 		if !b.dropReferences(ctx, setting, o) {
 			continue
 		}
 		entry := b.form.object(setting, o, "")
+		entry.set(createOnly, a.CustomerManaged)
 		if aligned {
 			entry["backfill"] = a.Backfill // left out, it would be on
 		}
@@ -90,7 +91,9 @@ func (b *specBuilder) defaultEntry(_ context.Context, d *client.Default) fileObj
 		return nil
 	}
 	b.types[d.Type] = true
-	return objectIn(b.form, b.withSharedOptions(*d))
+	o := objectIn(b.form, b.withSharedOptions(*d))
+	o.set(createOnly, d.CustomerManaged)
+	return o
 }
 
 // withSharedOptions states the options of a default's budgets once, if all have the same.
@@ -134,7 +137,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 	for _, k := range valuesOf[client.Key](stored) {
 		name := k.Entity + "/" + k.Name
 		switch {
-		case !isFoundByName(&k) || !b.has(k.Entity):
+		case !isLiveKey(&k) || !b.has(k.Entity):
 		case k.Status != string(access.Active) || !isSharedKey(&k):
 			others++
 		case taken[name]:
@@ -150,6 +153,7 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 			}
 			o := objectIn(b.form, k)
 			o["policies"] = append([]string{}, k.Policies...)
+			b.markKey(&k, o)
 			out = append(out, o)
 		}
 	}
@@ -158,6 +162,21 @@ func (b *specBuilder) keys(_ context.Context, stored []any) any {
 		b.notApplied("personal, disabled and expired keys (%d)", others)
 	}
 	return out
+}
+
+// markKey marks what a customer manages in a key's entry.
+func (b *specBuilder) markKey(k *client.Key, entry fileObject) {
+	entry.set(createOnly, k.CustomerManaged)
+	budgets, _ := entry["budgets"].([]any)
+	for i, budget := range k.Budgets {
+		stored := change.ObjectOf(budget)
+		stored["entity"] = k.ID
+		if b.ofCustomers[budgetName(stored)] {
+			marked := objectIn(b.form, budget)
+			marked[createOnly] = true
+			budgets[i] = marked
+		}
+	}
 }
 
 func (b *specBuilder) trust(_ context.Context, t *client.Trust) fileObject {
@@ -212,20 +231,12 @@ func (b *specBuilder) buyers(ctx context.Context, _ []any) any {
 	return out
 }
 
-// takeGuardrails returns the policies that a restore completes with the guardrails of services. In own, these policies
-// lose the guardrails that only services has.
-func takeGuardrails(own, services fileObject) (whole []fileObject) {
-	has := func(file fileObject, id any) bool {
-		return slices.ContainsFunc(file.list("guardrails"), func(g fileObject) bool { return g["id"] == id })
-	}
-	for _, p := range own.list("policies") {
+// guardedPolicies returns the policies that a restore completes, once services has created their guardrails.
+func guardedPolicies(own, services fileObject) []fileObject {
+	return slices.DeleteFunc(slices.Clone(own.list("policies")), func(p fileObject) bool {
 		used, _ := p["guardrails"].([]any)
-		if slices.ContainsFunc(used, func(id any) bool { return has(services, id) }) {
-			whole = append(whole, maps.Clone(p))
-			p.set("guardrails", slices.DeleteFunc(slices.Clone(used), func(id any) bool { return !has(own, id) }))
-		}
-	}
-	return whole
+		return !slices.ContainsFunc(services.list("guardrails"), func(g fileObject) bool { return slices.Contains(used, g["id"]) })
+	})
 }
 
 // usedTypes returns the entity types that the file refers to, and those that they allow as parents.

@@ -71,6 +71,7 @@ type specBuilder struct {
 	depth           map[string]int      // of the entities that the file has
 	keyNames        map[string]string   // ENTITY/NAME of the keys that the file has, by id
 	variables       map[string]bool     // that stand for secrets
+	ofCustomers     map[string]bool     // the names of the budgets that customers manage
 	tree            *entityTree
 	leftMembers     int
 	isOfCluster     bool // cluster.yaml is being written
@@ -92,7 +93,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	b := &specBuilder{
 		accountExport: e, allCapabilities: map[string]client.Capability{}, capabilities: map[string]bool{}, types: map[string]bool{},
 		parentTypes: map[string][]string{}, depth: map[string]int{}, keyNames: map[string]string{},
-		variables: map[string]bool{}, tree: newEntityTree(e.s, account.ID),
+		variables: map[string]bool{}, ofCustomers: map[string]bool{}, tree: newEntityTree(e.s, account.ID),
 	}
 	for c, err := range e.s.Capabilities(ctx) {
 		b.fail(err)
@@ -104,7 +105,7 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 	parts := b.section(ctx, sectionOf(&accountEntry{Account: account}))
 	own, services := parts[exportConfiguration], parts[exportServices]
 	maps.Copy(own, objectIn(b.form, account))
-	services.set("policies", takeGuardrails(own, services))
+	services.set("policies", guardedPolicies(own, services))
 	b.creditGrants(ctx)
 	file := b.section(ctx, sectionOf(new(configuration)))[exportConfiguration]
 	file["accounts"] = []fileObject{own}
@@ -114,7 +115,9 @@ func (e *accountExport) writeConfiguration(ctx context.Context, account client.A
 
 	if entities, budgets := own.list("entities"), own.list("assignments"); len(entities)+len(budgets) > maxTreeInYAML {
 		delete(own, "entities")
-		delete(own, "assignments")
+		isMarked := func(o fileObject) bool { return o[createOnly] != nil } // a file of lines has no marks
+		own.set("assignments", slices.DeleteFunc(slices.Clone(budgets), func(o fileObject) bool { return !isMarked(o) }))
+		budgets = slices.DeleteFunc(budgets, isMarked)
 		types, capabilities := file.list("entity_types"), file.list("capabilities")
 		head := []fileObject{{"id": account.ID, "name": account.Name, "timezone": account.Timezone}}
 		b.fail(e.write(exportTree, func(w io.Writer) error {
@@ -220,6 +223,9 @@ func (b *specBuilder) entries(ctx context.Context, k *kind, stored any) map[stri
 	case b.isOfCluster:
 		return map[string]fileObject{exportConfiguration: complete}
 	case hasMask(stored) && k.file == "": // the file for git keeps the stored secrets, and a restore gives them
+		return map[string]fileObject{exportConfiguration: out, exportServices: complete}
+	case hasSecrets && markFor(stored) == updateOnly:
+		out[updateOnly] = true
 		return map[string]fileObject{exportConfiguration: out, exportServices: complete}
 	case hasSecrets:
 		return map[string]fileObject{exportServices: complete}

@@ -99,7 +99,10 @@ func (c *applyCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		if c.Prune.on && !c.DryRun {
-			return c.prune(ctx, k, s, file)
+			return c.prune(ctx, k, s, file, doc)
+		}
+		if file.mayHandOver() && !c.DryRun {
+			c.rehearse(ctx, s, doc, nil)
 		}
 		return c.applyOrCompare(ctx, s, file, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
 	})
@@ -152,6 +155,7 @@ func (c *applyCmd) applyOrCompare(ctx context.Context, s *Conn, file *configurat
 	if c.Prune.on {
 		d.removals, others = removals, kept
 	}
+	d.warnOfEffects(ctx)
 	if err := d.report(s, groupOthers(others)); err != nil {
 		return err
 	}
@@ -190,8 +194,8 @@ func readConfiguration(path string) (*yaml.Node, error) {
 }
 
 func decodeConfiguration(ctx context.Context, s *Conn, doc *yaml.Node) (*configuration, error) {
-	file := new(configuration)
-	return file, (&fileReader{Conn: s}).readFile(ctx, doc, change.Of[configuration](), file)
+	file := &configuration{marks: entryMarks{}}
+	return file, (&fileReader{Conn: s, marks: file.marks}).readFile(ctx, doc, change.Of[configuration](), file)
 }
 
 // putAccount writes an account. Without a name it must exist, and keeps the name that it has.

@@ -34,16 +34,18 @@ type dryRun struct {
 	declared func(client.Capability) // that the file would write
 	previews *changeTransport        // nil: the command only reads, as an export does
 
-	mu       sync.Mutex
-	stored   map[string]map[string]change.Object // the items of a list by name, by the list's path
-	assumed  []assumedWrite
-	isCut    bool            // assumed lacks a write, because of its bounds
-	refusals map[string]bool // that have been printed
-	changes  []plannedChange
-	members  map[string]int // see noteMember
-	removals []unlisted     // of --prune
-	same     int
-	secrets  int // objects with a secret, which cannot be compared
+	mu         sync.Mutex
+	stored     map[string]map[string]change.Object // the items of a list by name, by the list's path
+	assumed    []assumedWrite
+	isCut      bool            // assumed lacks a write, because of its bounds
+	refusals   map[string]bool // that have been printed
+	changes    []plannedChange
+	members    map[string]int             // see noteMember
+	isReadOnly bool                       // a preview was forbidden
+	removals   []unlisted                 // of --prune
+	effects    map[string]*accountEffects // by account
+	same       int
+	secrets    int // objects with a secret, which cannot be compared
 }
 
 // plannedChange is an object that a file would create or change.
@@ -163,7 +165,7 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 	isWhole := !preview.Sample && len(preview.Resources) >= len(items)
 	isAssumed := d.isBelowNew(write.URL.EscapedPath()) // there, the preview compares with what is only assumed
 	scope := change.Scope{Account: account, Decimals: d.decimals, Numbered: true}
-	creates := false
+	creates, changes := false, false
 	for i, item := range items {
 		c := plannedChange{Action: "change", Kind: r.noun, Account: account, Name: cmp.Or(setting.NameOf(item), id)}
 		switch r.noun {
@@ -194,7 +196,11 @@ func (d *dryRun) compare(write *http.Request, body []byte) error {
 		if stored == nil && previewed != "none" {
 			c.Action, creates = "create", true
 		}
+		changes = changes || len(c.Fields) > 0
 		d.note(c, hasUncomparedSecret(setting, stored, item))
+	}
+	if creates || changes {
+		d.noteWrite(account, writeOf(write, body), preview.Warnings)
 	}
 	if creates {
 		d.assume(writeOf(write, body), account)
@@ -276,7 +282,7 @@ func (d *dryRun) preview(write *http.Request, body []byte, account string) clien
 	}
 	d.mu.Unlock()
 	p := d.previews.preview(write, ask)
-	d.previews.print(p.Warnings)
+	d.previews.print(slices.DeleteFunc(slices.Clone(p.Warnings), isOfCallers)) // see warnOfEffects
 	d.warnOfRefusal(write, d.previews.refusal)
 	return p
 }
@@ -311,6 +317,7 @@ func (d *dryRun) note(c plannedChange, hasSecret bool) {
 // report prints the changes, as a diff or as JSON.
 func (d *dryRun) report(s *Conn, others []*otherGroup) error {
 	if s.Format == OutputJSON {
+		printRemovals(io.Discard, s.warnings, d.removals)
 		return WriteJSON(s.Out, map[string]any{
 			"changes": append([]plannedChange{}, d.changes...), "unchanged": d.same, "secrets_not_compared": d.secrets,
 			"removals": append([]unlisted{}, d.removals...), "not_in_file": others,
@@ -334,7 +341,7 @@ func (d *dryRun) report(s *Conn, others []*otherGroup) error {
 			}
 		}
 	}
-	printRemovals(s.Out, d.removals)
+	printRemovals(s.Out, s.warnings, d.removals)
 	printOthers(s.warnings, others)
 	if d.secrets > 0 {
 		fmt.Fprintf(s.Out, "Stored secrets cannot be read, so those in the file were not compared (%d).\n", d.secrets)
@@ -352,6 +359,7 @@ func compareWrites(ctx context.Context, s *Conn, write func(*Conn, *applied) err
 	d := &dryRun{
 		sender: s, over: http.DefaultTransport, previews: s.changes,
 		stored: map[string]map[string]change.Object{}, members: map[string]int{}, refusals: map[string]bool{},
+		effects: map[string]*accountEffects{},
 	}
 	a, err := s.reconnect(client.WithHTTPClient(&http.Client{Transport: d}))
 	if err != nil {

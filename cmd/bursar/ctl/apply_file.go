@@ -39,7 +39,8 @@ func fileKey(s *change.Setting) string {
 // fileReader fills wire types from a file. It goes on after a mistake, so that one run names all.
 type fileReader struct {
 	*Conn
-	line     int // of a file of lines, whose objects do not know it; 0: it is a whole file
+	line     int        // of a file of lines, whose objects do not know it; 0: it is a whole file
+	marks    entryMarks // nil: the file can have none
 	problems []string
 	failure  error // of the cluster, which is no mistake of the file
 }
@@ -48,6 +49,7 @@ type fileReader struct {
 type place struct {
 	where      string // such as "account acme: policy careful: "
 	capability string
+	isInKey    bool
 }
 
 func (p place) in(name string) place {
@@ -125,7 +127,7 @@ func (r *fileReader) read(ctx context.Context, n *yaml.Node, s *change.Setting, 
 		v.Set(reflect.MakeMap(v.Type()))
 		for _, key := range slices.Sorted(maps.Keys(members)) {
 			entry, member := reflect.New(v.Type().Elem()).Elem(), members[key]
-			r.read(ctx, &member, s, entry, place{at.in(key).where, s.CapabilityOf("", key)})
+			r.read(ctx, &member, s, entry, place{where: at.in(key).where, capability: s.CapabilityOf("", key)})
 			v.SetMapIndex(reflect.ValueOf(key), entry)
 		}
 	case v.Kind() == reflect.String && n.ShortTag() == "!!str": // most values, of which there may be millions
@@ -145,6 +147,8 @@ func (r *fileReader) object(ctx context.Context, n *yaml.Node, s *change.Setting
 	if name := nameInFile(s, members); name != "" {
 		at = at.in(name)
 	}
+	r.takeMark(members, v.Addr().Interface(), at)
+	_, at.isInKey = v.Addr().Interface().(*client.Key)
 	given := map[string]bool{}
 	for _, f := range s.Fields {
 		member, found := r.take(members, f)

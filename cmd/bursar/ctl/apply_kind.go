@@ -213,7 +213,11 @@ func putBy[T any](put func(*Conn, context.Context, string, T) (T, error)) func(*
 // batchesOf writes a list in bulk. Each batch is all or none.
 func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)) listWriter {
 	return func(w *fileWriter, ctx context.Context, k *kind) error {
-		for batch := range slices.Chunk(w.entries(k), maxBulk) {
+		entries, err := w.entriesToWrite(ctx, k)
+		if err != nil {
+			return err
+		}
+		for batch := range slices.Chunk(entries, maxBulk) {
 			stored, err := put(w.s, ctx, w.account, valuesOf[T](batch))
 			if err != nil {
 				return fmt.Errorf("%s: %w", change.Noun(k.key), err)

@@ -15,6 +15,8 @@ type configuration struct {
 	Prices       []priceEntry    `json:"prices"`
 	Discounts    []discountEntry `json:"discounts"`
 	PriceRefresh *refreshEntry   `json:"price_refresh"`
+
+	marks entryMarks
 }
 
 type accountEntry struct {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
@@ -24,15 +25,20 @@ type unlisted struct {
 	Name    string `json:"name"`
 	Kept    string `json:"kept,omitempty"` // why --prune leaves it; empty: it does not
 
-	kind *kind
+	Disabled bool `json:"disabled,omitempty"` // it is a key that has called lately, which --prune does not revoke
+
+	kind  *kind
+	key   *client.Key // with Disabled
+	depth int         // of an allocation's entity
 }
 
 // survey finds what else the cluster or one account has. It only reads. After an error its result is not to be pruned.
 type survey struct {
 	s         *Conn
 	account   string
-	sections  []section                  // an account may be listed twice
-	file      accountEntry               // the policies, keys and trusts of all sections
+	sections  []section    // an account may be listed twice
+	file      accountEntry // the policies, keys and trusts of all sections
+	marks     entryMarks
 	named     []string                   // the kinds that --prune names
 	listed    map[string]bool            // the entities that the file defines; the account, if it gives its name
 	bound     map[string]client.Bindings // by policy
@@ -51,7 +57,7 @@ func (f *configuration) others(ctx context.Context, s *Conn, named []string, nee
 		sections[a.ID] = append(sections[a.ID], sectionOf(&f.Accounts[i]))
 	}
 	for _, account := range slices.Sorted(maps.Keys(sections)) {
-		v := &survey{s: s.quiet(), account: account, sections: sections[account], named: named}
+		v := &survey{s: s.quiet(), account: account, sections: sections[account], named: named, marks: f.marks}
 		v.tree = newEntityTree(v.s, account)
 		v.s.dryRun = true // so that budgets are named as the cluster stores them
 		if !needsAll {
@@ -139,12 +145,17 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 	for _, id := range keys {
 		places[id] = true
 	}
+	listed := maps.Clone(places)
 	for _, entry := range entries {
 		names[k.nameOf(v.account, entry)] = true
 		budget, isBudget := entry.(*client.Assignment)
 		isException := isBudget && budget.Subject != "" // which says nothing of the entity's own budgets
-		if k.place != "" && !isException {
-			places[cmp.Or(change.Text(change.ObjectOf(entry)[k.place]), v.account)] = true
+		if k.place == "" || isException {
+			continue
+		}
+		if o := change.ObjectOf(entry); change.Text(o[k.place]) != "" {
+			places[change.Text(o[k.place])] = true
+			listed[partOf(k, o)] = true
 		}
 	}
 	setting := k.declare()
@@ -166,14 +177,42 @@ func (v *survey) byName(ctx context.Context, k *kind, entries []any, isIgnored f
 		u := unlisted{Kind: k.plural(), Account: v.account, ID: cmp.Or(idOf(x), name), Name: name, kind: k}
 		if budget, ok := x.(*client.Assignment); ok {
 			u.Name = v.describeBudget(ctx, budget, name)
+			for id := budget.Entity; id != "" && budget.Mode == string(fsm.Allocated); id = text(v.tree.get(ctx, id).Parent) {
+				u.depth++
+			}
 		}
-		u.Kept = v.keeps(ctx, k, x, places[change.Text(o[k.place])])
+		u.Kept = v.keeps(ctx, k, x, listed[change.Text(o[k.place])] || listed[partOf(k, o)])
 		if matched[name] {
 			u.Kept = keptNamesake
+		}
+		if key, ok := x.(*client.Key); ok && u.Kept == "" {
+			key.LastUsedAt = v.lastCall(ctx, key)
+			u.key = key
+			u.Disabled = isRecent(key.LastUsedAt)
 		}
 		v.found = append(v.found, u)
 	}
 }
+
+// partOf returns what an entry lists besides itself: its like at its entity. So a budget lists no exception, and a default
+// only those of its own type or subject.
+func partOf(k *kind, o change.Object) string {
+	return fmt.Sprintf("%q %q %q", change.Text(o[k.place]), change.Text(o["type"]), change.Text(o["subject"]))
+}
+
+// lastCall returns when a key last called, or nil. A key whose calls are refused is in use, too.
+func (v *survey) lastCall(ctx context.Context, k *client.Key) *time.Time {
+	if isRecent(k.LastUsedAt) || v.s.maxListed > 0 { // nothing is pruned from a list that may be cut
+		return k.LastUsedAt
+	}
+	refused, _ := v.s.Refusals(ctx, v.account, client.RefusalFilter{Key: k.ID, Limit: 1}) // the caller may not read them
+	if len(refused) > 0 {
+		return &refused[0].At
+	}
+	return k.LastUsedAt
+}
+
+func isRecent(call *time.Time) bool { return call != nil && time.Since(*call) < recentCall }
 
 // describeBudget adds the limit to a budget's name, and names its key as a file does.
 func (v *survey) describeBudget(ctx context.Context, budget *client.Assignment, name string) string {
@@ -189,7 +228,12 @@ func (v *survey) describeBudget(ctx context.Context, budget *client.Assignment, 
 // budgets compares the file's own list, and those of its keys, which a write only adds to.
 func (v *survey) budgets(ctx context.Context, k *kind) {
 	ofKeys, keys := v.budgetsOfKeys(ctx)
-	if !v.hasList(k) && len(keys) == 0 {
+	isOrdinary := func(entry any) bool { return v.marks[entry] != createOnly }
+	// A large export has only its customers' budgets here, and the others in tree.ndjson.
+	hasOnlyMarked := len(v.entries(k)) > 0 && !slices.ContainsFunc(v.entries(k), isOrdinary)
+	isBesideTree := hasOnlyMarked && !v.hasList(kindOf("entities"))
+	hasList := v.hasList(k) && !isBesideTree
+	if !hasList && len(keys) == 0 {
 		return
 	}
 	budgets := append(valuesOf[client.Assignment](v.entries(k)), ofKeys...)
@@ -202,7 +246,7 @@ func (v *survey) budgets(ctx context.Context, k *kind) {
 		if strings.HasPrefix(entity, access.IDPrefix) {
 			return !keys[entity]
 		}
-		return !v.hasList(k)
+		return !hasList
 	}
 	v.byName(ctx, k, mapped(budgets, func(a client.Assignment) any { return &a }), hasNoList, slices.Collect(maps.Keys(keys))...)
 }
@@ -224,13 +268,14 @@ func (v *survey) budgetsOfKeys(ctx context.Context) (all []client.Assignment, id
 	for _, k := range stored {
 		name := [2]string{k.Entity, k.Name}
 		budgets, isListed := lists[name]
-		if !isListed || !isFoundByName(&k) {
+		if !isListed || !isSharedKey(&k) {
 			continue
 		}
 		delete(lists, name) // apply writes only the first of a name
-		if isSharedKey(&k) {
-			ids[k.ID] = true
+		if k.CustomerManaged {
+			continue
 		}
+		ids[k.ID] = true
 		v.s.inheritCadences(ctx, v.account, budgets, k.Budgets)
 		for _, b := range budgets {
 			all = append(all, client.Assignment{Entity: k.ID, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models})

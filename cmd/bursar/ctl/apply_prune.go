@@ -7,13 +7,18 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
+	"gopkg.in/yaml.v3"
 
 	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // exitDrift is the status of --exit-code if the cluster differs from the file.
@@ -84,14 +89,18 @@ func splitOthers(all []unlisted) (removed, kept []unlisted) {
 	return removed, kept
 }
 
-func printRemovals(w io.Writer, all []unlisted) {
+func printRemovals(w, warnings io.Writer, all []unlisted) {
 	for _, u := range all {
 		fmt.Fprintf(w, "- %s %s in %s\n", change.Singular(change.Noun(u.Kind)), visible(u.Name), cmp.Or(u.Account, "the cluster"))
+		if u.Disabled {
+			const format = "warning: key %s last called on %s, so --prune only disables and renames it; to revoke it, run: bursar key revoke %s %s\n"
+			fmt.Fprintf(warnings, format, visible(u.Name), at(u.key.LastUsedAt), input.ShellWord(u.Account), u.ID)
+		}
 	}
 }
 
 // prune shows what would be removed, asks, applies the file, and then removes that.
-func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *configuration) error {
+func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *configuration, doc *yaml.Node) error {
 	others, err := c.others(ctx, s, file)
 	if err != nil {
 		return fmt.Errorf("%w\nNothing was applied", err)
@@ -101,7 +110,8 @@ func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *co
 	for _, u := range removals {
 		p.confirmed[u.identity()] = true
 	}
-	printRemovals(k.Stderr, removals)
+	printRemovals(k.Stderr, k.Stderr, removals)
+	c.rehearse(ctx, s, doc, removals)
 	question := fmt.Sprintf("Apply the file, and remove what is listed above (%d)?", len(removals))
 	if err := confirm(k, c.Yes || len(removals) == 0, question); err != nil {
 		return err
@@ -134,41 +144,75 @@ func (c *applyCmd) prune(ctx context.Context, k *kong.Context, s *Conn, file *co
 	return done.report(s, removeAll(ctx, s, due, done))
 }
 
-// removeAll removes keys before the limits that are over them. It stops after a kind of which something remains.
-func removeAll(ctx context.Context, s *Conn, all []unlisted, done *applied) error {
+// inRemovalOrder has keys before the limits that are over them, and allocations before their pools.
+func inRemovalOrder(all []unlisted) (ordered []unlisted) {
 	for _, k := range slices.Backward(kinds()) {
 		due := slices.DeleteFunc(slices.Clone(all), func(u unlisted) bool { return u.kind.key != k.key })
-		for len(due) > 0 { // a pool can go only after its allocations
-			var refused []unlisted
-			var first error
-			for _, u := range due {
-				err := k.remove(s, ctx, u.Account, u.ID)
-				if err == nil || errors.Is(err, client.ErrNotFound) {
-					done.Removed = append(done.Removed, u)
-					continue
-				}
-				err = fmt.Errorf("removing %s %s: %w", k.noun, u.Name, err)
-				if !errors.Is(err, client.ErrConflict) {
-					return err
-				}
-				refused, first = append(refused, u), cmp.Or(first, err)
-			}
-			if len(refused) == len(due) {
-				return first
-			}
-			due = refused
+		slices.SortStableFunc(due, func(a, b unlisted) int { return cmp.Compare(b.depth, a.depth) })
+		ordered = append(ordered, due...)
+	}
+	return ordered
+}
+
+// removeAll stops at the first failure, so that no limit goes while a key below it stays.
+func removeAll(ctx context.Context, s *Conn, all []unlisted, done *applied) (err error) {
+	for _, u := range inRemovalOrder(all) {
+		if u.Disabled {
+			err = s.retireKey(ctx, u.Account, u.key)
+		} else {
+			err = u.kind.remove(s, ctx, u.Account, u.ID)
 		}
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return fmt.Errorf("removing %s %s: %w", u.kind.noun, u.Name, err)
+		}
+		done.Removed = append(done.Removed, u)
 	}
 	return nil
 }
 
-// unbind removes the binding "POLICY ENTITY", and undoes no other write.
-func (s *Conn) unbind(ctx context.Context, account, binding string) error {
-	policy, entity, _ := strings.Cut(binding, " ")
+// removal returns the write that removes an object of a previewed kind.
+func (u unlisted) removal() client.Write {
+	switch {
+	case u.kind.key == "bindings":
+		return unbinding(u.Account, u.ID)
+	case u.Disabled:
+		return client.Write{Method: http.MethodPost, Path: accountPath(u.Account, u.kind.route, u.ID, "disable")}
+	case u.Account == "":
+		return client.Write{Method: http.MethodDelete, Path: "/v1/" + u.kind.route + "/" + url.PathEscape(u.ID)}
+	}
+	return client.Write{Method: http.MethodDelete, Path: accountPath(u.Account, u.kind.route, u.ID)}
+}
+
+// recentCall is how long after its last call a key counts as in use. It covers a monthly job.
+const recentCall = 35 * 24 * time.Hour
+
+// retireKey ends a key in a way that can be undone. It frees the name, so that a file which lists it again gets a new key.
+func (s *Conn) retireKey(ctx context.Context, account string, k *client.Key) error {
+	const suffix = " (pruned)"
+	name := strings.TrimSuffix(k.Name, suffix)
+	name = strings.ToValidUTF8(name[:min(len(name), fsm.MaxNameBytes-len(suffix))], "")
 	_, err := s.Edit(ctx, client.Write{
+		Method: http.MethodPut, Path: accountPath(account, "keys", k.ID),
+		Only: []string{"name"},
+		Body: change.Encode(change.Object{"name": name + suffix}),
+	})
+	if err == nil {
+		_, err = s.DisableKey(ctx, account, k.ID)
+	}
+	return err
+}
+
+// unbinding returns the edit that removes the binding "POLICY ENTITY", and undoes no other write.
+func unbinding(account, binding string) client.Write {
+	policy, entity, _ := strings.Cut(binding, " ")
+	return client.Write{
 		Method: http.MethodPut, Path: accountPath(account, "policies", policy, "bindings"),
 		From: change.Encode(change.Object{"entities": []string{entity}}),
 		Body: change.Encode(change.Object{"entities": []string{}}),
-	})
+	}
+}
+
+func (s *Conn) unbind(ctx context.Context, account, binding string) error {
+	_, err := s.Edit(ctx, unbinding(account, binding))
 	return err
 }

@@ -90,9 +90,9 @@ func maskURLs(stored any) {
 	}
 }
 
-// skipMasked warns of an entry that is new and has a mask, as when an export is applied to an empty cluster.
+// skipMasked warns of an entry that is new and lacks its secrets, as when an export is applied to an empty cluster.
 func (w *fileWriter) skipMasked(k *kind, name string) {
-	const format = "warning: %s %s is not created%s, because its url is masked; give the whole URL, as an export's %s does\n"
+	const format = "warning: %s %s is not created%s, because the file lacks its whole URL or its secrets; give them, as an export's %s does\n"
 	effect := ""
 	if k.key == "guardrails" {
 		effect = ", and no policy gets it"

@@ -13,15 +13,17 @@ import (
 // fileWriter writes one section of a file.
 type fileWriter struct {
 	section
-	s    *Conn
-	done *applied
+	s     *Conn
+	done  *applied
+	marks entryMarks
 
 	skippedGuardrails []string // see skipMasked
+	accountExisted    bool     // see entriesToWrite
 }
 
 // apply writes first what others refer to. The file as a whole is not all or none, and can be applied again.
 func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error {
-	return (&fileWriter{section: sectionOf(f), s: s, done: done}).write(ctx)
+	return (&fileWriter{section: sectionOf(f), s: s, done: done, marks: f.marks}).write(ctx)
 }
 
 func (w *fileWriter) write(ctx context.Context) error {
@@ -46,11 +48,21 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 	if err != nil && !writesBlindly {
 		return fmt.Errorf("%s: %w", change.Noun(k.key), err)
 	}
-	for _, entry := range w.entries(k) {
+	entries, err := w.entriesToWrite(ctx, k)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
 		name := k.nameOf(w.account, entry)
-		if hasMask(entry) && stored[name] == nil && !writesBlindly {
+		if w.marks.cannotCreate(entry) && stored[name] == nil && !writesBlindly {
 			w.skipMasked(k, name)
 			w.differs(k, nil, entry, entry) // for a drift check, which must find it missing
+			continue
+		}
+		if w.marks.cannotCreate(entry) && hasOtherAddress(entry, stored[name]) {
+			const format = "warning: %s %s stays as it is, because another address needs its secrets; change it where they are, as in an export's %s\n"
+			fmt.Fprintf(w.s.warnings, format, k.noun, visible(name), exportServices)
+			w.differs(k, stored[name], entry, entry)
 			continue
 		}
 		complete, err := k.withSecrets(entry)
@@ -74,7 +86,7 @@ func (w *fileWriter) putEach(ctx context.Context, k *kind) error {
 
 func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any, error) {
 	byName := map[string]any{}
-	if k.previewed && !slices.ContainsFunc(w.entries(k), hasMask) {
+	if k.previewed && !slices.ContainsFunc(w.entries(k), w.marks.cannotCreate) {
 		return byName, nil
 	}
 	if w.s.comparison != nil && w.s.comparison.isBelowNew(accountPath(w.account)) {
@@ -107,7 +119,11 @@ func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
 
 func (w *fileWriter) accounts(ctx context.Context, k *kind) error {
 	for _, entry := range w.entries(k) {
-		inner := &fileWriter{section: sectionOf(entry), s: w.s, done: w.done}
+		inner := &fileWriter{section: sectionOf(entry), s: w.s, done: w.done, marks: w.marks}
+		if len(w.marks) > 0 {
+			_, err := w.s.Account(ctx, inner.account)
+			inner.accountExisted = err == nil
+		}
 		if a := inner.entry.Account; a != (client.Account{ID: a.ID}) {
 			if err := putAccount(ctx, w.s, a); err != nil {
 				return fmt.Errorf("account %s: %w", a.ID, err)

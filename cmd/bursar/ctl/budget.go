@@ -221,10 +221,8 @@ type assignmentDeleteCmd struct {
 }
 
 func (c *assignmentDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete budget %s and its usage count?", c.Assignment)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error { return s.DeleteAssignment(ctx, c.Account, c.Assignment) })
+	question := fmt.Sprintf("Delete budget %s and its usage count?", c.Assignment)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeleteAssignment(ctx, c.Account, c.Assignment) })
 }
 
 // keepsGuarantee reports whether the budget that a replaces guarantees its allocations, and a can go on doing so. A

@@ -143,10 +143,8 @@ type creditVoidCmd struct {
 }
 
 func (c *creditVoidCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Void what remains of grant %s?", c.Grant)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error {
+	question := fmt.Sprintf("Void what remains of grant %s?", c.Grant)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		capability, err := c.find(ctx, s, budgetUse{credits: true})
 		if err != nil {
 			return err

@@ -210,10 +210,8 @@ type defaultDeleteCmd struct {
 }
 
 func (c *defaultDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete default %s and the budgets that it created?", c.ID)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error { return s.DeleteDefault(ctx, c.Account, c.ID) })
+	question := fmt.Sprintf("Delete default %s and the budgets that it created?", c.ID)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeleteDefault(ctx, c.Account, c.ID) })
 }
 
 type defaultValuesCmd struct {
@@ -251,8 +249,6 @@ type defaultForgetCmd struct {
 }
 
 func (c *defaultForgetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Forget %q and its usage? Its next call starts with full budgets.", c.Value)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error { return s.ForgetSubjectValue(ctx, c.Account, c.ID, c.Value) })
+	question := fmt.Sprintf("Forget %q and its usage? Its next call starts with full budgets.", c.Value)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.ForgetSubjectValue(ctx, c.Account, c.ID, c.Value) })
 }

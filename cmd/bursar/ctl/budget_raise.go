@@ -136,10 +136,8 @@ type raiseEndCmd struct {
 }
 
 func (c *raiseEndCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("End raise %s now?", c.Raise)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error {
+	question := fmt.Sprintf("End raise %s now?", c.Raise)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		if !strings.HasPrefix(c.Assignment, "asg_") { // ending a raise needs no right to read its budget
 			if _, err := c.find(ctx, s, budgetUse{}); err != nil {
 				return err

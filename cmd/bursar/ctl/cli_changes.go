@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -73,6 +74,20 @@ type changeTransport struct {
 	asking   []client.WriteWarning
 	answered bool           // the latest write has had a preview
 	refusal  client.Problem // of the latest preview; may be empty
+
+	confirm func() error // is called once, between the first write's warnings and the write; may be nil
+	printed map[string]bool
+
+	appliesFile bool
+	isRehearsed bool // what the writes mean for callers has been printed; see applyCmd.rehearse
+}
+
+// endingCommands can stop or free callers, and have nothing to keep.
+var endingCommands = []string{
+	"account freeze", "account unfreeze", "entity move", "entity archive", "entity unarchive",
+	"budget delete", "default delete", "default forget", "raise end", "credit void", "credit debit",
+	"key move", "key disable", "key enable", "key revoke", "member roles", "member remove",
+	"policy delete", "trust delete", "provider delete", "mcp-server delete", "prices unset",
 }
 
 func newChangeTransport(k *kong.Context) *changeTransport {
@@ -81,6 +96,10 @@ func newChangeTransport(k *kong.Context) *changeTransport {
 		command = parent.Name + " " + command
 	}
 	t := &changeTransport{stderr: k.Stderr, terminal: node.IsTerminal(os.Stdin) && node.IsTerminal(k.Stderr)}
+	t.appliesFile = command == "apply"
+	if slices.Contains(endingCommands, command) {
+		return t
+	}
 	switch command {
 	case "apply", "key create", "prices set", "prices import", "prices discount": // these keep by themselves, or have nothing to keep
 		t.named = namedFields(k)
@@ -129,6 +148,13 @@ func (t *changeTransport) run(command func() error) error {
 		return err
 	}
 	t.print(t.asking)
+	if confirm := t.confirm; confirm != nil {
+		t.confirm = nil
+		if err := confirm(); err != nil {
+			return err
+		}
+		return command()
+	}
 	fmt.Fprint(t.stderr, "Nothing is changed yet. Keep what the command leaves out? [Y]es, [n]o, [c]ancel: ")
 	line, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	answer := strings.ToLower(strings.TrimSpace(line))
@@ -141,8 +167,9 @@ func (t *changeTransport) run(command func() error) error {
 
 // RoundTrip implements http.RoundTripper.
 func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	hasOwnPreview := strings.HasSuffix(r.URL.Path, "/member-imports")
-	if r.Method == http.MethodGet || r.Body == nil || hasOwnPreview {
+	hasOwnPreview := slices.Contains([]string{"member-imports", "preview", "edit"}, path.Base(r.URL.Path)) && r.Method == http.MethodPost
+	isRehearsedRemoval := t.isRehearsed && r.Method == http.MethodDelete
+	if r.Method == http.MethodGet || r.Body == nil || hasOwnPreview || isRehearsedRemoval {
 		return http.DefaultTransport.RoundTrip(r)
 	}
 	body, err := io.ReadAll(r.Body)
@@ -156,6 +183,12 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	preview := t.preview(r, client.PreviewRequest{Write: w})
+	if t.appliesFile && isNeedless(r, body, preview) {
+		return respond(r, body), nil
+	}
+	if t.isRehearsed {
+		preview.Warnings = slices.DeleteFunc(preview.Warnings, isOfCallers)
+	}
 	for _, x := range preview.Resources {
 		if t.keep && x.Action == "create" { // its name may be mistyped
 			detail := fmt.Sprintf("There was no %s %s to keep anything of, so it is new.", change.Noun(x.Resource), x.Name)
@@ -165,18 +198,22 @@ func (t *changeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.keep && t.namesOptions() && slices.Contains(t.named, "budgets") && isOfEarlierRelease(preview) {
 		return refuse(r, "this node runs an earlier release, which would give the option to every budget; use an upgraded node, or leave out --keep"), nil
 	}
-	if t.mayAsk && slices.ContainsFunc(preview.Warnings, func(w client.WriteWarning) bool { return w.Keepable }) {
-		t.asking = preview.Warnings
+	offersToKeep := t.mayAsk && slices.ContainsFunc(preview.Warnings, func(w client.WriteWarning) bool { return w.Keepable })
+	if offersToKeep || t.confirm != nil {
+		t.asking = append([]client.WriteWarning{}, preview.Warnings...)
 		return refuse(r, "held back for a question"), nil
 	}
 	send := r.Clone(r.Context())
-	if send.Body = io.NopCloser(bytes.NewReader(body)); t.keep {
+	if len(body) > 0 {
+		send.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	if t.keep {
 		if send, err = post(r, "/v1/edit", client.PreviewRequest{Write: w}); err != nil {
 			return nil, err
 		}
 	}
 	resp, err := http.DefaultTransport.RoundTrip(send)
-	if err == nil && resp.StatusCode == http.StatusOK {
+	if err == nil && resp.StatusCode < http.StatusMultipleChoices {
 		t.print(preview.Warnings)
 	}
 	return resp, err
@@ -203,6 +240,7 @@ func post(write *http.Request, path string, w client.PreviewRequest) (*http.Requ
 	r, err := http.NewRequestWithContext(write.Context(), http.MethodPost, strings.TrimSuffix(write.URL.String(), w.Path)+path, bytes.NewReader(body))
 	if err == nil {
 		r.Header = write.Header.Clone()
+		r.Header.Set("Content-Type", "application/json") // a deletion has none
 	}
 	return r, err
 }
@@ -223,15 +261,28 @@ func (t *changeTransport) preview(write *http.Request, w client.PreviewRequest) 
 	if resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusConflict {
 		_ = json.NewDecoder(resp.Body).Decode(&t.refusal) // a proxy's page says nothing about the write
 	}
-	if p.Sample && len(p.Warnings) > 0 {
-		p.Warnings = append(p.Warnings, client.WriteWarning{Detail: "This is from a sample, so more may be affected."})
-	}
+	p.Warnings = withSampleNote(p.Warnings, p.Sample)
 	return p
 }
 
-// print writes warnings. What a write is usually for is said only at a terminal.
+func withSampleNote(warnings []client.WriteWarning, isSample bool) []client.WriteWarning {
+	if !isSample || len(warnings) == 0 {
+		return warnings
+	}
+	hasSurprise := slices.ContainsFunc(warnings, func(w client.WriteWarning) bool { return !w.Expected })
+	return append(warnings, client.WriteWarning{Detail: "This is from a sample, so more may be affected.", Expected: !hasSurprise})
+}
+
+// print writes each warning once. What a write is usually for is said only at a terminal.
 func (t *changeTransport) print(warnings []client.WriteWarning) {
+	if t.printed == nil {
+		t.printed = map[string]bool{}
+	}
 	for _, w := range warnings {
+		if t.printed[w.Detail] {
+			continue
+		}
+		t.printed[w.Detail] = !w.Expected || t.terminal
 		if !w.Expected || w.Code == "no_spare" { // that needs no confirmation, but a script must not hide it
 			fmt.Fprintln(t.stderr, "warning:", visible(w.Detail))
 		} else if t.terminal {

@@ -78,6 +78,23 @@ func (f *AdminFlags) With(k *kong.Context, do func(s *Conn) error) error {
 	return withAdmin(f.Admin, &f.TokenFlags, f.Output, k, do)
 }
 
+// withConfirmation is With after a question, which at a terminal follows the warnings of the command's write.
+func (f *AdminFlags) withConfirmation(k *kong.Context, given bool, question string, do func(s *Conn) error) error {
+	ask := func() error { return confirm(k, given, question) }
+	if given || !node.IsTerminal(os.Stdin) {
+		if err := ask(); err != nil {
+			return err
+		}
+		return f.With(k, do)
+	}
+	return f.With(k, func(s *Conn) error {
+		if s.changes.asking == nil {
+			s.changes.confirm = ask
+		}
+		return do(s)
+	})
+}
+
 // Credentials returns the addresses and the token that the flags give, or else the context.
 func (f *AdminFlags) Credentials(ctx context.Context, k *kong.Context) (endpoints []string, token string, err error) {
 	endpoints, token, _, err = lineOf(k).credentials(ctx, f.Admin, &f.TokenFlags)

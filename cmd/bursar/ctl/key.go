@@ -262,25 +262,8 @@ type keyMoveCmd struct {
 
 func (c *keyMoveCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		moved, err := s.MoveKey(ctx, c.Account, c.ID, c.Entity)
-		if err == nil {
-			s.warnOfSpentBudgets(ctx, c.Account, c.Entity)
-		}
-		return table(s, keyColumns).one(moved, err)
+		return table(s, keyColumns).one(s.MoveKey(ctx, c.Account, c.ID, c.Entity))
 	})
-}
-
-// warnOfSpentBudgets names the budgets at and above an entity that refuse calls now, as far as the caller may read them.
-func (s *Conn) warnOfSpentBudgets(ctx context.Context, account, entity string) {
-	chain, _ := s.Chain(ctx, account, entity) // a warning that cannot be made fails no command
-	for _, place := range chain {
-		for _, b := range place.Budgets {
-			isSpent := b.Available != nil && *b.Available == 0
-			if isSpent && b.Enforcement != "soft" && b.Subject == "" {
-				fmt.Fprintf(s.warnings, "warning: nothing remains of a budget of %s, so calls that it counts are refused\n", visible(place.ID))
-			}
-		}
-	}
 }
 
 type keySearchCmd struct {
@@ -321,8 +304,6 @@ type keyRevokeCmd struct {
 }
 
 func (c *keyRevokeCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Revoke key %s permanently?", c.ID)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error { return s.RevokeKey(ctx, c.Account, c.ID) })
+	question := fmt.Sprintf("Revoke key %s permanently?", c.ID)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.RevokeKey(ctx, c.Account, c.ID) })
 }

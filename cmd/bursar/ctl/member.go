@@ -174,12 +174,7 @@ func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{fmt.Errorf("give the member's new roles with --role, or use --none")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
-		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
-		isInTeam := slices.ContainsFunc(m.Roles, func(r client.HeldRole) bool { return r.Entity == m.Team })
-		if hasTeam := m.Team != "" && m.Team != c.Account; hasTeam && !isInTeam && !c.None {
-			fmt.Fprintf(s.warnings, "warning: %s keeps the limit and the models of %s; to change that, use bursar member move\n", visible(m.Email), m.Team)
-		}
-		return m, err
+		return s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
 	})
 }
 
@@ -264,10 +259,8 @@ type memberRemoveCmd struct {
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("In %s, remove %s and all their access? Their own API keys stop permanently.", c.Account, c.Member)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error {
+	question := fmt.Sprintf("In %s, remove %s and all their access? Their own API keys stop permanently.", c.Account, c.Member)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error {
 		id, err := c.id(ctx, s)
 		if err != nil {
 			if s.RemoveMember(ctx, c.Account, c.Member) == nil { // they were removed from lower down, and so are not listed

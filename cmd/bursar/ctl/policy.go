@@ -246,10 +246,8 @@ type policyDeleteCmd struct {
 }
 
 func (c *policyDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete policy %s, with its bindings and its budgets' usage counts?", c.ID)); err != nil {
-		return err
-	}
-	return c.With(k, func(s *Conn) error { return s.DeletePolicy(ctx, c.Account, c.ID) })
+	question := fmt.Sprintf("Delete policy %s, with its bindings and its budgets' usage counts?", c.ID)
+	return c.withConfirmation(k, c.Yes, question, func(s *Conn) error { return s.DeletePolicy(ctx, c.Account, c.ID) })
 }
 
 var bindingColumns = []column[client.Bindings]{

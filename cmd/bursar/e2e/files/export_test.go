@@ -31,7 +31,7 @@ var writes = [][2]string{
 	{"every: never", `PUT /entities/TEAM/plan {"plan":"pro"<|,"overage_limit":50>}`},
 	{"leads_may_rotate:", `POST /keys {"name":"<ci|bot|cron>","entity":"TEAM","leads_may_rotate":<true|false>,"budgets":[{DAILY}]}`},
 	{"trusts:", `PUT /trusts/t {"issuer":"ISSUER","audience":"a","member_claim":"email","entity":"TEAM","jwks":JWKS}`},
-	{"guardrails:", `PUT /guardrails/<g1|g2> {"type":"http","url":"LOCAL/scan<|?code=hush>"<|,"credential":"hush">}`},
+	{"guardrails:", `PUT /guardrails/<g1|g2> {"type":"http","url":"LOCAL<|/scan|/scan?code=hush>"<|,"credential":"hush">}`},
 	{"markups:", `PUT /invoice {"seller":{"name":"S"},"buyer":{"name":"B"},"markups":[{"entity":"TEAM","percent":"<5|12.5>"}]}`},
 	{"buyers:", `PUT /buyers/TEAM {"name":"<Globex|Initech>"}`},
 	{"permissions:", `PUT /roles/viewer {"name":"Viewer","tier":"project","permissions":["key:read"<|,"entity:read">]}`},
@@ -139,7 +139,7 @@ accounts:
 			t.Errorf("the dry run of %s warns in vain:\n%s", name, said)
 		}
 		// What has a mask is missing until services.yaml. The dry run and the write have each warned of it.
-		if masked := strings.Count(said, "its url is masked") / 2; name == "account.yaml" && masked > 0 {
+		if masked := strings.Count(said, "is not created") / 2; name == "account.yaml" && masked > 0 {
 			contains(t, fresh.apply(4, file, "--dry-run", "--exit-code"), fmt.Sprintf("Dry run: %d to create, 0 to change", masked))
 		} else {
 			fresh.hasNoDrift(file)
@@ -148,7 +148,15 @@ accounts:
 	if diff := cmp.Diff(first, fresh.export()); diff != "" {
 		t.Errorf("(-first +second):\n%s", diff)
 	}
-	if said := old.apply(0, first["account.yaml"], "--prune", "--dry-run"); strings.Contains(said, "to remove") {
+	old.apply(0, first["account.yaml"]) // it drops what refers to archived teams
+	audited := old.must("GET /audit?limit=1")
+	if said := old.apply(0, first["account.yaml"]) + old.apply(0, first["members.yaml"]+"\nmetrics: []"); strings.Contains(said, "warning") {
+		t.Errorf("an unchanged file warns:\n%s", said)
+	}
+	if diff := cmp.Diff(audited, old.must("GET /audit?limit=1")); diff != "" {
+		t.Errorf("an unchanged file is audited:\n%s", diff)
+	}
+	if said := old.apply(0, first["account.yaml"], "--prune=channels,guardrails,sinks,cost_reports", "--dry-run"); strings.Contains(said, "to remove") {
 		t.Errorf("an account's own export would prune it:\n%s", said)
 	}
 	for _, path := range []string{
