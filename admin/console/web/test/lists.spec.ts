@@ -21,6 +21,8 @@ test("a plan of 2,000 customers draws 100, and a change keeps all others", async
   await expect(page.getByRole("button", { name: /^Unbind/ })).toHaveCount(100);
   await pager.getByRole("button", { name: "Next" }).click();
   await page.getByRole("button", { name: "Unbind Customer c1100" }).click();
+  await expect(page.getByRole("dialog")).toContainText("o3 is no longer blocked for c1100.");
+  await page.getByRole("dialog").getByRole("button", { name: "Unbind" }).click();
   await expect(pager).toContainText("101–200 of 1,999");
   expect(await ask(`${path}/policies/pro/bindings`)).toMatchObject({ entities: ids.filter((id) => id !== "c1100") });
 

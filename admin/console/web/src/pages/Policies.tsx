@@ -24,6 +24,7 @@ import { objectionTo } from "../parts/Preview";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
 import { Failure, Waiting, Warnings } from "../parts/Say";
+import { useWarnedEdit } from "../parts/useWarnedEdit";
 import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
 import { NamesWarning } from "./policies/NamesWarning";
@@ -97,7 +98,8 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
   const keys = bound.data?.keys ?? [], entities = bound.data?.entities ?? [], all = [...keys, ...entities];
   // Only the binding that changes is sent: a plan has one for each customer.
   const rebind = (from: Schemas["Bindings"], to: Schemas["Bindings"]) => edit(["accounts", account, "policies", p.id!, "bindings"], from, to);
-  const unbind = useChange((id: string) => rebind(bindingOf(id), noBindings));
+  const unbind = useWarnedEdit("Unbind");
+  const unbinding = (id: string) => ({ ...put(["accounts", account, "policies", p.id!, "bindings"], noBindings), from: bindingOf(id) });
   const paged = usePaged("bindings", all);
   const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/accounts/{account}/policies/{id}", { params })), close);
   const [warnings, setWarnings] = useState<string[] | null>();
@@ -122,6 +124,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
       <Failure error={bound.error ?? unbind.error ?? add.error} />
       {!bound.data && !bound.error && <Waiting rows={2} />}
+      {unbind.question}
       {paged.pager}
       <dl className="parts">
         {paged.rows.map((id) => (
@@ -129,7 +132,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
             key={id}
             id={id}
             isKey={keys.includes(id)}
-            unbind={binds && !bound.data?.locked?.includes(id) ? () => unbind.mutate(id) : undefined}
+            unbind={binds && !bound.data?.locked?.includes(id) ? () => unbind.mutate(unbinding(id)) : undefined}
           />
         ))}
       </dl>

@@ -27,6 +27,8 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
   const [paused, setPaused] = useState(!!was.paused);
   const [overage, setOverage] = useState(was.overage_limit ? typed(was.capability!, was.overage_limit) : "");
   const [price, setPrice] = useState(String(was.price ?? ""));
+  const [extend, setExtend] = useState(false);
+  const canExtend = !!was.period && anchor !== was.anchor && Date.parse(anchor!) > Date.parse(was.period.end);
   const terms = offered.find((p) => p.id === (plan || then?.plan))?.allowance;
   const capability = terms?.capability ?? was.capability ?? "usd";
   const overageLimit = parseAmount(capability, overage) as number | undefined;
@@ -41,6 +43,7 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
     plan,
     quantity: seats,
     anchor,
+    extend_to: canExtend && extend ? anchor : undefined,
     then,
     paused,
     overage_limit: overageLimit,
@@ -146,10 +149,13 @@ export function PlanForm({ entity, name, plan: stored, offered, close }: Props) 
               onChange={(e) => setThen({ ...then, overage_limit: e.currentTarget.checked ? 0 : undefined })}
             />
           )}
-          {was.period && anchor !== was.anchor && (
-            <Text size="sm" role="status" className="warm">
-              A new billing day closes the present period, and opens one with a whole allowance.
-            </Text>
+          {canExtend && (
+            <Checkbox
+              label="Extend the present period to that day"
+              description="No new credits, as for a longer trial. The next change waits until then."
+              checked={extend}
+              onChange={(e) => setExtend(e.currentTarget.checked)}
+            />
           )}
           <Checkbox
             label="Paused"
@@ -224,6 +230,7 @@ function commandOf(p: Plan, capability: string): string {
   const options = flags({
     quantity: p.quantity !== 1 && p.quantity,
     anchor: p.anchor,
+    "extend-to": p.extend_to,
     then: p.then?.plan,
     "then-cancel": p.then?.plan === "",
     "then-quantity": !!p.then?.plan && p.then.quantity,

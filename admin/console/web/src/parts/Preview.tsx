@@ -41,7 +41,7 @@ export function Effects({ of }: { of: Preview }) {
           <Table.Tbody>
             {changes.slice(0, shownChanges).map((c) => (
               <Table.Tr key={`${c.of} ${c.setting}`}>
-                <Table.Td>{c.setting}{changed.length > 1 && ` of ${c.of}`}</Table.Td><Table.Td>{c.from || "none"}</Table.Td><Table.Td>{c.to || "none"}</Table.Td>
+                <Table.Td>{c.setting}{of.resources.length > 1 && c.of && ` of ${c.of}`}</Table.Td><Table.Td>{c.from || "none"}</Table.Td><Table.Td>{c.to || "none"}</Table.Td>
               </Table.Tr>
             ))}
           </Table.Tbody>
@@ -54,22 +54,27 @@ export function Effects({ of }: { of: Preview }) {
   );
 }
 
+type Props = { write: Write | false | undefined; without?: string[]; surprisesOnly?: boolean };
+
 /**
  * Shows what a write would do while its form is filled in. Without a write, or if the write would fail, it shows nothing:
  * saving says what is wrong. `without` hides warnings that the form makes needless.
  */
-export function WritePreview({ write, without = [] }: { write: Write | false | undefined; without?: string[] }) {
+export function WritePreview({ write, without = [], surprisesOnly }: Props) {
   const text = write ? toJSON(write) : "";
   const [settled] = useDebouncedValue(text, typingMS);
   const { data } = useQuery<Preview, Problem>({
     queryKey: ["preview", settled], queryFn: () => previewOf(parseExact(settled) as Write), enabled: settled !== "", retry: false, refetchInterval: false, gcTime: 0,
   });
-  return data && settled === text ? <Effects of={{ ...data, warnings: data.warnings.filter((w) => !without.includes(w.code)) }} /> : null;
+  if (!data || settled !== text) return null;
+  if (surprisesOnly) return <Effects of={{ ...data, changes: [], warnings: surprises(data) }} />;
+  return <Effects of={{ ...data, warnings: data.warnings.filter((w) => !without.includes(w.code)) }} />;
 }
 
 /** A check for useCheckedSave: it objects if the write has a warning with one of the codes. */
 export async function objectionTo(write: Write, title: string, ...codes: string[]): Promise<Objection | undefined> {
   const preview = await previewOf(write).catch(() => undefined); // saving says what is wrong
   const found = preview ? surprises(preview).filter((w) => codes.includes(w.code)) : [];
-  return found.length ? { title, says: <Details of={found} /> } : undefined;
+  const causes = preview?.warnings.filter((w) => w.code === "unbound") ?? [];
+  return found.length ? { title, says: <Details of={[...causes, ...found]} /> } : undefined;
 }

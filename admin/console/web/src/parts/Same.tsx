@@ -3,10 +3,9 @@ import { IconCheck, IconCopy } from "@tabler/icons-react";
 import { useState } from "react";
 import { node } from "../api/client";
 import { toJSON } from "../api/amount";
-import type { Write } from "../api/edit";
 import { useMe } from "../api/me";
 import { place } from "../place";
-import { WritePreview } from "./Preview";
+import { FormPreview } from "./FormPreview";
 
 /** `from` is the body as it was, if a form sends only its change. A shell gets the whole body. */
 export type Call = { method: string; path: string; from?: unknown; body?: unknown; data?: boolean };
@@ -24,24 +23,31 @@ export const flags = (all: Record<string, string | string[] | number | boolean |
 const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE") =>
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
-/** The write of a form that replaces one setting. An identity provider is left out, because its preview contacts the issuer, which may be half typed. */
-const settingOf = ({ method, path, from, body }: Call, further: Call[]) =>
-  method === "PUT" && further.length === 0 && !path.includes("/identity-providers/") && ({ method, path, from, body } as Write);
+type Props = {
+  cli?: string;
+  call: Call;
+  further?: Call[];
+  title?: string;
+  open?: boolean;
+  /** The form draws a preview of its own. */
+  previewed?: boolean;
+};
 
 /**
  * The same as a form does, for a shell: as a command of bursar, and as the call of the API. It starts collapsed, unless it is all that a page has to offer.
- * In a form, it also shows what the node says that the call would change.
+ * In a form or a dialog, it also shows what the node says that the calls would change, above the buttons.
  */
-export function Same({ cli, call, further = [], title = "CLI equivalent", open }: { cli?: string; call: Call; further?: Call[]; title?: string; open?: boolean }) {
+export function Same({ cli, call, further = [], title = "CLI equivalent", open, previewed }: Props) {
   const { dataPlane } = useMe();
   const [as, setAs] = useState("bursar");
-  const [inForm, setInForm] = useState(false);
-  if (place.root) return null; // a customer has no shell
+  const [footer, setFooter] = useState<HTMLElement | null>(null);
+  const preview = footer && !previewed && <FormPreview calls={[call, ...further]} footer={footer} />;
+  if (place.root) return <span hidden ref={setFooter}>{preview}</span>; // a customer has no shell
   const text = cli && as === "bursar" ? `bursar ${cli}` : [call, ...further].map((one) => curl(one, dataPlane)).join(" && ");
   return (
     <>
-      <WritePreview write={inForm && settingOf(call, further)} />
-      <details className="same" open={open} ref={(shown) => { if (shown) setInForm(shown.closest("form") !== null); }}>
+      {preview}
+      <details className="same" open={open} ref={setFooter}>
         <summary>{title}</summary>
         {cli && <SegmentedControl size="xs" mb={6} aria-label="As" value={as} onChange={setAs} data={["bursar", "curl"]} />}
         <Copyable text={text} />

@@ -3,7 +3,7 @@ import { Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
-import { edit, send } from "../../api/edit";
+import { put, send } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { nameOfRole, useRoles, type Held } from "../../api/roles";
@@ -17,6 +17,7 @@ import { GiveRole } from "../../parts/Invite";
 import { Name } from "../../parts/Name";
 import { quote } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
+import { useWarnedEdit } from "../../parts/useWarnedEdit";
 import { EndDate } from "./EndDate";
 import { NotMailed } from "./NotMailed";
 import { WhatEnds } from "./WhatEnds";
@@ -38,9 +39,12 @@ export function Access({ of: m }: { of: Member }) {
   const [giving, setGiving] = useState(false);
   const held = m.roles ?? [];
   const name = nameOfMember(m);
-  const put = useChange((to: Held[], a) =>
-    edit(["accounts", a, "members", m.id!, "roles"], granted(held), granted(to)),
-  );
+  const changeTo = (to: Held[]) => ({
+    ...put(["accounts", account, "members", m.id!, "roles"], granted(to)),
+    from: granted(held),
+  });
+  const add = useChange((role: Held) => send(changeTo([...held, role])));
+  const remove = useWarnedEdit("Remove role");
   const lend = useChange(({ role, entity, ends_at }: Held) => {
     const body = { email: m.email, roles: [{ role, entity }], ends_at };
     return send({ method: "POST", path: `/v1/accounts/${account}/members`, body });
@@ -86,8 +90,8 @@ export function Access({ of: m }: { of: Member }) {
                     variant="subtle"
                     color="gray"
                     aria-label={`Remove role ${nameOfRole(roles, r.role)} at ${r.entity}`}
-                    loading={put.isPending}
-                    onClick={() => put.mutate(held.filter((h) => h !== r))}
+                    loading={remove.isPending}
+                    onClick={() => remove.mutate(changeTo(held.filter((h) => h !== r)))}
                   >
                     Remove role
                   </Button>
@@ -102,7 +106,8 @@ export function Access({ of: m }: { of: Member }) {
           None: {name} sees nothing here.
         </Text>
       )}
-      <Failure error={put.error} />
+      <Failure error={remove.error} />
+      {remove.question}
       {hasLeftTeam && held.length > 0 && (
         <Text size="sm" className="warm">
           They keep the limit and the models of <Name id={m.team} /> until they are moved.
@@ -121,8 +126,8 @@ export function Access({ of: m }: { of: Member }) {
           name={name}
           close={() => setGiving(false)}
           mayEnd={!own && m.status === "active"}
-          give={(r) => (r.ends_at ? lend.mutateAsync(r) : put.mutateAsync([...held, r]))}
-          error={lend.error ?? put.error}
+          give={(r) => (r.ends_at ? lend.mutateAsync(r) : add.mutateAsync(r))}
+          error={lend.error ?? add.error}
         />
       )}
     </Card>

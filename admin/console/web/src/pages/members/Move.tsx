@@ -63,7 +63,7 @@ function Move({ member, homes, close }: Props & { homes: string[]; close: () => 
           {chain && <div><SharedLimits chain={chain} /></div>}
           <WritePreview write={!!to && writeOf(step)} without={["changes_models"]} />
           <SaveButtons save={save} label="Move" disabled={!to} close={close} />
-          <Same cli={step.cli} call={step.call} />
+          <Same previewed cli={step.cli} call={step.call} />
         </Stack>
       </form>
     </Modal>

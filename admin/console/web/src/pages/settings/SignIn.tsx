@@ -40,7 +40,7 @@ function Rule() {
       {data && (
         <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
           <Radio.Group aria-label="Sign-in requirement" value={want} onChange={setChosen}><Stack gap="xs">{ways.map((w) => <Radio key={w.value} {...w} disabled={!me.can("account:write")} />)}</Stack></Radio.Group>
-          {me.can("account:write") && <Button mt="md" type="submit" loading={save.isPending} disabled={want === now}>Save</Button>}
+          {me.can("account:write") && <Group mt="md"><Button type="submit" loading={save.isPending} disabled={want === now}>Save</Button></Group>}
           <Same call={{ method: "PUT", path: `/v1/accounts/${account}`, body: { sign_in: { require: want } } }} />
         </form>
       )}

@@ -86,6 +86,7 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
           <WritePreview write={!!model && writeOf(write)} />
           <SaveButtons save={save} label="Restrict" disabled={!model} close={close} />
           <Same
+            previewed
             cli={`policy restrict ${quote(account)} ${quote(model || "MODEL")} --to ${quote(team.id)} --id ${id}`}
             call={write.call}
             further={[bind.call]}

@@ -1,0 +1,43 @@
+// A warning below the buttons can be off the screen when they are pressed. So it is drawn at the top of their row, which
+// in a long form stays in view.
+import { createPortal } from "react-dom";
+import type { Write } from "../api/edit";
+import { WritePreview } from "./Preview";
+import type { Call } from "./Same";
+
+/** The POSTs that the node can preview, and that stop or free callers. */
+const actions = /\/(move|archive|unarchive|enable|disable|freeze|unfreeze)$/;
+const settings = /^\/v1\/(accounts|capabilities|entity-types|providers|mcp-servers|cost-reports|prices)\b/;
+const wholeAccount = /^\/v1\/accounts\/[^/]+$/;
+
+function hasPreview({ method, path }: Call): boolean {
+  const contactsIssuer = path.includes("/identity-providers/"); // which may be half typed
+  if (!settings.test(path) || contactsIssuer) return false;
+  if (method === "POST") return actions.test(path);
+  if (method === "DELETE") return !wholeAccount.test(path);
+  return method === "PUT";
+}
+
+/** The row with a form's submit button, or that of a dialog's buttons. */
+function buttonsNear(footer: HTMLElement): Element | undefined {
+  const submit = footer.closest("form")?.querySelector("[type=submit]");
+  const ofDialog = footer.closest(".mantine-Modal-body") && footer.previousElementSibling;
+  const row = submit?.parentElement ?? ofDialog;
+  return row?.matches(".mantine-Group-root") ? row : undefined;
+}
+
+export function FormPreview({ calls, footer }: { calls: Call[]; footer: HTMLElement }) {
+  const writes = calls
+    .filter(hasPreview)
+    .map(({ method, path, from, body }) => ({ method, path, from, body }) as Write);
+  const last = writes.pop();
+  const buttons = buttonsNear(footer);
+  if (!last || !buttons) return null;
+  const saysItsPurpose = last.method !== "PUT" || calls.length > 1; // a dialog's or a task's own text does
+  return createPortal(
+    <div className="form-preview" tabIndex={0}>
+      <WritePreview write={{ ...last, with: writes.length ? writes : undefined }} surprisesOnly={saysItsPurpose} />
+    </div>,
+    buttons,
+  );
+}

@@ -1,0 +1,29 @@
+// An edit that takes one click, such as an unbinding. It asks first only if the node warns of more than the click says.
+import { useState } from "react";
+import { send, type Write } from "../api/edit";
+import { useChange } from "../api/queries";
+import type { Objection } from "./CheckedSave";
+import { Confirm } from "./Confirm";
+import { objectionTo } from "./Preview";
+
+export function useWarnedEdit(action: string) {
+  const [held, setHeld] = useState<{ write: Write; objection: Objection }>();
+  const confirmed = useChange<void, unknown>(() => send(held!.write));
+  const change = useChange(async (write: Write) => {
+    const objection = await objectionTo(write, `${action}?`, "lifts_limit", "lifts_rule", "goes_on");
+    if (objection) setHeld({ write, objection });
+    else await send(write);
+  });
+  const question = held && (
+    <Confirm
+      title={held.objection.title}
+      action={action}
+      close={() => setHeld(undefined)}
+      change={confirmed}
+      same={{ call: { method: "POST", path: "/v1/edit", body: held.write } }}
+    >
+      {held.objection.says}
+    </Confirm>
+  );
+  return { ...change, question };
+}
