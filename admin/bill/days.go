@@ -187,6 +187,8 @@ func (r *reader) when(s string) (at int64, err error) {
 		text, layout = serial, ""
 	} else if parts := yearLast.FindStringSubmatch(s); layout == "" && parts != nil {
 		switch sep := parts[2]; {
+		case len(parts[4]) == 2 && r.short.layout != "":
+			layout = r.short.layout
 		case len(parts[4]) == 2:
 			return 0, errors.New("has a year of two digits: use --date-format, such as MM/DD/YY or DD.MM.YY")
 		case r.order == monthFirst:

@@ -33,7 +33,7 @@
 //	numbers.go   decimal and thousands separators, signs and symbols
 //	twice.go     the same bill given twice
 //	report.go    pages of OpenAI's and Anthropic's cost APIs
-//	days.go      dates as days of the provider
+//	days*.go     dates as days of the provider, short dates, and the days in a file's name
 //	sheet.go     the comparison
 //	cell_format.go the currency in a cell's number format
 //	unnamed.go   costs that name no model

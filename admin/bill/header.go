@@ -127,6 +127,9 @@ func (o *Options) mappingOf(h *header) (*Mapping, error) {
 		m = m.in(h)
 	}
 	if name := m.missing(h); name != "" {
+		if err := checkNotPersonal(h); err != nil && m.Format == "cursor" {
+			return nil, err
+		}
 		return nil, fmt.Errorf("there is no column %q, only %s", name, listed(h.names))
 	}
 	return m, nil

@@ -36,6 +36,7 @@ type Mapping struct {
 
 	kind             string         // column that says whether a row of a bill by person is billed
 	billed, unbilled *regexp.Regexp // its values
+	units            []string       // columns in which AI credits are billed, whatever the kind
 }
 
 // Column is a column of amounts, with the capability that it is compared with.

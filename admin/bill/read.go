@@ -41,6 +41,10 @@ type Options struct {
 	Units func(capability string) (decimals int, err error)
 
 	IfTooLarge string // the remedy for a file beyond MaxBytes that is not compared
+
+	CreditPrice *Amount // in USD; nil: the costs are money
+	// Expected has the times in which the file's dates probably are, the narrowest first. They settle dates such as 10/1/25.
+	Expected []Span
 }
 
 // Options.Shift and Options.Comma, by the names that the command line and the API have for them.
@@ -94,6 +98,9 @@ type Summary struct {
 	Format string
 	Notes  []string // for a person: what was skipped, and what to check
 	days   digest
+
+	Dates  Span     // of all rows of a bill by person, also those that are skipped; zero: they have none
+	Unused []string // says which options have had no effect
 }
 
 // reader reads the rows of one table.
@@ -111,6 +118,11 @@ type reader struct {
 	at    place
 	units []int // decimals, in the order of at.columns
 	where []int
+
+	matched   map[Equal]bool
+	converted map[string]bool // currencies
+	dates     Span
+	short     shortDates
 
 	numbers notation
 	order   dateOrder
@@ -173,6 +185,7 @@ func (r *reader) open(text io.Reader) error {
 		return err
 	}
 	r.learn(firstRows)
+	r.short.choose(r.o.Expected, len(firstRows) < maxRecord/2)
 	return nil
 }
 
@@ -222,6 +235,8 @@ func (r *reader) next() (err error) {
 
 // bind finds the columns.
 func (r *reader) bind() (err error) {
+	r.matched = map[Equal]bool{}
+	r.converted = map[string]bool{}
 	if r.at, err = r.m.bind(r.h); err != nil {
 		return &FormatError{Line: r.h.line, Why: err.Error()}
 	}
@@ -258,6 +273,7 @@ func (r *reader) learn(text []byte) {
 		}
 		for _, r.rec = range records {
 			r.order.learn(r.field(r.at.date))
+			r.short.learn(r.field(r.at.date))
 			r.usual.learn(r.field(r.at.date))
 			for _, column := range r.at.amounts {
 				if r.numbers.mark == 0 {
@@ -322,6 +338,8 @@ func (r *reader) finish(s *Summary) (*Summary, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Dates = r.dates
+	s.Unused = r.unusedOptions()
 	if s.Notes = r.notes(); note != "" {
 		s.Notes = append(s.Notes, note)
 	}
@@ -353,10 +371,13 @@ func (r *reader) take(table digest, row func(*Row, []Column) error) error {
 
 // takeRecord passes on the record, if it is wanted.
 func (r *reader) takeRecord(table digest, row func(*Row, []Column) error) error {
-	for i, w := range r.o.Where {
-		if value := strings.TrimSpace(w.Value); r.field(r.where[i]) != value && (r.where[i] >= len(r.rec) || r.rec[r.where[i]] != value) {
-			return nil
+	if r.at.member >= 0 && r.at.date >= 0 {
+		if at, err := r.when(r.field(r.at.date)); err == nil { // a row that is read reports the error
+			r.dates.add(at)
 		}
+	}
+	if !r.isSelected() {
+		return nil
 	}
 	read := r.row
 	if r.at.member >= 0 {
@@ -371,6 +392,38 @@ func (r *reader) takeRecord(table digest, row func(*Row, []Column) error) error 
 	}
 	table.add(x, r.at.columns)
 	return row(x, r.at.columns)
+}
+
+// isSelected reports whether the record has, in each column of Where, one of its values.
+func (r *reader) isSelected() bool {
+	var fitting []int
+	for i, w := range r.o.Where {
+		column, value := r.where[i], strings.TrimSpace(w.Value)
+		isLiteral := column < len(r.rec) && r.rec[column] == value // such as NULL
+		if isLiteral || r.field(column) == value {
+			r.matched[w] = true
+			fitting = append(fitting, column)
+		}
+	}
+	return !slices.ContainsFunc(r.where, func(column int) bool { return !slices.Contains(fitting, column) })
+}
+
+func (r *reader) unusedOptions() (all []string) {
+	for _, w := range r.o.Where {
+		if !r.matched[w] {
+			all = append(all, fmt.Sprintf("No row has %s in the column %s. Upper and lower case count.", shown(w.Value), shown(w.Column)))
+		}
+	}
+	for _, rate := range r.o.Rates {
+		if !r.converted[rate.Currency] {
+			const format = "The exchange rate of %[1]s converts nothing, because the file names no such amount. If its costs are in %[1]s, add (%[1]s) to their heading."
+			all = append(all, fmt.Sprintf(format, rate.Currency))
+		}
+	}
+	if r.o.Layout != "" && r.at.date < 0 {
+		all = append(all, "The date format has no effect, because no column is mapped to date.")
+	}
+	return all
 }
 
 func (r *reader) notes() (notes []string) {

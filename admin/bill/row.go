@@ -69,6 +69,9 @@ func (r *reader) amounts(x *Row) (err error) {
 			continue
 		}
 		x.Empty = false
+		if r.at.member >= 0 && strings.EqualFold(text, "Free") { // Cursor's cost of a call without tokens
+			continue
+		}
 		if x.Amounts[i], err = r.amount(i, text); err != nil {
 			return err
 		}
@@ -180,6 +183,10 @@ func (r *reader) amount(i int, text string) (a Amount, err error) {
 // inDollars converts the i-th amount, a cost. Its currency is what the amount says, or else the
 // mapped column, the name of its own column, a column for currencies, or a title row.
 func (r *reader) inDollars(a *Amount, i int) error {
+	if price := r.o.CreditPrice; price != nil {
+		a.n.Quo(a.n.Mul(&a.n, &price.n), one)
+		return nil
+	}
 	column := r.at.amounts[i]
 	currency := splitNumber(r.field(column)).currency
 	if currency == "" && r.at.currency >= 0 {
@@ -194,6 +201,7 @@ func (r *reader) inDollars(a *Amount, i int) error {
 	}
 	for k := range r.o.Rates {
 		if rate := &r.o.Rates[k]; rate.Currency == currency {
+			r.converted[currency] = true
 			a.n.Quo(a.n.Mul(&a.n, &rate.USD.n), one)
 			return nil
 		}

@@ -4,14 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 )
 
-// Vendors that bill by person are named, not recognized, because their files are booked.
+// vendors bill by person, and their files are booked.
 var vendors = map[string]Mapping{
+	// The credit usage report, which has no dollars. A public sample is tools/priority/__fixtures__/agent-cost-rollup/usage-export-sample.csv
+	// in https://github.com/LabVIEW-Community-CI-CD/compare-vi-cli-action
+	"chatgpt": {Member: "email", Date: "date_partition", Model: "usage_type?", Amounts: cost(creditsColumn), monthFirst: true},
+
 	// The spend report of Team and Enterprise, which has no dates: https://code.claude.com/docs/en/costs
 	"claude": {Member: "user_email|email", Model: "model?", Amounts: cost("total_net_spend_usd")},
 
@@ -28,12 +34,61 @@ var vendors = map[string]Mapping{
 		Member: "username", Date: "date", Model: "model|sku?", Amounts: cost("net_amount"), kind: "product?", monthFirst: true,
 		billed:   regexp.MustCompile(`(?i)copilot|^spark$|^models$|^$`),
 		unbilled: regexp.MustCompile(`.`),
+		units:    []string{"unit_type", "sku"},
 	},
 }
+
+const creditsColumn = "usage_credits"
+
+// aiCredits matches GitHub's unit ai-credits, and SKUs such as code_quality_ai_credit.
+var aiCredits = regexp.MustCompile(`(?i)(^|[ _-])ai[ _-]?credits?$`)
+
+var errUnknownVendor = errors.New("only the columns of chatgpt, claude, copilot and cursor are known: " +
+	"name the vendor, and map its columns, as in member=Email,cost=Amount,date=Day")
+
+// IsVendor reports whether the columns of a vendor's usage are known.
+func IsVendor(name string) bool { return vendors[name].Member != "" }
+
+// VendorOf returns the vendor whose headings a file has.
+func VendorOf(in io.Reader, o *Options) (vendor string, err error) {
+	fits := func(h *header) error {
+		for _, vendor = range slices.Sorted(maps.Keys(vendors)) {
+			if vendors[vendor].in(h).missing(h) == "" {
+				return nil
+			}
+		}
+		return cmp.Or(checkNotPersonal(h), fmt.Errorf("has %s, and %w", listed(h.names), errUnknownVendor))
+	}
+	_, _, err = openFile(in, o, func(r *reader, text io.Reader) error {
+		_, err := r.openText(text, fits)
+		return err
+	})
+	return vendor, err
+}
+
+// checkNotPersonal refuses what Cursor exports for one user.
+func checkNotPersonal(h *header) error {
+	team := vendors["cursor"].in(h)
+	personal := *team
+	personal.Member = ""
+	if team.missing(h) != "" && personal.missing(h) == "" {
+		return errors.New("there is no column User, as in Cursor's export for one person: export the team's usage")
+	}
+	return nil
+}
+
+// CountsCredits reports whether the cost is ChatGPT's column of credits.
+func (m *Mapping) CountsCredits() bool { return fold(m.Amounts[0].Name) == fold(creditsColumn) }
 
 // VendorMapping returns a vendor's columns, with those of pairs such as "member=Email" in their place.
 func VendorMapping(vendor string, pairs []string) (*Mapping, error) {
 	m := vendors[vendor]
+	mapsKey := func(key string) bool {
+		return slices.ContainsFunc(pairs, func(pair string) bool { return strings.HasPrefix(pair, key+"=") })
+	}
+	if vendor == "chatgpt" && mapsKey("member") && mapsKey(keyCost) { // any sheet, as before its export was known
+		m = Mapping{}
+	}
 	m.Format = vendor
 	var amount string
 	columns := map[string]*string{"member": &m.Member, keyDate: &m.Date, keyModel: &m.Model, keyCurrency: &m.Currency, keyCost: &amount}
@@ -52,7 +107,7 @@ func VendorMapping(vendor string, pairs []string) (*Mapping, error) {
 		m.Amounts = cost(amount)
 	}
 	if m.Member == "" || m.Amounts == nil {
-		return nil, errors.New("only the columns of claude, cursor and copilot are known: name them, as in member=Email,cost=Amount,date=Day")
+		return nil, errUnknownVendor
 	}
 	return &m, nil
 }
@@ -62,7 +117,8 @@ func (r *reader) personRow() (_ *Row, err error) {
 	x := &Row{Line: r.line, Empty: true, Amounts: make([]Amount, len(r.at.amounts))}
 	kind := r.field(r.at.kind)
 	isChosen := r.at.kind < 0 || slices.Contains(r.where, r.at.kind)
-	isBilled := isChosen || r.m.billed.MatchString(kind)
+	isAICredits := func(column string) bool { return aiCredits.MatchString(r.field(r.h.index(column))) }
+	isBilled := isChosen || r.m.billed.MatchString(kind) || slices.ContainsFunc(r.m.units, isAICredits)
 	if !isBilled {
 		return nil, r.skipUnbilled(x, kind)
 	}

@@ -10,6 +10,14 @@ func readByPerson(vendor, text string) (rows string, err error) {
 	o, _ := new(Settings).Options()
 	o.Map, _ = VendorMapping(vendor, nil)
 	o.MaxBytes, o.Units = 1<<20, func(string) (int, error) { return CostDecimals, nil }
+	o.Expected = []Span{{First: 1.7e12, Last: 1.8e12}}
+	if o.Map.CountsCredits() {
+		price, _ := ParseAmount("0.04", 0)
+		o.CreditPrice = &price
+	}
+	if found, err := VendorOf(strings.NewReader(text), &o); err != nil || found != vendor {
+		return "", fmt.Errorf("its vendor is %q: %w", found, err)
+	}
 	_, err = Read(strings.NewReader(text), &o, func(r *Row, _ []Column) error {
 		usd, _ := r.NanoUSD(1e18)
 		rows += fmt.Sprintf("%s=%d ", r.Member, usd)
@@ -19,6 +27,7 @@ func readByPerson(vendor, text string) (rows string, err error) {
 }
 
 var personHeaders = map[string]string{
+	"chatgpt": "date_partition,email,usage_type,usage_credits\n",
 	"claude":  "user_email,model,total_net_spend_usd\n",
 	"cursor":  "Date,User,Kind,Model,Cost\n",
 	"copilot": "date,username,product,sku,gross_amount,net_amount\n",
@@ -38,6 +47,12 @@ var personBills = []struct{ vendor, rows, want string }{
 	{"cursor", "2026-01-01,a@x,\"Errored, No Charge\",m,3\n2026-01-01,a@x,New,m,0\n", ""},
 	{"cursor", "2026-01-01,a@x,New,m,3\n", "line 2"},
 	{"cursor", "2026-02-30,a@x,On-Demand,m,3\n", "line 2"},
+	{"cursor", "2026-01-01,a@x,On-Demand,m,Free\n", "a@x=0"},
+	{"cursor", "2026-01-01,a@x,On-Demand,m,#REF!\n", "line 2"},
+	{"chatgpt", "2026-01-01,a@x,codex,2500.5\n", "a@x=100020000000"},
+	{"copilot", "2026-01-01,kim,code_quality,code_quality_licenses,5,5\n2026-01-01,kim,code_quality,code_quality_ai_credit,3,1\n", "kim=1000000000"},
+	{"copilot", "12/2/26,a,copilot,s,1,1\n12/20/26,b,copilot,s,1,1\n", "a=1000000000 b=1000000000"},
+	{"copilot", "12/2/26,a,copilot,s,1,1\n", "line 2"},
 	{"copilot", "2026-01-01,kim,actions,linux,5,5\n2026-01-01,kim,copilot,copilot_ai_credit,3,1\n", "kim=1000000000"},
 }
 
@@ -58,6 +73,9 @@ func FuzzBillByPerson(f *testing.F) {
 		f.Add(c.rows)
 	}
 	f.Fuzz(func(t *testing.T, rows string) {
+		if first, last := DaysInName(rows); first > last || !strings.Contains(rows, last) {
+			t.Errorf("as a name, it has the days %s to %s", first, last)
+		}
 		for vendor, header := range personHeaders {
 			if got, _ := readByPerson(vendor, header+rows); strings.ContainsAny(got, "\x00\n") {
 				t.Errorf("%s has the names %q", vendor, got)
