@@ -28,6 +28,7 @@ type Alert struct {
 	Also        *[]int     `json:"also,omitempty" doc:"lower thresholds that were reached at the same time"`
 	PeriodStart *time.Time `json:"period_start,omitempty"`
 	ResetsAt    *time.Time `json:"resets_at,omitempty"`
+	HasBookings bool       `json:"has_bookings,omitempty" doc:"used includes vendors' bills or manual entries"`
 	ExhaustedAt *time.Time `json:"exhausted_at,omitempty" doc:"when the budget will be used up at its present pace"`
 
 	Target  string          `json:"target,omitempty" doc:"id of the key, the request, the member, the statement …"`

@@ -10,10 +10,10 @@ import (
 
 // BillImport is a vendor's file of what it bills for each person. It replaces what its report has booked for its days.
 type BillImport struct {
-	Vendor string `json:"vendor" maxLength:"64" doc:"claude, cursor, copilot, or any other name together with map"`
+	Vendor string `json:"vendor" required:"false" maxLength:"64" doc:"chatgpt, claude, copilot, cursor, or any other name together with map; default: what the file's headings say"`
 	Report string `json:"report,omitempty" maxLength:"64" doc:"tells two workspaces of a vendor apart, and is the provider of the lines; default: the vendor"`
-	From   string `json:"from" doc:"the first day that the file covers, as 2026-01-01"`
-	To     string `json:"to" doc:"the day after its last; a file without dates covers at most one calendar month"`
+	From   string `json:"from" required:"false" doc:"the first day to replace, as 2026-01-01; default: that of the file's rows, or else of its name"`
+	To     string `json:"to" required:"false" doc:"the day after the last, with the same default; a file without dates covers at most one calendar month"`
 	File   string `json:"file,omitempty" doc:"as it was saved, in base64: CSV in any usual encoding, gzipped or not, or .xlsx"`
 	Clear  bool   `json:"clear,omitempty" doc:"in place of file: take back what the report has booked for these days"`
 	DryRun bool   `json:"dry_run,omitempty" doc:"preview it, and write nothing"`
@@ -26,6 +26,10 @@ type BillImport struct {
 	Decimal       string   `json:"decimal,omitempty" enum:"point,comma" doc:"the decimal separator; default: what the numbers show"`
 	CostUnit      string   `json:"cost_unit,omitempty" enum:"usd,cent,micro,nano" doc:"default: usd"`
 	ExchangeRates []string `json:"exchange_rates,omitempty" maxItems:"20" doc:"what one unit of the file's currency is worth in USD, such as EUR=1.08"`
+
+	FileName    string `json:"file_name,omitempty" maxLength:"1024" doc:"of the vendor's download, which may have its first and last day"`
+	CreditPrice string `json:"credit_price,omitempty" maxLength:"32" doc:"dollars for one credit, such as 0.04, if the file counts credits, as ChatGPT's does"`
+	Exempt      *bool  `json:"exempt,omitempty" doc:"these rows count in reports, and against no budget. Default: as the report's last import, and at first false"`
 }
 
 // ImportedBill says what an import has booked, or would. Amounts are nano-dollars. A row is one person's spend on one model and day.
@@ -35,6 +39,7 @@ type ImportedBill struct {
 	LastDay  string `json:"last_day"`
 	Total    int64  `json:"total" doc:"what the file bills for these days"`
 	Before   int64  `json:"before" doc:"what the report had booked for them"`
+	Exempt   bool   `json:"exempt,omitempty" doc:"it counts against no budget"`
 
 	Added     int `json:"added" doc:"rows that are new"`
 	Changed   int `json:"changed"`
@@ -79,12 +84,13 @@ type BookedBill struct {
 	KnownThrough string    `json:"known_through,omitempty" doc:"the last day that a file has covered"`
 	Unfinished   string    `json:"unfinished,omitempty" doc:"the days of an import that is running or was interrupted; import that file again"`
 	ImportedAt   time.Time `json:"imported_at"`
+	Exempt       bool      `json:"exempt,omitempty" doc:"its imports count against no budget"`
 }
 
 // ManualEntry books a fee or a refund, or moves spend.
 type ManualEntry struct {
 	ID         string `json:"id" pattern:"^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$" doc:"chosen by the caller; the same id counts once"`
-	Entity     string `json:"entity,omitempty" doc:"the team or other entity that it charges; default: the member's team"`
+	Entity     string `json:"entity,omitempty" doc:"the team or other entity that it charges; default: the member's team on that date"`
 	Member     string `json:"member,omitempty" address:"member" doc:"the email of the person whom it charges"`
 	FromEntity string `json:"from_entity,omitempty" doc:"makes it a move: this entity is relieved of the amount"`
 	FromMember string `json:"from_member,omitempty" address:"member" doc:"the same for a person"`

@@ -86,6 +86,8 @@ type StatementUsage struct {
 	Usage  map[string]int64 `json:"usage"`
 	Group  *string          `json:"group,omitempty" doc:"by layout.group_by; if omitted: none"`
 	Charge *RowCharge       `json:"charge,omitempty" doc:"with invoice.payable"`
+
+	BookedBy []string `json:"booked_by,omitempty" doc:"with the parameter vendors: the vendors whose bills or manual entries it includes"`
 }
 
 // StatementAdjustment is the sum of some corrections, or of usage that arrived after its month was finalized.

@@ -125,6 +125,8 @@ type TopItem struct {
 
 	Kind   string      `json:"kind,omitempty" enum:"member,key" doc:"of a spender"`
 	Before *EarlierSum `json:"before,omitempty" doc:"with before_from: its sums in that time"`
+
+	BookedBy []string `json:"booked_by,omitempty" doc:"of a model: the vendors whose bills or manual entries it includes"`
 }
 
 // EarlierSum is what a TopItem is compared with.

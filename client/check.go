@@ -181,6 +181,8 @@ type Denial struct {
 	Own      int64 `json:"own,omitempty" doc:"if a reservation could not grow: the part of reserved that it holds itself"`
 	Decimals int   `json:"decimals,omitempty" doc:"of the capability's amounts"`
 
+	HasBookings bool `json:"has_bookings,omitempty" doc:"used includes vendors' bills or manual entries"`
+
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
 	Subject string   `json:"subject,omitempty" address:"subject" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`

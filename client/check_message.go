@@ -113,6 +113,9 @@ func explainBudget(why *CheckResponse) string {
 	default:
 		s += needs + "."
 	}
+	if d.HasBookings {
+		s += " The amount used includes booked bills or fees."
+	}
 	if lackedWaitingPlace(why) {
 		s += " " + noWaitingPlace + ". Retry the request."
 	} else if why.Detail != "" { // a gateway says what has become of its request for more

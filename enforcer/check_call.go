@@ -227,6 +227,8 @@ type Row struct {
 	CostUnknown bool `msgpack:",omitempty"` // of a warning: the call's tokens have no cost that this hard limit could count
 
 	Credits *CreditBalance `msgpack:",omitempty"` // of a refusal by a budget with credit grants
+
+	HasBookings bool `msgpack:",omitempty"` // of a refusal: Used includes bills or manual entries
 }
 
 // CompareUsage is the order of Call.Usage.

@@ -201,6 +201,7 @@ func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	// A member requests no more for an end user, a session or a child key.
 	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember
 	e.m.View(func(v *fsm.View) {
+		d.Denied.HasBookings = v.HasBookings(fsm.BudgetKey{Assignment: a.Num, Start: d.Denied.Start})
 		if capability := v.Capability(a.Capability); capability != nil {
 			d.Decimals = capability.Decimals
 		}

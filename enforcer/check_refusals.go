@@ -62,6 +62,8 @@ type Denied struct {
 	Credits    *CreditBalance `msgpack:"cr,omitempty"`
 	Own        int64          `msgpack:"w,omitempty"` // see Decision
 	HasDerived bool           `msgpack:"d,omitempty"` // the caller pays in a capability that follows cost
+
+	HasBookings bool `msgpack:"b,omitempty"`
 }
 
 // refusals keeps refused checks. It is safe for concurrent use.
@@ -240,7 +242,8 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 func (r *Row) denied(amount int64) *Denied {
 	return &Denied{
 		Assignment: *r.Assignment, EntityType: r.EntityType, Limit: r.Limit, Raised: r.Raised, Used: r.Used, Reserved: r.Reserved, Requested: amount, ResetsAt: r.End,
-		Credits: r.Credits,
+		HasBookings: r.HasBookings,
+		Credits:     r.Credits,
 	}
 }
 

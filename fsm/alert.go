@@ -117,6 +117,7 @@ type BudgetAlert struct {
 	Start       int64       `msgpack:"f"`
 	End         int64       `msgpack:"e"`           // Forever: never
 	ExhaustedAt int64       `msgpack:"x,omitempty"` // when the limit is reached at the present pace
+	HasBookings bool        `msgpack:"b,omitempty"` // see Budget.Booked
 }
 
 // AlertListener is a module that hears of each alert in the entry that has decided it.

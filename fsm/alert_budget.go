@@ -109,6 +109,7 @@ func (t *txn) alertOfBudget(r *record, b *cachedBudget, event string) *Alert {
 	about := &BudgetAlert{
 		Assignment: of.ID, Capability: of.Capability, Scope: of.Scope, Cadence: of.Cadence, Enforcement: of.Enforcement,
 		Limit: b.Limit, Used: b.Used, Start: b.Key.Start, End: b.end, Models: of.Models, Subject: of.Subject, Default: of.Default,
+		HasBookings: b.Booked > 0,
 	}
 	a := &Alert{Event: event, Account: of.Account, Entity: of.Entity, Budget: about}
 	if b.Credits != nil {

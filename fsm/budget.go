@@ -138,7 +138,8 @@ type Budget struct {
 	Asked      bool      `msgpack:"q,omitempty"` // a node was granted more than its birth slice, so there were calls
 
 	// From Version9 on.
-	Unrelieved int64 `msgpack:"b,omitempty"` // what bookings have taken off beyond Used; see ledger_booking.go
+	Unrelieved int64 `msgpack:"b,omitempty"`  // what bookings have taken off beyond Used; see ledger_booking.go
+	Booked     int64 `msgpack:"bk,omitempty"` // what bookings have added to Used, from Version10 on and without a backfill
 
 	// From Version6 on. It has a row of its own, and is part of Limit; see credit.go.
 	Credits *Credits `msgpack:"-"` // nil: the budget has had no credit grant

@@ -85,5 +85,8 @@ func builtinsAt(v Version) []Capability {
 	if v >= Version9 {
 		all = append(all, Capability{ID: CapBookedUSD, Unit: "USD", Decimals: 9, Builtin: true})
 	}
+	if v >= Version10 {
+		all = append(all, Capability{ID: CapExemptUSD, Unit: "USD", Decimals: 9, Builtin: true})
+	}
 	return all
 }

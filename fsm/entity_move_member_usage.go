@@ -64,7 +64,11 @@ func (m *Machine) sumMemberUsage(ctx context.Context, account string, f LedgerFi
 		last, err := h.last()
 		for i := 0; i < len(filters) && err == nil; i++ {
 			err = h.eachTotal(&filters[i], last, func(l *Line, _ int64) error {
-				u.Amount = saturate.Add(u.Amount, amount(&l.Event))
+				counted := amount(&l.Event)
+				if IsDollars(u.Capability) && counted != 0 {
+					counted -= amountOf(l.Event.Usage, CapExemptUSD)
+				}
+				u.Amount = saturate.Add(u.Amount, counted)
 				return nil
 			})
 		}

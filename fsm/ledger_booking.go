@@ -27,6 +27,9 @@ const (
 // CapBookedUSD is the part of CapUSD that bookings have.
 const CapBookedUSD = "booked_usd"
 
+// CapExemptUSD is the part of CapBookedUSD that no budget counts. It is an amount, so that a backfill finds it in sums.
+const CapExemptUSD = "booked_exempt_usd"
+
 // MetadataDays is the name under which a booking's line has its Days.
 const MetadataDays = "bursar.days"
 
@@ -68,6 +71,7 @@ type Booking struct {
 	Days     Days     `msgpack:"d"`
 	USD      int64    `msgpack:"u"`
 	Reason   string   `msgpack:"r,omitempty"`
+	Exempt   bool     `msgpack:"x,omitempty"` // from every budget; from Version10 on
 
 	// Of one that changes an earlier booking.
 	Corrects uint64   `msgpack:"s,omitempty"`
@@ -86,6 +90,7 @@ func (l *Line) Booking() Booking {
 	return Booking{
 		Kind: l.Kind, Provider: e.Metadata[MetadataProvider], Chain: e.Chain, Member: e.Member, Model: e.Model,
 		Days: Days{first, last}, USD: amountOf(e.Usage, CapUSD), Corrects: bookingLine(e.ID), At: e.At,
+		Exempt: has(e.Usage, CapExemptUSD),
 	}
 }
 
@@ -180,6 +185,9 @@ func (t *txn) appendBooking(tn *tenant, b *Booking, names *Names) {
 		Metadata: map[string]string{MetadataProvider: b.Provider, MetadataDays: b.Days.First + "/" + b.Days.Last},
 	}
 	e, first := &line.Event, b.Corrects
+	if b.Exempt {
+		e.Usage = plus(e.Usage, CapExemptUSD, b.USD)
+	}
 	if first == 0 {
 		noon, _ := b.Days.Noons(t.s.zone(tn.ID))
 		e.At, first = min(noon, t.s.now), tn.ledgerSeq+1

@@ -19,6 +19,9 @@ type BookedPeriod struct {
 
 // spenders returns those whose budgets a booking concerns. member is its member's name.
 func (b *Booking) spenders(member string) (all []Spender) {
+	if b.Exempt {
+		return nil
+	}
 	for _, id := range b.Chain {
 		all = append(all, Spender{Entity: id})
 		if member != "" {
@@ -47,7 +50,7 @@ func (v *View) BookedPeriods(account string, b *Booking, member string) (all []B
 func (s *state) countsBooking(a *Assignment, b *Booking) bool {
 	countsModel := len(a.Models) == 0 || a.Models.Has(b.Model)
 	isOutOfScope := slices.ContainsFunc(a.Scope, func(id string) bool { return !slices.Contains(b.Chain, id) })
-	return IsDollars(a.Capability) && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
+	return isBookedAs(a.Capability) && countsModel && !isOutOfScope && a.RestOf == 0 && !s.isForCredits(a)
 }
 
 // chargesOf returns what a booking asks of each budget. A person who has made no call gets their budgets now.
@@ -83,6 +86,9 @@ func (t *txn) chargeBooking(tn *tenant, l *Line, charges []Charge) {
 		due := saturate.Sub(c.Amount, b.Unrelieved)
 		c.Amount = max(due, min(0, c.Amount), min(0, b.Forfeited-b.Used))
 		b.Unrelieved = saturate.Sub(c.Amount, due)
+		if t.s.version() >= Version10 {
+			b.Booked = max(0, saturate.Add(b.Booked, c.Amount))
+		}
 		t.charge(tn, c.Budget, c.Amount)
 		if r.value != nil {
 			t.seen(tn.ID, r.of.ID, r.value)
@@ -92,6 +98,16 @@ func (t *txn) chargeBooking(tn *tenant, l *Line, charges []Charge) {
 		l.Late = l.Late || b.end <= t.s.now
 	}
 	t.chargeRests(tn, l.Event.Charges, true)
+}
+
+// HasBookings reports whether a budget's Used includes bookings.
+func (v *View) HasBookings(key BudgetKey) bool {
+	r := v.s.records.get(key.Assignment)
+	if r == nil {
+		return false
+	}
+	b := r.find(key.Start)
+	return b != nil && b.Booked > 0
 }
 
 // Rebook returns the booking that changes the sum of a booking's lines by an amount. What it takes back, it takes only
@@ -153,12 +169,15 @@ func (s *state) addBackfills(counted map[BudgetKey]int64, l *Line) {
 // AmountInPeriod returns how much of a sum counts in a new budget's period. Sums do not say which days a booking has, so a period
 // that is shorter than a month takes none.
 func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amount int64) {
-	takesBookings := HoldsAMonth(start, end) || !IsDollars(capability)
+	leftOut := CapExemptUSD
+	if isBookedAs(capability) && !HoldsAMonth(start, end) {
+		leftOut = CapBookedUSD
+	}
 	for _, q := range usage {
 		if q.Capability == capability {
 			amount += q.Amount
 		}
-		if q.Capability == CapBookedUSD && !takesBookings {
+		if q.Capability == leftOut && IsDollars(capability) {
 			amount -= q.Amount
 		}
 	}
@@ -169,4 +188,7 @@ func AmountInPeriod(usage []Quantity, capability string, start, end int64) (amou
 func HoldsAMonth(start, end int64) bool { return end-27*msPerDay > start }
 
 // IsDollars reports whether a capability counts what providers cost.
-func IsDollars(capability string) bool { return capability == CapUSD || capability == CapBookedUSD }
+func IsDollars(capability string) bool { return isBookedAs(capability) || capability == CapExemptUSD }
+
+// isBookedAs reports whether every booking has its amount in a capability.
+func isBookedAs(capability string) bool { return capability == CapUSD || capability == CapBookedUSD }

@@ -93,6 +93,9 @@ func budgetWording(a *client.Alert, n Names) wording {
 	default: // a node handed on late what was used then
 		effect = "That period ended on " + mail.Time(*a.ResetsAt, n.Zone) + ", so this stops no call now."
 	}
+	if a.HasBookings {
+		budget += ", including booked bills or fees"
+	}
 	return say(headline, ": %s. %s", budget, effect)
 }
 

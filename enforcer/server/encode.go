@@ -304,6 +304,9 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	w.part("raised", d.Denied.Raised)
 	w.intField("used", d.Denied.Used)
 	w.intField("reserved", d.Denied.Reserved)
+	if d.Denied.HasBookings {
+		w.boolField("has_bookings", true)
+	}
 	w.part("standing", d.Standing)
 	w.intField("requested", d.Requested)
 	w.resetsAt(d.Denied.End)

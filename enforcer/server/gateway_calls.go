@@ -109,6 +109,7 @@ func deniedOf(v *fsm.View, account string, d *client.Denial) *enforcer.Denied {
 	by := &enforcer.Denied{
 		Assignment: *budget, EntityType: holder.Type, ResetsAt: fsm.Forever,
 		Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
+		HasBookings: d.HasBookings,
 	}
 	if d.Unallocated {
 		by.Assignment = *cmp.Or(v.RestFor(budget, d.Entity), budget)

@@ -572,6 +572,7 @@ components:
         name: {type: string, description: The entity's name.}
         limit: {type: integer, format: int64, description: 'The limit, with `raised`.'}
         requested: {type: integer, format: int64, description: The amount that did not fit; 1 if the amount is unknown.}
+        has_bookings: {type: boolean, description: "`used` includes vendors' bills or manual entries."}
         own: {type: integer, format: int64, description: 'If a reservation could not grow: the part of `reserved` that it holds itself.'}
         decimals: {type: integer, description: "Of the capability's amounts. Default: 0."}
         standing: {type: integer, format: int64, description: 'If a `standing` check is refused only because of reservations: the part of `reserved` that is known to be standing. Ask again if the call would fit beside that.'}

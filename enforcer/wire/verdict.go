@@ -40,6 +40,7 @@ func denial(d *enforcer.Decision) *client.Denial {
 		Capability: a.Capability, Decimals: int(d.Decimals), Cadence: Cadence(a.Cadence),
 		Scope: append([]string{}, a.Scope...), Models: a.Models, Default: a.Default, Unallocated: a.RestOf != 0,
 		Limit: row.Limit, Raised: row.Raised, Used: row.Used, Reserved: row.Reserved, Own: d.Own, Requested: d.Requested,
+		HasBookings:   row.HasBookings,
 		CreditBalance: CreditBalance(row.Credits),
 	}
 	if row.End != fsm.Forever {

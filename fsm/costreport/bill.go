@@ -31,7 +31,13 @@ type Bill struct {
 	Step       string   `msgpack:"s"` // unique
 	Unfinished fsm.Days `msgpack:"u"` // of imports that have begun and not ended; zero: none
 	ImportedAt int64    `msgpack:"t"`
+
+	// From cluster version 10 on; both are of the last file.
+	Exempt bool `msgpack:"x,omitempty"` // see fsm.Booking
+	Mapped bool `msgpack:"m,omitempty"` // its columns were named by hand, so it may have fees in place of usage
 }
+
+func (b *Bill) needsVersion10() bool { return b.Exempt || b.Mapped }
 
 // ImportStep books some lines of a bill.
 type ImportStep struct {
@@ -51,6 +57,7 @@ type ImportDocument struct {
 	Before string `msgpack:"b" json:"booked_before"`
 	Clear  bool   `msgpack:"c" json:"clear,omitempty"`
 	Logins int    `msgpack:"g" json:"changed_logins,omitempty"`
+	Exempt bool   `msgpack:"x,omitempty" json:"exempt,omitempty"`
 }
 
 // login says whose a vendor's user name is.

@@ -32,6 +32,9 @@ type Result struct {
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if c.Import != nil && c.Import.Bill.needsVersion10() {
+		return fsm.Version10
+	}
 	if c.Import != nil || c.Entry != nil {
 		return fsm.Version9
 	}

@@ -54,6 +54,7 @@ func (s *State) PlanErasure(v fsm.ModuleView, x *fsm.Erasure) *fsm.Error {
 		next := *m
 		next.Person, next.UpdatedAt = blank.ID, max(v.Now(), m.UpdatedAt+1)
 		next.InvitedAs, next.Addresses, next.Address = nil, nil, ""
+		next.FormerTeams = nil
 		s.storePerson(t, blank)
 		s.keepMember(&next)
 		s.memberships[blank.ID] = []place{{m.Account, m.ID}}

@@ -57,6 +57,8 @@ type Member struct {
 	// From cluster version 9 on.
 	SignedInAt    int64 `msgpack:"si,omitempty"` // when they last began a session that opens the account
 	KeysRevokedAt int64 `msgpack:"kr,omitempty"` // trusted tokens that are not newer do not act as them
+
+	FormerTeams []FormerTeam `msgpack:"ft,omitempty"` // oldest first, from cluster version 10 on; read them with PlaceAt
 }
 
 // Grant gives a member a role at an entity.
@@ -292,6 +294,7 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 		m.RemovedFrom = ""
 	}
 	s.settleTeam(t.View(), old, m)
+	m.rememberTeam(t.View(), old)
 	s.keepMember(m)
 	t.Put(memberRow(m.Account, m.ID), m)
 	t.Audit(action, m.Account, m.ID, from, m.document())

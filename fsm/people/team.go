@@ -28,6 +28,39 @@ func (m *Member) Place() string {
 	return m.Team()
 }
 
+// maxFormerTeams bounds a member's history. The oldest team that is kept stands for all time before it.
+const maxFormerTeams = 32
+
+// FormerTeam is where a member was until they moved. Bills come after their month, and go to the team of their day.
+type FormerTeam struct {
+	Entity string `msgpack:"e"`
+	Until  int64  `msgpack:"u"`
+}
+
+// PlaceAt is Place as it was at a time.
+func (m *Member) PlaceAt(at int64) string {
+	for _, former := range m.FormerTeams {
+		if at < former.Until {
+			return former.Entity
+		}
+	}
+	return m.Place()
+}
+
+// rememberTeam gives the next form of a member its history. old is nil for a new member.
+func (m *Member) rememberTeam(v fsm.ModuleView, old *Member) {
+	if old == nil || v.Version() < fsm.Version10 {
+		return
+	}
+	m.FormerTeams = old.FormerTeams
+	hadNoTeam := old.Place() == m.Account && len(old.FormerTeams) == 0
+	if hadNoTeam || old.Place() == m.Place() {
+		return
+	}
+	kept := old.FormerTeams[max(0, len(old.FormerTeams)+1-maxFormerTeams):]
+	m.FormerTeams = append(slices.Clone(kept), FormerTeam{old.Place(), v.Now()})
+}
+
 // TeamByEmail implements fsm.MemberDirectory.
 func (s *State) TeamByEmail(account, email string) string {
 	if m := s.MemberByAnyAddress(account, email); m != nil {

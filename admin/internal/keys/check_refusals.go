@@ -107,7 +107,8 @@ func WireRefusal(ctx context.Context, v *fsm.View, x *enforcer.NodeRefusal, node
 			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: api.OrNone(d.Assignment.Scope),
 			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default, Unallocated: d.Assignment.RestOf != 0,
 			Cadence: wire.Cadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
-			ResetsAt: endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
+			HasBookings: d.HasBookings,
+			ResetsAt:    endOrNull(d.ResetsAt), CreditBalance: wire.CreditBalance(d.Credits),
 		}}
 	}
 	out.Message = refusalMessage(v, api.Caller(ctx).Screen(), &x.Refusal, out.DeniedBy)

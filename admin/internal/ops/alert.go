@@ -123,6 +123,7 @@ func wireAlert(x *fsm.Alert) client.Alert {
 	cadence, start := wire.Cadence(b.Cadence), api.Moment(b.Start)
 	a.Assignment, a.Capability, a.Scope, a.Cadence, a.Enforcement = b.Assignment, b.Capability, b.Scope, &cadence, string(b.Enforcement)
 	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
+	a.HasBookings = b.HasBookings
 	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, api.MomentOrNull(b.ExhaustedAt)
 	if b.End != fsm.Forever {
 		a.ResetsAt = api.MomentOrNull(b.End)

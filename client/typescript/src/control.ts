@@ -78,6 +78,7 @@ export type Alert = {
   "entity": string;
   "event": string;
   "exhausted_at"?: string;
+  "has_bookings"?: boolean;
   "limit"?: Integer;
   "models"?: Array<string> | null;
   "period_start"?: string;
@@ -281,17 +282,20 @@ export type BillDifference = {
 export type BillImport = {
   "clear"?: boolean;
   "cost_unit"?: "usd" | "cent" | "micro" | "nano";
+  "credit_price"?: string;
   "date_format"?: string;
   "decimal"?: "point" | "comma";
   "dry_run"?: boolean;
   "exchange_rates"?: Array<string> | null;
+  "exempt"?: boolean;
   "file"?: string;
-  "from": string;
+  "file_name"?: string;
+  "from"?: string;
   "logins"?: Record<string, string>;
   "map"?: Array<string> | null;
   "report"?: string;
-  "to": string;
-  "vendor": string;
+  "to"?: string;
+  "vendor"?: string;
   "where"?: Array<string> | null;
 };
 
@@ -317,6 +321,7 @@ export type Bindings = {
 };
 
 export type BookedBill = {
+  "exempt"?: boolean;
   "id": string;
   "imported_at": string;
   "known_through"?: string;
@@ -708,6 +713,7 @@ export type Denial = {
   "decimals"?: Integer;
   "default"?: string;
   "entity": string;
+  "has_bookings"?: boolean;
   "limit": Integer;
   "models"?: Array<string> | null;
   "name"?: string;
@@ -1045,6 +1051,7 @@ export type ImportedBill = {
   "added": Integer;
   "before": Integer;
   "changed": Integer;
+  "exempt"?: boolean;
   "first_day": string;
   "last_day": string;
   "notes"?: Array<string> | null;
@@ -2342,6 +2349,7 @@ export type RefusedBudget = {
   "decimals"?: Integer;
   "default"?: string;
   "entity": string;
+  "has_bookings"?: boolean;
   "limit": Integer;
   "models"?: Array<string> | null;
   "name"?: string;
@@ -2788,6 +2796,7 @@ export type StatementTotal = {
 };
 
 export type StatementUsage = {
+  "booked_by"?: Array<string> | null;
   "charge"?: RowCharge;
   "entity": string | null;
   "events": Integer;
@@ -2946,6 +2955,7 @@ export type TopBucket = {
 
 export type TopItem = {
   "before"?: EarlierSum;
+  "booked_by"?: Array<string> | null;
   "events": Integer;
   "id": string | null;
   "kind"?: "member" | "key";
@@ -3161,4 +3171,5 @@ export type WriteWarning = {
   "detail": string;
   "expected"?: boolean;
   "keepable"?: boolean;
+  "of_callers"?: boolean;
 };

@@ -276,12 +276,12 @@ export class Operations extends ControlPlane {
   }
 
   /** Streams the response as a file. Preview a statement for a month or any range, without finalizing it. */
-  downloadPreviewStatement(account: string, query?: { "consistency"?: "linearizable" | "stale"; "format"?: "json" | "csv" | "html" | "pdf" | "focus"; "month"?: string; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "depth"?: c.Integer; "group_by"?: string; "merge_models"?: boolean }): AsyncGenerator<Uint8Array, void> {
+  downloadPreviewStatement(account: string, query?: { "consistency"?: "linearizable" | "stale"; "format"?: "json" | "csv" | "html" | "pdf" | "focus"; "vendors"?: boolean; "month"?: string; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "depth"?: c.Integer; "group_by"?: string; "merge_models"?: boolean }): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/statements/preview", ids: { "account": account }, query });
   }
 
   /** Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF. */
-  downloadStatement(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "format"?: "json" | "csv" | "html" | "pdf" | "focus" }): AsyncGenerator<Uint8Array, void> {
+  downloadStatement(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "format"?: "json" | "csv" | "html" | "pdf" | "focus"; "vendors"?: boolean }): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/statements/{id}", ids: { "account": account, "id": id }, query });
   }
 
@@ -495,7 +495,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}/policies", ids: { "account": account, "id": id }, query });
   }
 
-  /** Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest. */
+  /** Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest; vendors' usage goes on as on its known days. */
   getForecast(account: string, query?: { "consistency"?: "linearizable" | "stale"; "capability"?: string; "entity"?: string; "model"?: string }): Promise<c.Forecast> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/forecast", ids: { "account": account }, query });
   }
@@ -631,7 +631,7 @@ export class Operations extends ControlPlane {
   }
 
   /** A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF. */
-  getStatement(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string }): Promise<c.Statement> {
+  getStatement(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "vendors"?: boolean }): Promise<c.Statement> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/statements/{id}", ids: { "account": account, "id": id }, query });
   }
 
@@ -1411,7 +1411,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Preview a statement for a month or any range, without finalizing it. */
-  previewStatement(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "depth"?: c.Integer; "group_by"?: string; "merge_models"?: boolean }): Promise<c.Statement> {
+  previewStatement(account: string, query?: { "consistency"?: "linearizable" | "stale"; "vendors"?: boolean; "month"?: string; "from"?: string | Date; "to"?: string | Date; "entity"?: string; "entity_type"?: string; "depth"?: c.Integer; "group_by"?: string; "merge_models"?: boolean }): Promise<c.Statement> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/statements/preview", ids: { "account": account }, query });
   }
 

@@ -229,13 +229,13 @@ class Operations(ControlPlane):
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
 
-    def download_preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> Iterator[bytes]:
+    def download_preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> Iterator[bytes]:
         """Streams the response as a file. Preview a statement for a month or any range, without finalizing it."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "format": format, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
+        return self._download(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "format": format, "vendors": vendors, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
 
-    def download_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None) -> Iterator[bytes]:
+    def download_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, vendors: bool | None = None) -> Iterator[bytes]:
         """Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format}))
+        return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format, "vendors": vendors}))
 
     def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> Iterator[bytes]:
         """Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total."""
@@ -406,7 +406,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def get_forecast(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, capability: str | None = None, entity: str | None = None, model: str | None = None) -> c.Forecast:
-        """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest."""
+        """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest; vendors' usage goes on as on its known days."""
         return self._json(Operation("GET", "/v1/accounts/{account}/usage/forecast", ids={"account": account}, query={"consistency": consistency, "capability": capability, "entity": entity, "model": model}))
 
     def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
@@ -513,9 +513,9 @@ class Operations(ControlPlane):
         """Get a sink, without the values of its headers."""
         return self._json(Operation("GET", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def get_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None) -> c.Statement:
+    def get_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, vendors: bool | None = None) -> c.Statement:
         """A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "vendors": vendors}))
 
     def get_team_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.TeamReport:
         """Report each team's leads, headcount, budget, spend and forecast, as far as the caller may read them."""
@@ -1137,9 +1137,9 @@ class Operations(ControlPlane):
         """Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed."""
         return self._json(Operation("POST", "/v1/me/totp", repeatable=False))
 
-    def preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> c.Statement:
+    def preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> c.Statement:
         """Preview a statement for a month or any range, without finalizing it."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "vendors": vendors, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
 
     def preview_write(self, body: c.PreviewRequest, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Preview:
         """Say what a write would do, and change nothing; it needs the write's permissions, and fails as the write would."""
@@ -1731,13 +1731,13 @@ class AsyncOperations(AsyncControlPlane):
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
 
-    def download_preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> AsyncIterator[bytes]:
+    def download_preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> AsyncIterator[bytes]:
         """Streams the response as a file. Preview a statement for a month or any range, without finalizing it."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "format": format, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
+        return self._download(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "format": format, "vendors": vendors, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
 
-    def download_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None) -> AsyncIterator[bytes]:
+    def download_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, format: Literal["json", "csv", "html", "pdf", "focus"] | None = None, vendors: bool | None = None) -> AsyncIterator[bytes]:
         """Streams the response as a file. A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
-        return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format}))
+        return self._download(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "format": format, "vendors": vendors}))
 
     def download_usage_csv(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, group_by: list[str] | None = None, capability: str | None = None, bucket: Literal["minute", "hour", "day", "month"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, period: Literal["current", "previous"] | None = None, exact: bool | None = None, entity: str | None = None, entity_type: str | None = None, member: str | None = None, subject: str | None = None, model: str | None = None, accept: Literal["text/csv"] = "text/csv") -> AsyncIterator[bytes]:
         """Streams the response as a file. CSV with every group in every period, and with what is in no group, so that its rows add up to the ledger's total."""
@@ -1908,7 +1908,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}/policies", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     async def get_forecast(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, capability: str | None = None, entity: str | None = None, model: str | None = None) -> c.Forecast:
-        """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest."""
+        """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest; vendors' usage goes on as on its known days."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/usage/forecast", ids={"account": account}, query={"consistency": consistency, "capability": capability, "entity": entity, "model": model}))
 
     async def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
@@ -2015,9 +2015,9 @@ class AsyncOperations(AsyncControlPlane):
         """Get a sink, without the values of its headers."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    async def get_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None) -> c.Statement:
+    async def get_statement(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, vendors: bool | None = None) -> c.Statement:
         """A finalized statement, or an entity's part of it, as JSON, CSV, HTML to be printed, or PDF."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency, "entity": entity, "vendors": vendors}))
 
     async def get_team_spend(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.TeamReport:
         """Report each team's leads, headcount, budget, spend and forecast, as far as the caller may read them."""
@@ -2639,9 +2639,9 @@ class AsyncOperations(AsyncControlPlane):
         """Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed."""
         return await self._json(Operation("POST", "/v1/me/totp", repeatable=False))
 
-    async def preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> c.Statement:
+    async def preview_statement(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, vendors: bool | None = None, month: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, entity: str | None = None, entity_type: str | None = None, depth: int | None = None, group_by: str | None = None, merge_models: bool | None = None) -> c.Statement:
         """Preview a statement for a month or any range, without finalizing it."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/statements/preview", ids={"account": account}, query={"consistency": consistency, "vendors": vendors, "month": month, "from": from_, "to": to, "entity": entity, "entity_type": entity_type, "depth": depth, "group_by": group_by, "merge_models": merge_models}))
 
     async def preview_write(self, body: c.PreviewRequest, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Preview:
         """Say what a write would do, and change nothing; it needs the write's permissions, and fails as the write would."""

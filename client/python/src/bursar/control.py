@@ -188,6 +188,7 @@ EarlierSum = TypedDict("EarlierSum", {
 
 TopItem = TypedDict("TopItem", {
     "before": NotRequired[EarlierSum],
+    "booked_by": NotRequired[list[str] | None],
     "events": int,
     "id": str | None,
     "kind": NotRequired[Literal["member", "key"]],
@@ -276,6 +277,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "decimals": NotRequired[int],
     "default": NotRequired[str],
     "entity": str,
+    "has_bookings": NotRequired[bool],
     "limit": int,
     "models": NotRequired[list[str] | None],
     "name": NotRequired[str],
@@ -362,6 +364,7 @@ Alert = TypedDict("Alert", {
     "entity": str,
     "event": str,
     "exhausted_at": NotRequired[str],
+    "has_bookings": NotRequired[bool],
     "limit": NotRequired[int],
     "models": NotRequired[list[str] | None],
     "period_start": NotRequired[str],
@@ -546,17 +549,20 @@ BillDifference = TypedDict("BillDifference", {
 BillImport = TypedDict("BillImport", {
     "clear": NotRequired[bool],
     "cost_unit": NotRequired[Literal["usd", "cent", "micro", "nano"]],
+    "credit_price": NotRequired[str],
     "date_format": NotRequired[str],
     "decimal": NotRequired[Literal["point", "comma"]],
     "dry_run": NotRequired[bool],
     "exchange_rates": NotRequired[list[str] | None],
+    "exempt": NotRequired[bool],
     "file": NotRequired[str],
-    "from": str,
+    "file_name": NotRequired[str],
+    "from": NotRequired[str],
     "logins": NotRequired[dict[str, str]],
     "map": NotRequired[list[str] | None],
     "report": NotRequired[str],
-    "to": str,
-    "vendor": str,
+    "to": NotRequired[str],
+    "vendor": NotRequired[str],
     "where": NotRequired[list[str] | None],
 })
 
@@ -582,6 +588,7 @@ Bindings = TypedDict("Bindings", {
 })
 
 BookedBill = TypedDict("BookedBill", {
+    "exempt": NotRequired[bool],
     "id": str,
     "imported_at": str,
     "known_through": NotRequired[str],
@@ -708,6 +715,7 @@ Denial = TypedDict("Denial", {
     "decimals": NotRequired[int],
     "default": NotRequired[str],
     "entity": str,
+    "has_bookings": NotRequired[bool],
     "limit": int,
     "models": NotRequired[list[str] | None],
     "name": NotRequired[str],
@@ -1375,6 +1383,7 @@ ImportedBill = TypedDict("ImportedBill", {
     "added": int,
     "before": int,
     "changed": int,
+    "exempt": NotRequired[bool],
     "first_day": str,
     "last_day": str,
     "notes": NotRequired[list[str] | None],
@@ -2667,6 +2676,7 @@ WriteWarning = TypedDict("WriteWarning", {
     "detail": str,
     "expected": NotRequired[bool],
     "keepable": NotRequired[bool],
+    "of_callers": NotRequired[bool],
 })
 
 Preview = TypedDict("Preview", {
@@ -3017,6 +3027,7 @@ StatementSubtotal = TypedDict("StatementSubtotal", {
 })
 
 StatementUsage = TypedDict("StatementUsage", {
+    "booked_by": NotRequired[list[str] | None],
     "charge": NotRequired[RowCharge],
     "entity": str | None,
     "events": int,
