@@ -175,7 +175,7 @@ func (p *printer) customerGroups(showCost bool) (groups []group) {
 		return p.model(m)
 	}
 	for _, u := range p.s.Usage {
-		add(whose(u.Group, u.Entity, u.Name), model(u.Model), u.Events, u.Usage, u.Charge)
+		add(whose(u.Group, u.Entity, u.Name), withVendors(model(u.Model), &u), u.Events, u.Usage, u.Charge)
 	}
 	for _, a := range p.s.Adjustments {
 		name := fmt.Sprintf("%s, %s: %s, %s", p.kind(&a), a.Period.In(p.in).Format("January 2006"), whose(a.Group, a.Entity, a.Name), model(a.Model))
@@ -219,7 +219,7 @@ func (p *printer) unitPrice(charged *big.Int, usage map[string]int64, calls int6
 
 // quantities writes what a row has used, without what other columns say and what follows from its cost.
 func (p *printer) quantities(usage map[string]int64) string {
-	hidden := append([]string{"usd", "requests", "cached_tokens", p.s.Invoice.Capability}, p.s.Invoice.Derived...)
+	hidden := append([]string{"usd", "booked_exempt_usd", "requests", "cached_tokens", p.s.Invoice.Capability}, p.s.Invoice.Derived...)
 	if usage["tokens"] == usage["input_tokens"]+usage["output_tokens"] {
 		hidden = append(hidden, "tokens")
 	}

@@ -196,7 +196,7 @@ func (p *printer) groups() (groups []group) {
 				sum.Add(sum, big.NewInt(n))
 				has = true
 			}
-			g.Rows = append(g.Rows, row{Model: p.model(u.Model) + rate(u.Charge), Usage: p.rest(u.Usage), Events: amount(big.NewInt(u.Events), 0, 0), Amount: p.charged(u.Usage, u.Charge)})
+			g.Rows = append(g.Rows, row{Model: withVendors(p.model(u.Model), u) + rate(u.Charge), Usage: p.rest(u.Usage), Events: amount(big.NewInt(u.Events), 0, 0), Amount: p.charged(u.Usage, u.Charge)})
 		}
 		if has {
 			g.Amount = p.big(p.s.Invoice.Capability, sum)
@@ -204,6 +204,20 @@ func (p *printer) groups() (groups []group) {
 		groups = append(groups, g)
 	}
 	return groups
+}
+
+// withVendors adds the vendors whose bills a row has to the name of its model.
+func withVendors(model string, u *client.StatementUsage) string {
+	vendors := strings.Join(u.BookedBy, ", ")
+	switch {
+	case vendors == "":
+		return model
+	case u.Events > 0:
+		return model + " (with " + vendors + ")"
+	case u.Model == nil:
+		return vendors
+	}
+	return model + " (" + vendors + ")"
 }
 
 func (p *printer) model(model *string) string {

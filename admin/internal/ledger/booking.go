@@ -57,6 +57,7 @@ func (h *Handlers) listBills(ctx context.Context, in *api.AccountInput) (out *ap
 func BookedBills(v *fsm.View, account string) (all []client.BookedBill) {
 	for _, b := range costreport.Of(v).Bills(account) {
 		x := client.BookedBill{ID: b.Name.ID, Vendor: b.Vendor, KnownThrough: b.Known.Last, ImportedAt: api.Moment(b.ImportedAt)}
+		x.Exempt = b.Exempt
 		if b.Unfinished.First != "" {
 			x.Unfinished = b.Unfinished.First + " to " + b.Unfinished.Last
 		}
@@ -88,6 +89,16 @@ func chainOf(v *fsm.View, account, entity string) (chain []string) {
 		chain = append(chain, e.ID)
 	}
 	return append(chain, account)
+}
+
+// teamOn returns where a member was when a day ended, or "" for nil.
+func teamOn(zone period.Zone, m *people.Member, date string) string {
+	if m == nil {
+		return ""
+	}
+	noon, _ := fsm.Days{First: date, Last: date}.Noons(zone)
+	_, end := zone.Day(noon)
+	return m.PlaceAt(end - 1)
 }
 
 // closedWarnings says so if days have a finalized statement.

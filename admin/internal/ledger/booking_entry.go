@@ -106,9 +106,9 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 	if x.USD == 0 || x.USD < -fsm.MaxAmount || x.USD > fsm.MaxAmount {
 		f.Add("usd", "is %d; use an amount other than 0, of at most %d either way", x.USD, fsm.MaxAmount)
 	}
-	x.Entity, x.Member = placeOfEntry(&f, v, account, "", x.Entity, x.Member)
+	x.Entity, x.Member = placeOfEntry(&f, v, account, x.Date, "", x.Entity, x.Member)
 	if isMove(x) {
-		x.FromEntity, x.FromMember = placeOfEntry(&f, v, account, "from_", x.FromEntity, x.FromMember)
+		x.FromEntity, x.FromMember = placeOfEntry(&f, v, account, x.Date, "from_", x.FromEntity, x.FromMember)
 		if x.USD < 0 {
 			f.Add("usd", "is negative in a move; swap its two sides")
 		}
@@ -123,14 +123,15 @@ func checkEntry(v *fsm.View, account string, x *client.ManualEntry) error {
 }
 
 // placeOfEntry returns the entity and the member of one side of an entry. prefix begins the names of its fields.
-func placeOfEntry(f *fsm.Faults, v *fsm.View, account, prefix, entity, email string) (_, _ string) {
+func placeOfEntry(f *fsm.Faults, v *fsm.View, account, date, prefix, entity, email string) (_, _ string) {
 	if email != "" {
 		m := people.Of(v).MemberByAnyAddress(account, email)
 		if m == nil {
 			f.Add(prefix+"member", "is %q, who is no member; give a member's email", api.Shown(email))
 			return entity, email
 		}
-		entity, email = cmp.Or(entity, m.Place()), strings.ToLower(people.Of(v).Email(account, m.ID))
+		entity = cmp.Or(entity, teamOn(v.Zone(account), m, date))
+		email = strings.ToLower(people.Of(v).Email(account, m.ID))
 	}
 	if entity == "" {
 		f.Add(prefix+"entity", "or member is required; for the whole account, give its id")

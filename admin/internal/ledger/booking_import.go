@@ -10,6 +10,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/change"
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -29,7 +30,8 @@ type billImport struct {
 	in      *client.BillImport
 	account string
 	zone    period.Zone
-	days    fsm.Days
+	days    fsm.Days // that it replaces
+	known   fsm.Days // those of them that the file has
 	today   string
 	bill    costreport.Bill   // as it was before its lines were read
 	logins  map[string]string // that the request changes, with their members' ids
@@ -45,6 +47,9 @@ func (h *Handlers) importBill(ctx context.Context, in *importBillInput) (*api.Re
 	}
 	defer release()
 	x := &billImport{Handlers: h, in: &in.Body, account: in.Account, logins: map[string]string{}, persons: map[string]person{}}
+	if err := x.findVendor(); err != nil {
+		return nil, err
+	}
 	if _, err := h.View(x.check); err != nil {
 		return nil, err
 	}
@@ -54,6 +59,9 @@ func (h *Handlers) importBill(ctx context.Context, in *importBillInput) (*api.Re
 	}
 	booked, err := x.readLedger(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if err := x.checkErasesNothing(billed, booked); err != nil {
 		return nil, err
 	}
 	lines := x.differences(billed, booked)
@@ -69,31 +77,29 @@ func (h *Handlers) importBill(ctx context.Context, in *importBillInput) (*api.Re
 // check reads everything of the request but its file.
 func (x *billImport) check(v *fsm.View) error {
 	in := x.in
-	if err := cmp.Or(api.MustHaveAccount(v, x.account), checkDate("from", in.From), checkDate("to", in.To)); err != nil {
+	if err := api.MustHaveAccount(v, x.account); err != nil {
 		return err
 	}
-	x.zone, x.days = v.Zone(x.account), fsm.Days{First: in.From, Last: addDays(in.To, -1)}
+	x.zone = v.Zone(x.account)
 	x.today = todayIn(x.zone)
-	switch {
-	case in.To <= in.From:
-		return api.InvalidField("to", "is not after from; give the day after the file's last")
-	case in.From > x.today:
-		return api.InvalidField("from", "is after today, %s; give the file's first day", x.today)
-	case in.Clear == (in.File != ""):
+	if in.Clear == (in.File != "") {
 		return api.InvalidField("file", "or clear is required, and only one of them")
+	}
+	if err := x.readRange(); err != nil {
+		return err
 	}
 	// In lower case, or Claude and claude would be two reports of one bill.
 	vendor, report := strings.ToLower(in.Vendor), strings.ToLower(cmp.Or(in.Report, in.Vendor))
 	x.bill = costreport.Of(v).Bill(costreport.Name{Account: x.account, ID: report})
 	x.bill.Vendor = vendor
-	x.out = client.ImportedBill{Report: report, FirstDay: x.days.First, LastDay: x.days.Last}
+	x.out = client.ImportedBill{Report: report, Exempt: *cmp.Or(in.Exempt, &x.bill.Exempt)}
 	if in.Clear && x.bill.Step == "" {
 		return api.NotFound("no report %q is booked", api.Shown(report))
 	}
 	if err := cmp.Or(x.checkUnmetered(v), x.checkLogins(v)); err != nil {
 		return err
 	}
-	if err := cmp.Or(costreport.Of(v).CheckImport(v, &x.bill, x.logins), v.CheckBookable(x.account, x.days)); err != nil {
+	if err := costreport.Of(v).CheckImport(v, &x.bill, x.logins); err != nil {
 		return err
 	}
 	return nil
@@ -113,6 +119,7 @@ func (x *billImport) checkUnmetered(v *fsm.View) error {
 }
 
 func (x *billImport) checkLogins(v *fsm.View) error {
+	var strangers []string
 	for _, typed := range slices.Sorted(maps.Keys(x.in.Logins)) {
 		login, email := strings.ToLower(strings.TrimSpace(typed)), strings.TrimSpace(x.in.Logins[typed])
 		if err := fsm.CheckSubjectValue([]byte(login)); err != nil {
@@ -122,31 +129,31 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 		if m := people.Of(v).MemberByAnyAddress(x.account, email); m != nil {
 			id = m.ID
 		} else if email != "" {
-			return api.InvalidField("logins", "gives %q to %q, who is no member; invite them first", api.Shown(typed), api.Shown(email))
+			strangers = append(strangers, api.Shown(typed+" ("+email+")"))
 		}
 		if id != costreport.Of(v).MemberOfLogin(x.account, login) {
 			x.logins[login] = id
 		}
 	}
+	if len(strangers) > 0 {
+		x.say("These logins are given to people who are no members, and stay unknown: %s.", change.Some(strangers))
+	}
 	return nil
+}
+
+func (x *billImport) say(format string, args ...any) {
+	x.out.Warnings = append(x.out.Warnings, fmt.Sprintf(format, args...))
 }
 
 // warn adds what to check about an import that changes the ledger.
 func (x *billImport) warn(ctx context.Context) error {
-	say := func(format string, args ...any) {
-		x.out.Warnings = append(x.out.Warnings, fmt.Sprintf(format, args...))
-	}
 	x.Machine().View(func(v *fsm.View) {
 		for _, b := range costreport.Of(v).Bills(x.account) {
 			if x.digest != 0 && b.Digest == x.digest && x.out.Before == 0 {
-				say("The last file of report %s had the same rows. If this is the same bill, it counts twice.", b.Name.ID)
+				x.say("The last file of report %s had the same rows. If this is the same bill, it counts twice.", b.Name.ID)
 			}
 		}
 	})
-	ofMembers := slices.ContainsFunc(x.out.Vanished.Items, func(row client.BillRow) bool { return row.Member != "" })
-	if ofMembers && !x.in.Clear && x.out.Vanished.Count > x.out.Changed+x.out.Unchanged {
-		say("This file lacks most rows that %s had for these days. A second workspace needs a report of its own.", x.bill.Name.ID)
-	}
 	closed, err := x.closedWarnings(ctx, x.account, x.days)
 	x.out.Warnings = append(x.out.Warnings, closed...)
 	return err
@@ -158,10 +165,11 @@ func (x *billImport) write(ctx context.Context, lines []fsm.Booking) error {
 	if len(lines) == 0 && len(x.logins) == 0 && done == x.bill {
 		return nil
 	}
+	running.Exempt = done.Exempt
 	running.Unfinished = joinDays(running.Unfinished, x.days)
 	step := &costreport.ImportStep{After: x.bill.Step, Logins: x.logins, Audit: &costreport.ImportDocument{
 		Vendor: x.bill.Vendor, First: x.days.First, Last: x.days.Last, Total: dollarText(x.out.Total), Before: dollarText(x.out.Before),
-		Clear: x.in.Clear, Logins: len(x.logins),
+		Clear: x.in.Clear, Logins: len(x.logins), Exempt: done.Exempt,
 	}}
 	for {
 		n := min(len(lines), fsm.MaxBookings)
@@ -185,7 +193,9 @@ func (x *billImport) finished() costreport.Bill {
 	if x.in.Clear {
 		b.Known = withoutDays(b.Known, x.days)
 	} else {
-		b.Known = joinDays(b.Known, fsm.Days{First: x.days.First, Last: min(x.days.Last, x.today)})
+		b.Known = joinDays(b.Known, x.known)
+		b.Exempt = x.out.Exempt
+		b.Mapped = len(x.in.Map) > 0 && x.Machine().Version() >= fsm.Version10
 	}
 	return b
 }

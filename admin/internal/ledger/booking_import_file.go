@@ -5,8 +5,8 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"strings"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -22,6 +22,8 @@ import (
 const (
 	maxImportedBytes = 128 << 20 // that its file unpacks to
 	maxImportedRows  = 250_000
+
+	ifTooLarge = "import fewer days at a time"
 )
 
 // billRow identifies what a bill has one line for.
@@ -31,7 +33,10 @@ type billRow struct {
 }
 
 // person is whom a name stands for. The zero value is nobody.
-type person struct{ email, team string }
+type person struct {
+	email  string
+	member *people.Member
+}
 
 // personOf finds a member by their address, or by a login.
 func (x *billImport) personOf(name string) person {
@@ -47,7 +52,7 @@ func (x *billImport) personOf(name string) person {
 			id = cmp.Or(costreport.Of(v).MemberOfLogin(x.account, name), members.MemberNamed(x.account, name))
 		}
 		if m := cmp.Or(members.MemberByAnyAddress(x.account, name), members.Member(x.account, id)); m != nil {
-			p = person{strings.ToLower(members.Email(x.account, m.ID)), m.Place()}
+			p = person{strings.ToLower(members.Email(x.account, m.ID)), m}
 		}
 	})
 	x.persons[strings.Clone(name)] = p
@@ -70,22 +75,28 @@ type billSums struct {
 func (x *billImport) readFile(ctx context.Context) (map[billRow]int64, error) {
 	x.out.Unknown = largestRows(nil)
 	if x.in.Clear {
-		return nil, nil
+		return nil, x.settleDays(bill.Span{}, false)
 	}
 	options, err := x.readOptions()
 	if err != nil {
 		return nil, err
 	}
 	s := billSums{billImport: x, isDated: options.Map.Date != "", billed: map[billRow]int64{}, unknown: map[string]int64{}}
-	const month = len("2026-01")
-	if !s.isDated && x.days.First[:month] != x.days.Last[:month] {
-		return nil, api.InvalidField("to", "is beyond the month of from, and this file has no dates; export one calendar month at a time")
+	if !s.isDated { // each of its rows has all of the days
+		if err := x.settleDays(bill.Span{}, true); err != nil {
+			return nil, err
+		}
 	}
-	file := base64.NewDecoder(base64.StdEncoding, strings.NewReader(x.in.File))
-	read, err := bill.Read(file, &options, func(row *bill.Row, _ []bill.Column) error { return cmp.Or(ctx.Err(), s.add(row)) })
+	read, err := bill.Read(x.file(), &options, func(row *bill.Row, _ []bill.Column) error { return cmp.Or(ctx.Err(), s.add(row)) })
 	if err != nil {
 		return nil, cmp.Or[error](ctx.Err(), api.InvalidField("file", "cannot be read: %v", err))
 	}
+	if s.isDated {
+		if err := x.settleDays(read.Dates, false); err != nil {
+			return nil, err
+		}
+	}
+	x.out.Warnings = append(x.out.Warnings, read.Unused...)
 	var unknown []client.BillRow
 	for name, usd := range s.unknown {
 		unknown = append(unknown, client.BillRow{Member: name, USD: usd})
@@ -106,9 +117,47 @@ func (x *billImport) readOptions() (_ bill.Options, err error) {
 	if options.Map, err = bill.VendorMapping(x.bill.Vendor, in.Map); err != nil {
 		return options, api.InvalidField("map", "is invalid: %v", err)
 	}
-	options.MaxBytes, options.IfTooLarge = maxImportedBytes, "import fewer days at a time"
+	options.MaxBytes = maxImportedBytes
+	options.IfTooLarge = ifTooLarge
+	options.Expected = x.expectedDates()
 	options.Units = func(string) (int, error) { return bill.CostDecimals, nil }
-	return options, nil
+	options.CreditPrice, err = x.creditPrice(&options)
+	return options, err
+}
+
+// creditPrice returns nil for a file whose costs are money.
+func (x *billImport) creditPrice(o *bill.Options) (*bill.Amount, error) {
+	switch given := x.in.CreditPrice; {
+	case given == "" && o.Map.CountsCredits() && o.Shift == 0:
+		return nil, api.InvalidField("credit_price", "is required, because this file counts credits; give your contract's dollars for one (--credit-price)")
+	case given == "":
+		return nil, nil
+	case o.Shift != 0:
+		return nil, api.InvalidField("cost_unit", "does not go with credit_price, which is in dollars; leave it out")
+	case !o.Map.CountsCredits() && len(x.in.Map) == 0:
+		return nil, api.InvalidField("credit_price", "does not go with a file of %s, which has dollars; leave it out", x.bill.Vendor)
+	}
+	price, err := bill.ParseAmount(strings.TrimPrefix(x.in.CreditPrice, "$"), 0)
+	if err != nil || price.Sign() <= 0 {
+		return nil, api.InvalidField("credit_price", "is %q; give the dollars for one credit, such as 0.04", x.in.CreditPrice)
+	}
+	return &price, nil
+}
+
+func (x *billImport) file() io.Reader {
+	return base64.NewDecoder(base64.StdEncoding, strings.NewReader(x.in.File))
+}
+
+// findVendor gives a request without a vendor that of its file's headings.
+func (x *billImport) findVendor() (err error) {
+	if x.in.Vendor != "" || x.in.File == "" {
+		return nil
+	}
+	x.in.Vendor, err = bill.VendorOf(x.file(), &bill.Options{MaxBytes: maxImportedBytes, IfTooLarge: ifTooLarge})
+	if err != nil {
+		return api.InvalidField("file", "cannot be read: %v", err)
+	}
+	return nil
 }
 
 func (s *billSums) add(row *bill.Row) error {
@@ -122,11 +171,12 @@ func (s *billSums) add(row *bill.Row) error {
 	s.size += max(usd, -usd)
 	s.digest += xxhash.Sum64String(fmt.Sprint(row.Day, strings.ToLower(row.Member), row.Model, usd))
 	key := billRow{model: strings.Clone(row.Model), days: s.days}
-	if s.isDated { // the vendor's date counts, so that its month is ours in any zone
-		date := time.UnixMilli(row.Day).UTC().Format(time.DateOnly)
+	if s.isDated {
+		date := vendorsDate(row.Day)
 		key.days = fsm.Days{First: date, Last: date}
 	}
-	if !s.days.Holds(key.days) || key.days.First > s.today {
+	stated := fsm.Days{First: s.days.First, Last: cmp.Or(s.days.Last, s.today)}
+	if !stated.Holds(key.days) || key.days.First > s.today {
 		s.outside += usd
 		s.outsideRows++
 		s.outsideLine = cmp.Or(s.outsideLine, row.Line)
@@ -152,7 +202,7 @@ func (s *billSums) reportOutside() error {
 		return api.InvalidField("file", "bills only other days than %s, as on line %d; correct from and to", days, s.outsideLine)
 	default:
 		const outside = "%s is not booked, because it is dated outside %s. Rows: %d, the first on line %d."
-		s.out.Warnings = append(s.out.Warnings, fmt.Sprintf(outside, dollarText(s.outside), days, s.outsideRows, s.outsideLine))
+		s.say(outside, dollarText(s.outside), days, s.outsideRows, s.outsideLine)
 	}
 	return nil
 }

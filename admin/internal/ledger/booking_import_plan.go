@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // bookedRow is a row as the ledger has it: a line with its corrections, whose sum is not zero.
@@ -66,21 +66,20 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	rows := slices.AppendSeq(slices.Collect(maps.Keys(billed)), maps.Keys(booked))
 	slices.SortFunc(rows, compareBillRows)
 	rows = slices.Compact(rows)
-	teams := map[string]string{}
+	chains := x.bookedChains(rows, booked)
+	members := map[string]*people.Member{}
 	for _, p := range x.persons {
-		teams[p.email] = p.team
-	}
-	for _, row := range rows {
-		isReplaced := len(booked[row]) > 0 && billed[billRow{row.member, row.model, x.days}] != 0
-		if isReplaced && row.member != "" {
-			teams[row.member] = booked[row][0].lines[0].Event.Chain[0]
-		}
+		members[p.email] = p.member
 	}
 	var effects budgetEffects
 	for some := range slices.Chunk(rows, fsm.MaxBookings) { // a view holds up the log
 		x.Machine().View(func(v *fsm.View) {
 			for _, row := range some {
-				for _, b := range x.linesFor(v, row, teams[row.member], billed[row], booked[row]) {
+				chain := chains[billRow{member: row.member, days: fsm.Days{First: row.days.First}}]
+				if chain == nil {
+					chain = chainOf(v, x.account, teamOn(x.zone, members[row.member], row.days.First))
+				}
+				for _, b := range x.linesFor(v, row, chain, billed[row], booked[row]) {
 					effects.add(v, x.account, &b, row.member)
 					lines = append(lines, b)
 				}
@@ -89,12 +88,23 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	}
 	if effects.skipped != "" {
 		const skipped = "A budget of %s does not count this, because it resets within these days. Export the days before and after apart."
-		x.out.Warnings = append(x.out.Warnings, fmt.Sprintf(skipped, effects.skipped))
+		x.say(skipped, effects.skipped)
 	}
 	stops := effects.stops()
 	x.out.Stopped, x.out.Stops = len(stops), api.OrNone(stops[:min(len(stops), maxListedRows)])
 	x.count(rows, billed, booked)
 	return lines
+}
+
+// bookedChains returns where each member's rows are booked, by their first days.
+func (x *billImport) bookedChains(rows []billRow, booked map[billRow][]*bookedRow) map[billRow][]string {
+	chains := map[billRow][]string{}
+	for _, row := range rows {
+		if len(booked[row]) > 0 && row.member != "" {
+			chains[billRow{member: row.member, days: fsm.Days{First: row.days.First}}] = booked[row][0].lines[0].Event.Chain
+		}
+	}
+	return chains
 }
 
 // compareBillRows puts single days first and in order, as calls come. A lump is just before the longer one that replaces it.
@@ -110,13 +120,14 @@ func compareBillRows(a, b billRow) int {
 }
 
 // linesFor returns the lines that bring one row to an amount.
-func (x *billImport) linesFor(v *fsm.View, row billRow, team string, usd int64, booked []*bookedRow) (lines []fsm.Booking) {
-	if usd == sumOfRows(booked) && usd != 0 {
+func (x *billImport) linesFor(v *fsm.View, row billRow, chain []string, usd int64, booked []*bookedRow) (lines []fsm.Booking) {
+	countsOtherwise := func(b *bookedRow) bool { return b.lines[0].Booking().Exempt != x.out.Exempt }
+	if usd == sumOfRows(booked) && usd != 0 && !slices.ContainsFunc(booked, countsOtherwise) {
 		return nil
 	}
 	for _, b := range booked {
 		var keeps int64
-		if isOfErased := row.member == "" && b.lines[0].Event.Member != ""; !isOfErased {
+		if isOfErased := row.member == "" && b.lines[0].Event.Member != ""; !isOfErased && !countsOtherwise(b) {
 			keeps, usd = usd, 0
 		}
 		if keeps != b.usd {
@@ -127,7 +138,7 @@ func (x *billImport) linesFor(v *fsm.View, row billRow, team string, usd int64, 
 		return lines
 	}
 	return append(lines, fsm.Booking{
-		Kind: fsm.KindBill, Provider: x.bill.Name.ID, Chain: chainOf(v, x.account, team),
+		Kind: fsm.KindBill, Provider: x.bill.Name.ID, Chain: chain, Exempt: x.out.Exempt,
 		Member: row.member, Model: row.model, Days: row.days, USD: usd,
 	})
 }

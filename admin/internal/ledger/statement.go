@@ -83,9 +83,10 @@ func formatOf(name, accept string) string {
 // stated is a statement, with how to answer with it.
 type stated struct {
 	*fsm.Statement
-	format string
-	index  uint64
-	days   statement.Days // for FOCUS
+	format  string
+	index   uint64
+	days    statement.Days // for FOCUS
+	vendors bool
 }
 
 // handleStatement registers a route that answers with a statement. It may take longer than other
@@ -138,6 +139,9 @@ func (h *Handlers) state(ctx context.Context, w http.ResponseWriter, places chan
 	header.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	header.Set(api.HeaderIndex, strconv.FormatUint(s.index, 10))
 	wire := h.wireStatement(s.Statement)
+	if s.vendors || s.format == "html" || s.format == "pdf" {
+		h.labelBookings(ctx, s.Statement, wire.Usage)
+	}
 	paced := api.NewPacedWriter(w)
 	out := bufio.NewWriterSize(paced, statementBuffer)
 	if err = format.write(out, &wire, s.Zone().Location()); err == nil {
@@ -204,6 +208,7 @@ type getStatementInput struct {
 	Entity  string `query:"entity" doc:"only this entity's part, such as an org's"`
 	Accept  string `header:"Accept" hidden:"true"`
 	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
+	Vendors bool   `query:"vendors" doc:"give rows their booked_by, as HTML and PDF have it"`
 }
 
 func (h *Handlers) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
@@ -215,13 +220,14 @@ func (h *Handlers) getStatement(ctx context.Context, in *getStatementInput) (*st
 	if err != nil {
 		return nil, err
 	}
-	return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, h.drafts)
+	return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), vendors: in.Vendors, index: index}, h.drafts)
 }
 
 type previewStatementInput struct {
 	Account     string    `path:"account"`
 	Accept      string    `header:"Accept" hidden:"true"`
 	Format      string    `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
+	Vendors     bool      `query:"vendors" doc:"give rows their booked_by, as HTML and PDF have it"`
 	Month       string    `query:"month" doc:"as 2026-10, in the account's time zone; without month, from and to: the one that is finalized next"`
 	From        time.Time `query:"from" doc:"only events at or after this time"`
 	To          time.Time `query:"to" doc:"only events before this time"`
@@ -290,7 +296,7 @@ func (h *Handlers) previewStatement(ctx context.Context, in *previewStatementInp
 	if q.Entity != "" && q.Month != "" && q.Layout == nil { // those who read only a part cannot list which months are final
 		s, err := h.finalStatement(ctx, in.Account, q.Month, q.Entity, nil)
 		if err == nil {
-			return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, nil)
+			return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), vendors: in.Vendors, index: index}, nil)
 		}
 		if p, ok := errors.AsType[*fsm.Error](err); !ok || p.Code != fsm.CodeNotFound {
 			return nil, err
@@ -301,7 +307,7 @@ func (h *Handlers) previewStatement(ctx context.Context, in *previewStatementInp
 	if err != nil {
 		return nil, withoutPrefix(err, "layout.")
 	}
-	return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: s.Index}, nil)
+	return h.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), vendors: in.Vendors, index: s.Index}, nil)
 }
 
 type finalizeStatementInput struct {

@@ -19,7 +19,7 @@ const forecastDays = 14
 
 func (h *Handlers) forecastRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/forecast", ID: "get-forecast", Tag: "ledger",
-		Summary: "Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest",
+		Summary: "Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest; vendors' usage goes on as on its known days",
 		Reach:   api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity", Own: people.KeyOwn}, h.getForecast)
 }
 
@@ -38,22 +38,46 @@ func (h *Handlers) getForecast(ctx context.Context, in *forecastInput) (*api.Res
 	if _, err := h.capabilityOf(ctx, in.Capability); err != nil {
 		return nil, err
 	}
-	now := api.Now()
-	days, err := h.RecentDays(ctx, in.Account, zone, now, fsm.UsageQuery{Entity: in.Entity, Model: in.Model, Capability: in.Capability})
-	monthStart, _ := fsm.BucketMonth.Period(zone, now)
-	var soFar int64
-	for start, amount := range days {
-		if start >= monthStart {
-			soFar = saturate.Add(soFar, amount)
-		}
+	forecaster, err := h.NewForecaster(h.Machine(), in.Account, zone, api.Now())
+	if err != nil {
+		return nil, err
 	}
-	f := days.Forecast(zone, now, soFar)
+	trend, err := forecaster.Trend(ctx, fsm.UsageQuery{Entity: in.Entity, Model: in.Model, Capability: in.Capability})
+	f := forecaster.Forecast(trend, trend.month)
 	f.Capability = in.Capability
 	return &api.Response[client.Forecast]{Index: index, Body: f}, err
 }
 
-// Days are amounts by the starts of their days.
-type Days map[int64]int64
+// Forecaster forecasts the parts of one account at one time.
+type Forecaster struct {
+	sums    *Sums
+	account string
+	zone    period.Zone
+	now     int64
+
+	bills   map[string]knownDays // by report
+	entries []fsm.Booking        // manual ones, since the first of those days
+}
+
+// Trend is what a forecast extends. The zero value is no usage.
+type Trend struct {
+	calls map[int64]int64 // by the starts of their days
+	month int64           // so far, with bookings
+
+	billedDaily, stillToBill int64
+}
+
+// Add adds another trend, or with the sign -1 takes it away.
+func (t *Trend) Add(other Trend, sign int64) {
+	if t.calls == nil {
+		t.calls = map[int64]int64{}
+	}
+	for start, amount := range other.calls {
+		t.calls[start] = saturate.Add(t.calls[start], sign*amount)
+	}
+	t.billedDaily = saturate.Add(t.billedDaily, sign*other.billedDaily)
+	t.stillToBill = saturate.Add(t.stillToBill, sign*other.stillToBill)
+}
 
 // firstForecastDay returns the start of the first day that a forecast looks back on.
 func firstForecastDay(zone period.Zone, now int64) int64 {
@@ -62,28 +86,42 @@ func firstForecastDay(zone period.Zone, now int64) int64 {
 	return first
 }
 
-// RecentDays returns the days of this month and those that a forecast needs, for the capability and the filters of a query.
-func (s *Sums) RecentDays(ctx context.Context, account string, zone period.Zone, now int64, q fsm.UsageQuery) (Days, error) {
-	monthStart, monthEnd := fsm.BucketMonth.Period(zone, now)
-	days := Days{}
-	q.Bucket, q.Limit = fsm.BucketDay, fsm.MaxPage
-	spans := []UsageSpan{{Bucket: q.Bucket, From: min(firstForecastDay(zone, now), monthStart), To: monthEnd}}
-	return days, s.SourceWithin(ctx, account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
-		days[row.Bucket] = api.AmountsOf(row.Usage)[q.Capability]
+// Trend reads the recent usage for the capability and the filters of a query.
+func (f *Forecaster) Trend(ctx context.Context, q fsm.UsageQuery) (Trend, error) {
+	monthStart, monthEnd := fsm.BucketMonth.Period(f.zone, f.now)
+	t, capability := Trend{calls: map[int64]int64{}}, q.Capability
+	if err := f.extendBills(ctx, q, &t); err != nil {
+		return t, err
+	}
+	q = fsm.UsageQuery{Entity: q.Entity, Model: q.Model, Bucket: fsm.BucketDay, Limit: fsm.MaxPage}
+	spans := []UsageSpan{{Bucket: q.Bucket, From: min(firstForecastDay(f.zone, f.now), monthStart), To: monthEnd}}
+	err := f.sums.SourceWithin(ctx, f.account, nil, q).Each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		amounts := api.AmountsOf(row.Usage)
+		if row.Bucket >= monthStart {
+			t.month = saturate.Add(t.month, amounts[capability])
+		}
+		switch {
+		case capability == fsm.CapUSD:
+			t.calls[row.Bucket] = fsm.CostOfCalls(row.Usage)
+		case !fsm.IsDollars(capability):
+			t.calls[row.Bucket] = amounts[capability]
+		}
 		return nil
 	})
+	return t, err
 }
 
-// Forecast returns where the month of a time is heading, of which so much has been used.
-func (d Days) Forecast(zone period.Zone, now, soFar int64) client.Forecast {
-	today, _ := fsm.BucketDay.Period(zone, now)
-	_, monthEnd := fsm.BucketMonth.Period(zone, now)
+// Forecast returns where the month is heading, of which so much has been used.
+func (f *Forecaster) Forecast(t Trend, soFar int64) client.Forecast {
+	today, _ := fsm.BucketDay.Period(f.zone, f.now)
+	_, monthEnd := fsm.BucketMonth.Period(f.zone, f.now)
 	var whole []int64
-	for start := firstForecastDay(zone, now); start < today; _, start = fsm.BucketDay.Period(zone, start) {
-		whole = append(whole, max(0, d[start]))
+	for start := firstForecastDay(f.zone, f.now); start < today; _, start = fsm.BucketDay.Period(f.zone, start) {
+		whole = append(whole, max(0, t.calls[start]))
 	}
 	daily := usualDay(whole)
-	return client.Forecast{SoFar: soFar, Daily: daily, Total: saturate.Add(soFar, share(daily, monthEnd-now, api.DayMS))}
+	toCome := saturate.Add(share(daily, monthEnd-f.now, api.DayMS), max(0, t.stillToBill))
+	return client.Forecast{SoFar: soFar, Daily: saturate.Add(daily, max(0, t.billedDaily)), Total: saturate.Add(soFar, toCome)}
 }
 
 // usualDay returns the mean of some days, from the first that has usage. The highest counts as the second highest, so

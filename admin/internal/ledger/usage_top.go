@@ -103,6 +103,7 @@ func (h *Handlers) TopUsageWithin(ctx context.Context, in *TopUsageInput, places
 			}
 		}
 	})
+	r.labelBookings(ctx)
 	out.Body = r.top
 	return out, nil
 }

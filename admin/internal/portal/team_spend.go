@@ -201,35 +201,32 @@ func (r *teamReport) addMonth(ctx context.Context, start int64, remainder *clien
 
 // addForecasts forecasts each team by itself, and the remainder from what the teams leave of each day.
 func (r *teamReport) addForecasts(ctx context.Context, remainder *client.MonthSpend) error {
-	daysOf := func(entity string) (ledger.Days, error) {
-		return r.sums.RecentDays(ctx, r.account, r.zone, r.now, fsm.UsageQuery{Entity: entity, Capability: fsm.CapUSD})
+	forecaster, err := r.sums.NewForecaster(r.m, r.account, r.zone, r.now)
+	if err != nil {
+		return err
 	}
-	places, left := r.places, ledger.Days{}
+	places, left := r.places, ledger.Trend{}
 	if places == nil {
 		places = []string{r.account}
 	}
 	for _, place := range places {
-		days, err := daysOf(place)
+		trend, err := forecaster.Trend(ctx, fsm.UsageQuery{Entity: place, Capability: fsm.CapUSD})
 		if err != nil {
 			return err
 		}
-		for start, amount := range days {
-			left[start] = saturate.Add(left[start], amount)
-		}
+		left.Add(trend, 1)
 	}
 	for id, t := range r.teams {
 		if t.Spend == nil {
 			continue
 		}
-		days, err := daysOf(id)
+		trend, err := forecaster.Trend(ctx, fsm.UsageQuery{Entity: id, Capability: fsm.CapUSD})
 		if err != nil {
 			return err
 		}
-		t.Spend.Forecast = days.Forecast(r.zone, r.now, t.Spend.Month).Total
-		for start, amount := range days {
-			left[start] = saturate.Sub(left[start], amount)
-		}
+		t.Spend.Forecast = forecaster.Forecast(trend, t.Spend.Month).Total
+		left.Add(trend, -1)
 	}
-	remainder.Forecast = left.Forecast(r.zone, r.now, remainder.Month).Total
+	remainder.Forecast = forecaster.Forecast(left, remainder.Month).Total
 	return nil
 }

@@ -24,7 +24,7 @@ type Commands struct {
 	MCPServer  mcpServerCmd  `cmd:"" name:"mcp-server" group:"Configure:" help:"MCP servers: the tools that gateways serve, and their prices."`
 	Guardrail  guardrailCmd  `cmd:"" group:"Configure:" help:"Guardrails: services that scan prompts and responses."`
 	Sink       sinkCmd       `cmd:"" group:"Configure:" help:"Log export: where copies of AI calls are sent."`
-	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Cost reports: daily reconciliation with OpenAI and Anthropic."`
+	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Book vendors' bills, and reconcile daily with OpenAI and Anthropic."`
 	Channel    channelCmd    `cmd:"" group:"Configure:" help:"Alert channels: webhooks, Slack and email."`
 	Prices     pricesCmd     `cmd:"" group:"Configure:" help:"The price book: what models cost."`
 	Retention  retentionCmd  `cmd:"" group:"Configure:" help:"How long ledger lines are kept."`

@@ -6,9 +6,11 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -28,16 +30,16 @@ const (
 // billRange is the flags that say what an import replaces.
 type billRange struct {
 	Account string `required:"" help:"ID of the account." placeholder:"ID"`
-	From    moment `required:"" help:"The first day." env:"-" placeholder:"DATE"`
-	To      moment `required:"" help:"The day after the last." env:"-" placeholder:"DATE"`
+	From    moment `help:"The first day. An import's default: the file's." env:"-" placeholder:"DATE"`
+	To      moment `help:"The day after the last, likewise." env:"-" placeholder:"DATE"`
 	Report  string `help:"Tells two workspaces of one vendor apart. Default: the vendor." env:"-" placeholder:"ID"`
 	DryRun  bool   `help:"Show the total, unknown people, rows that vanish and whom it would stop, and write nothing."`
 	AdminFlags
 }
 
 type billImportCmd struct {
-	Vendor string `arg:"" help:"claude, cursor, copilot, or any other name with --map."`
-	File   string `arg:"" help:"The vendor's export, CSV or .xlsx; - reads standard input."`
+	Vendor string `arg:"" help:"Any name with --map. It can be left out for chatgpt, claude, copilot and cursor."`
+	File   string `arg:"" optional:"" help:"The vendor's export, CSV or .xlsx; - reads standard input."`
 	billRange
 
 	Login        map[string]string `mapsep:"," env:"-" help:"Whose a login or another address is. The account remembers it; an empty EMAIL forgets it." placeholder:"LOGIN=EMAIL"`
@@ -48,6 +50,8 @@ type billImportCmd struct {
 	Decimal      string            `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
 	ExchangeRate []string          `help:"What one unit of the file's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
 	CostUnit     string            `help:"What a cost of 1 in the file is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
+	CreditPrice  string            `env:"-" help:"Dollars for one credit, for ChatGPT's file." placeholder:"USD"`
+	Exempt       bool              `env:"-" negatable:"" help:"Count it in reports and against no budget, as for seat fees. The report remembers this."`
 }
 
 // Help is shown below the flags' summary.
@@ -56,9 +60,16 @@ func (*billImportCmd) Help() string {
 }
 
 func (c *billImportCmd) Run(ctx context.Context, k *kong.Context) (err error) {
+	if c.File == "" { // the only argument is the file
+		c.File = c.Vendor
+		c.Vendor = ""
+	}
 	x := client.BillImport{
-		Vendor: c.Vendor, Map: c.Map, Where: c.Where,
+		Vendor: c.Vendor, Map: c.Map, Where: c.Where, CreditPrice: c.CreditPrice, Exempt: ifGiven(k, "exempt", &c.Exempt),
 		DateFormat: c.DateFormat, Decimal: c.Decimal, ExchangeRates: c.ExchangeRate, CostUnit: c.CostUnit,
+	}
+	if first, _ := bill.DaysInName(filepath.Base(c.File)); first != "" { // nothing else of it is needed
+		x.FileName = filepath.Base(c.File)
 	}
 	if x.File, err = encodeVendorFile(c.File); err != nil {
 		return UsageError{err}
@@ -130,6 +141,9 @@ type billClearCmd struct {
 }
 
 func (c *billClearCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.From.IsZero() || c.To.IsZero() {
+		return UsageError{errors.New("give the days to take back with --from and --to")}
+	}
 	return c.book(ctx, k, client.BillImport{Vendor: c.Vendor, Clear: true})
 }
 
@@ -155,6 +169,9 @@ func (c *billRange) book(ctx context.Context, k *kong.Context, x client.BillImpo
 
 // dateOf returns the date at whose start a flag's time is, in an account's zone.
 func (s *Conn) dateOf(ctx context.Context, account, flag string, m moment) (string, error) {
+	if m.IsZero() {
+		return "", nil
+	}
 	zone, err := s.zoneOf(ctx, account)
 	if start, _ := zone.Day(m.UnixMilli()); err == nil && start != m.UnixMilli() {
 		err = UsageError{fmt.Errorf("%s is not the start of a day in the account's time zone; give a date such as 2026-01-01", flag)}
@@ -183,6 +200,9 @@ func (c *billRange) print(s *Conn, x *client.ImportedBill) error {
 	}
 	summary := fmt.Sprintf("%s for %s from %s to %s, in place of %s. Rows: %d new, %d changed, %d unchanged, %d vanished.",
 		dollars(x.Total), x.Report, x.FirstDay, x.LastDay, dollars(x.Before), x.Added, x.Changed, x.Unchanged, x.Vanished.Count)
+	if x.Exempt {
+		summary += " It counts against no budget."
+	}
 	form := "Booked %s\n"
 	if c.DryRun {
 		form = "Dry run: %s Nothing was written.\n"

@@ -24,7 +24,7 @@ type costReportCmd struct {
 	History costReportHistoryCmd `cmd:"" help:"List the last 30 runs."`
 	Delete  costReportDeleteCmd  `cmd:"" help:"Delete a cost report with its admin key and runs."`
 
-	Import billImportCmd `cmd:"" help:"Book a vendor's bill by person and team: Claude's, Cursor's, Copilot's or any other."`
+	Import billImportCmd `cmd:"" help:"Book a vendor's bill by person and team: ChatGPT's, Claude's, Cursor's, Copilot's or any other."`
 	Booked billListCmd   `cmd:"" help:"List the booked bills, and the day up to which each is known."`
 	Clear  billClearCmd  `cmd:"" help:"Take back what was booked of a vendor's bill for some days."`
 }

@@ -50,6 +50,9 @@ func (l ledgerLine) isRefund() bool { return l.Reason == refundReason }
 
 // bill returns the name of the bill that the line is for.
 func (l ledgerLine) bill() string {
+	if l.Usage["booked_usd"] != 0 {
+		return l.Metadata["provider"]
+	}
 	return cmp.Or(l.Metadata["custom_id"], l.Metadata["call"], strings.TrimSuffix(l.EventID, "-late"))
 }
 

@@ -21,6 +21,7 @@
 //	erase.go     pseudonyms, erasures, and the names in lines
 //	allowance.go a plan with an allowance
 //	credits.go   credit grants, debits and refunds, and their books
+//	booking.go   bills and manual entries
 //	plan.go      changes of plan
 //	gateways.go  gateways, and their crashes      books.go     reading ledgers and balances
 //	roles.go     members with built-in roles      names.go     what a further entity does to a call

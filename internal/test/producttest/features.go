@@ -277,6 +277,9 @@ var features = []feature{
 			sometimes(70, "api", apiSocket)(g, s)
 		}
 	}},
+	{name: "bookings", percent: 20, weight: 2, verbs: []string{"book"}, vary: sometimes(30, "exempt", ""), act: func(g *generator) {
+		g.add(newStep("book", g.name("f"), pick(g, oracle.Root, "web", "kim")).set("usd", g.amount("usd", 1, 3)))
+	}},
 
 	// Faults.
 	{name: "killed nodes", percent: 10, weight: 1, act: func(g *generator) { g.add(newStep("kill", g.victim(), pick(g, "100ms", "1s", "4s"))) }},

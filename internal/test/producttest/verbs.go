@@ -76,6 +76,9 @@ var verbs = map[string]verb{
 	"batch":  {"NAME KEY MODEL", callerOptions + "times gateway", (*tenant).submitBatch},
 	"finish": {"NAME", "", (*tenant).finishBatch},
 
+	// booking.go
+	"book": {"NAME ENTITY", "usd exempt", (*tenant).book},
+
 	// books.go
 	"none_reserved": {"", "", (*tenant).noneReserved},
 	"none_replaced": {"", "", (*tenant).noneReplaced},

@@ -57,6 +57,8 @@ func (r *recorder) fillBookings() {
 		r.run("cost-report", "import", "claude", file, "--account", "north", "--report", "seats", "--from", from, "--to", to,
 			"--login", "maxi=max@north.test")
 	}
+	r.run("cost-report", "import", "fees", file, "--account", "north", "--from", from, "--to", to,
+		"--map", "member=user_email,cost=total_net_spend_usd", "--exempt")
 	entry := []string{"ledger", "book", "north", "--provider", "seats", "--reason", "Outage", "--entity", "refunded"}
 	r.run(append(entry, "--amount", "-0.01")...)
 	r.run(append(entry, "--amount", "0.01", "--from-entity", "led", "--id", "move")...)

@@ -59,6 +59,8 @@ type Call struct {
 	Model    string   // that is priced; empty: none
 	Names    []string // all that the model goes by: as requested, as sent and as served
 	Batch    bool
+	Booked   bool // it is no call, but a row of a bill or a manual entry
+	Exempt   bool // from every budget
 	ByOwner  bool // its key is a member's own, so no further entity is charged
 
 	// Unforeseen is a name of the model that the gateway could not know before the response.
@@ -97,7 +99,7 @@ func (c *Call) amount(metric string, u Usage) int64 {
 	case "usd":
 		return usd
 	}
-	if u.Credits > 0 {
+	if u.Credits > 0 || c.Booked {
 		return u.Credits
 	}
 	credits := (usd + CreditPrice - 1) / CreditPrice

@@ -41,11 +41,12 @@ func (v version) chargedNames(c *Call) []string {
 
 // spares reports whether a call leaves out a budget: under OwnNames, a member's own key draws on no end user's credits.
 func (v version) spares(c *Call, b Budget) bool {
-	if !v.OwnNames || !c.ByOwner || !strings.HasPrefix(b.Subject, "end_user:") || b.Every != "never" {
-		return false
-	}
 	awaitsGrant := v.has(b) && v.budgets[b].Limit == 0
-	return awaitsGrant || slices.Contains(v.Prepaid, b)
+	isPrepaid := awaitsGrant || slices.Contains(v.Prepaid, b)
+	if c.Booked { // the other periods are shorter than its day
+		return c.Exempt || b.Metric != "usd" || b.Every != "never" || isPrepaid
+	}
+	return v.OwnNames && c.ByOwner && strings.HasPrefix(b.Subject, "end_user:") && b.Every == "never" && isPrepaid
 }
 
 // MayBlock reports whether a policy may have refused a call for what it names, at some instant of a span.

@@ -14,7 +14,7 @@ export const decimalsOf = (capability: string) => units.get(capability)?.decimal
 
 /** What a person calls a capability. */
 export const nameOf = (capability: string) =>
-  ({ usd: "Dollars", booked_usd: "Booked dollars", input_tokens: "Input tokens", output_tokens: "Output tokens", cached_tokens: "Cached tokens", tokens: "Tokens", requests: "Requests" })[capability]
+  ({ usd: "Dollars", booked_usd: "Booked dollars", booked_exempt_usd: "Exempt booked dollars", input_tokens: "Input tokens", output_tokens: "Output tokens", cached_tokens: "Cached tokens", tokens: "Tokens", requests: "Requests" })[capability]
   ?? capability.charAt(0).toUpperCase() + capability.slice(1).replaceAll("_", " ");
 
 /** Every digit: 1500000000 usd → "1.5". */

@@ -28,7 +28,17 @@ export const topQuery = (span: Span, q: TopQuery) => ({
 /** Who or what used most in a span. */
 export const top = (account: string, span: Span, q: TopQuery) => take(api.GET("/v1/accounts/{account}/usage/top", { params: { path: { account }, query: topQuery(span, q) } }));
 
-export const nameOfItem = (i: Pick<TopItem, "id" | "name" | "owner">, none: string) => ownedName(i) || i.id || none;
+type Booked = Partial<Pick<TopItem, "booked_by" | "events">>;
+
+/** Names a model's sum, with the vendors whose bills it has. */
+export function withVendors(model: string | null | undefined, sum: Booked, none: string) {
+  const vendors = sum.booked_by?.join(", ");
+  if (!vendors) return model || none;
+  if (Number(sum.events)) return `${model || none} (with ${vendors})`;
+  return model ? `${model} (${vendors})` : vendors;
+}
+
+export const nameOfItem = (i: Pick<TopItem, "id" | "name" | "owner"> & Booked, none: string) => withVendors(ownedName(i) || i.id, i, none);
 
 /** All that passes a ranking's filters, whether it is in a group or not. */
 export const totalOf = (t: Top) => t.overall ?? t.total;
@@ -68,7 +78,8 @@ export function toChart(t: Top, span: Span, zone: string, capability: string, { 
   const outsideGroups = (s?: Top["series"][number]) => (s?.overall ? units(s.overall) - units(s.total) : 0);
   const rest = buckets.map((b) => units(at.get(b.getTime())?.rest) + outsideGroups(at.get(b.getTime())));
   const others = t.groups - charted.length;
-  const restName = others <= 0 ? none : t.remainder ? "All other" : count(others, "other");
+  const nameless = t.items.find((item) => !item.id) ?? t.remainder ?? {};
+  const restName = others <= 0 ? withVendors("", nameless, none) : t.remainder ? "All other" : count(others, "other");
   const unnamed = series.find((s) => s.name === restName); // both stand for usage without a name
   if (unnamed) unnamed.values = unnamed.values.map((v, i) => v + rest[i]!);
   else if (rest.some((v) => v > 0)) series.push({ name: restName, colour: restColour, values: rest });

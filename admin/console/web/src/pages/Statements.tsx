@@ -8,6 +8,7 @@ import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMay, useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
+import { withVendors } from "../api/top";
 import { Amount, Precision } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
 import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
@@ -46,9 +47,9 @@ export function Statements() {
   const layout = rows || groups !== undefined
     ? { entity_type: rows ?? usual?.entity_type, depth: rows || usual?.entity_type ? undefined : usual?.depth ?? 1, merge_models: usual?.merge_models || undefined, group_by: (groups ?? usual?.group_by) || undefined }
     : {};
-  const preview = async (a: string, shape: typeof layout) => (await take(api.GET("/v1/accounts/{account}/statements/preview", { params: { path: { account: a }, query: { month, format: "json", ...shape, entity } } }))) as Statement;
+  const preview = async (a: string, shape: typeof layout) => (await take(api.GET("/v1/accounts/{account}/statements/preview", { params: { path: { account: a }, query: { month, format: "json", vendors: true, ...shape, entity } } }))) as Statement;
   const { data, error, isPlaceholderData } = useAsk(["statement", month, listed, layout, entity], async (a) => {
-    if (listed) return (await take(api.GET("/v1/accounts/{account}/statements/{id}", { params: { path: { account: a, id: month }, query: { format: "json" } } }))) as Statement;
+    if (listed) return (await take(api.GET("/v1/accounts/{account}/statements/{id}", { params: { path: { account: a, id: month }, query: { format: "json", vendors: true } } }))) as Statement;
     // Asked without a layout, the part of a closed month is the final one.
     const part = entity && month < now ? await preview(a, {}) : undefined;
     return part && (part.final || !Object.keys(layout).length) ? part : preview(a, layout);
@@ -123,7 +124,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
             {pagedUsage.rows.map((r, i) => (
               <tr key={i}>
                 <th scope="row">{within(r)}{r.name || r.entity || "Unattributed"}</th>
-                <td className="text">{r.model ?? (s.layout.merge_models ? "all" : "no model")}{rate(r)}</td>
+                <td className="text">{withVendors(r.model, r, s.layout.merge_models ? "all" : "no model")}{rate(r)}</td>
                 <td className="roomy"><Amount capability="requests" value={r.events} /></td>
                 <td className="roomy"><Amount capability="tokens" value={r.usage.tokens ?? 0} /></td>
                 <td><To plain page="ledger" q={{ range, entity: r.entity ?? undefined, model: r.model ?? undefined, flag: r.entity ? undefined : "unattributed" }}><Amount capability={money} value={r.usage[money] ?? 0} /></To></td>

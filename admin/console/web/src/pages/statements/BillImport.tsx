@@ -20,10 +20,10 @@ import { show } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
 import { base64, dateFormats } from "../../api/csv";
 import { useAccount, useChange } from "../../api/queries";
-import { useBills } from "../../parts/KnownBills";
+import { dayText, useBills } from "../../parts/KnownBills";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Waiting, Warnings } from "../../parts/Say";
-import { addDays, lastDayOf, stopText, useDryRun } from "./booking";
+import { addDays, stopText, useDryRun } from "./booking";
 
 type Reading = Pick<Schemas["BillImport"], "map" | "where" | "date_format" | "decimal" | "exchange_rates">;
 
@@ -31,22 +31,35 @@ type Reading = Pick<Schemas["BillImport"], "map" | "where" | "date_format" | "de
 type Chosen = { name: string; at: number; content?: string };
 
 const maxFileMiB = 20;
-const vendors = ["claude", "cursor", "copilot"];
+const vendors = ["chatgpt", "claude", "copilot", "cursor"];
 
-export function BillImport({ month, close }: { month: string; close: () => void }) {
+export function BillImport({ close }: { close: () => void }) {
   const { id: account } = useAccount();
   const bills = useBills();
   const [vendor, setVendor] = useState("");
   const [report, setReport] = useState("");
-  const [from, setFrom] = useState(`${month}-01`);
-  const [last, setLast] = useState(lastDayOf(month));
+  const [from, setFrom] = useState("");
+  const [last, setLast] = useState("");
+  const [price, setPrice] = useState("");
+  const [exempt, setExempt] = useState<boolean>();
   const [file, setFile] = useState<Chosen>();
   const [clear, setClear] = useState(false);
   const [login, setLogin] = useState<string[]>([]);
   const [reading, setReading] = useState<Reading>({});
   const logins = Object.fromEntries(login.map((pair) => pair.split("=") as [string, string]));
   const to = addDays(last, 1);
-  const fields = { vendor, report, from, to, clear, logins, ...reading };
+  const fields = {
+    vendor,
+    report,
+    from,
+    to,
+    clear,
+    logins,
+    exempt,
+    credit_price: price,
+    file_name: file?.name,
+    ...reading,
+  };
   const content = clear ? undefined : file?.content;
   const send = (dry_run: boolean) =>
     take(
@@ -56,8 +69,11 @@ export function BillImport({ month, close }: { month: string; close: () => void 
       }),
     );
   const save = useChange<void, unknown>(() => send(false), close);
-  const isFilled = [vendor, from, to, clear || content !== undefined].every(Boolean);
+  const isFilled = clear ? [vendor, from, to].every(Boolean) : content !== undefined;
   const preview = useDryRun([fields, file?.at], isFilled && !save.isPending, () => send(true));
+  const [asksPrice, setAsksPrice] = useState(false);
+  const lacksPrice = preview.error?.errors?.some((e) => e.field === "credit_price");
+  if (lacksPrice && !asksPrice) setAsksPrice(true);
   async function choose(f: File | null) {
     if (!f) return;
     const read = f.size > maxFileMiB << 20 ? undefined : base64(new Uint8Array(await f.arrayBuffer()));
@@ -69,11 +85,14 @@ export function BillImport({ month, close }: { month: string; close: () => void 
     map: map ?? [],
     where: where ?? [],
     decimal,
+    exempt,
+    "no-exempt": exempt === false,
+    "credit-price": price,
     "date-format": reading.date_format,
     "exchange-rate": reading.exchange_rates ?? [],
   });
   const name = quote(vendor || "VENDOR");
-  const command = clear ? `clear ${name}` : `import ${name} ${quote(file?.name ?? "FILE")}${how}`;
+  const command = clear ? `clear ${name}` : `import ${vendor && `${name} `}${quote(file?.name ?? "FILE")}${how}`;
   return (
     <Modal
       opened
@@ -83,28 +102,18 @@ export function BillImport({ month, close }: { month: string; close: () => void 
       closeOnClickOutside={false}
       closeButtonProps={{ "aria-label": "Close" }}
     >
-      <Stack gap="sm">
+      <Stack
+        gap="sm"
+        onDragOver={(e) => e.preventDefault()}
+        onDrop={(e) => {
+          e.preventDefault();
+          void choose(e.dataTransfer.files[0] ?? null);
+        }}
+      >
         <Text size="sm" c="dimmed">
-          The file replaces what its report has booked for these days. It counts for each person, their team and their
-          budgets.
+          Drop the export of ChatGPT, Claude, Copilot or Cursor here. It states its vendor and its days, and replaces
+          what is booked for them.
         </Text>
-        <SimpleGrid cols={{ base: 2, sm: 4 }}>
-          <Autocomplete
-            label="Vendor"
-            data={[...new Set([...vendors, ...bills.map((b) => b.vendor)])]}
-            value={vendor}
-            onChange={setVendor}
-          />
-          <Autocomplete
-            label="Report"
-            placeholder="One per workspace"
-            data={bills.filter((b) => b.vendor === vendor).map((b) => b.id)}
-            value={report}
-            onChange={setReport}
-          />
-          <TextInput label="First day" type="date" value={from} onChange={(e) => setFrom(e.currentTarget.value)} />
-          <TextInput label="Last day" type="date" value={last} onChange={(e) => setLast(e.currentTarget.value)} />
-        </SimpleGrid>
         <Group gap="sm">
           <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void choose(f)}>
             {(props) => (
@@ -128,6 +137,40 @@ export function BillImport({ month, close }: { month: string; close: () => void 
             This file has more than {maxFileMiB} MiB. Export fewer days, or use the command below.
           </Text>
         )}
+        <SimpleGrid cols={{ base: 2, sm: 4 }}>
+          <Autocomplete
+            label="Vendor"
+            placeholder="From the file"
+            data={[...new Set([...vendors, ...bills.map((b) => b.vendor)])]}
+            value={vendor}
+            onChange={setVendor}
+          />
+          <Autocomplete
+            label="Report"
+            placeholder="One per workspace"
+            data={bills.filter((b) => b.vendor === vendor).map((b) => b.id)}
+            value={report}
+            onChange={setReport}
+          />
+          <TextInput label="First day" type="date" value={from} onChange={(e) => setFrom(e.currentTarget.value)} />
+          <TextInput label="Last day" type="date" value={last} onChange={(e) => setLast(e.currentTarget.value)} />
+        </SimpleGrid>
+        {asksPrice && (
+          <TextInput
+            label="Price of a credit"
+            description="In dollars, from your contract"
+            inputMode="decimal"
+            value={price}
+            onChange={(e) => setPrice(e.currentTarget.value)}
+          />
+        )}
+        <Checkbox
+          label="Count it against no budget"
+          description="For fees that people cannot influence, such as seats. Reports still have it."
+          disabled={clear}
+          checked={exempt ?? !!preview.data?.exempt}
+          onChange={(e) => setExempt(e.currentTarget.checked)}
+        />
         <TagsInput
           label="Logins"
           description="Whose a login or another address is. The account remembers them."
@@ -212,8 +255,11 @@ function Preview({ of: x }: { of: Schemas["ImportedBill"] }) {
   return (
     <>
       <Alert role="status" variant="light" p="sm">
-        This books <b>{show("usd", x.total)}</b> for {x.report}, in place of {show("usd", x.before)}. Rows: {x.added}{" "}
-        new, {x.changed} changed, {x.unchanged} unchanged.
+        This books <b>{show("usd", x.total)}</b> for {x.report},{" "}
+        <b>
+          {dayText(x.first_day)} to {dayText(x.last_day)}
+        </b>
+        , in place of {show("usd", x.before)}. Rows: {x.added} new, {x.changed} changed, {x.unchanged} unchanged.
       </Alert>
       <Warnings of={x.warnings} />
       <Listed title="It stops the calls of" count={x.stopped} items={x.stops.map(stopText)} />

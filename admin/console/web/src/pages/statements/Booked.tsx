@@ -45,7 +45,7 @@ export function Booked({ month }: { month: string }) {
     </Group>
   );
   const note = books
-    ? "Claude, Cursor and Copilot by person; refunds, fees and moves."
+    ? "ChatGPT, Claude, Cursor and Copilot by person; refunds, fees and moves."
     : "To book bills and refunds, you need the permission ledger:correct.";
   return (
     <div className="sheet" style={{ marginBottom: 16 }}>
@@ -81,7 +81,7 @@ export function Booked({ month }: { month: string }) {
           </p>
         )}
       </Card>
-      {form === "bill" && <BillImport month={month} close={close} />}
+      {form === "bill" && <BillImport close={close} />}
       {form === "entry" && <EntryForm month={month} close={close} />}
       {reversing && <Reverse of={reversing} close={() => setReversing(undefined)} />}
     </div>

@@ -1,0 +1,177 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The hazard: an import replaces all of its days. If they are the wrong ones, or the file has only a part of them, it
+// erases what was billed.
+
+const (
+	oldestShortDate = 5 * 366 // days back in which a year of two digits is looked for
+	maxEmptiedDays  = 6       // booked days that a file may lack between its first and its last
+)
+
+// readRange takes the days that the request states. An end that it leaves out stays empty.
+func (x *billImport) readRange() error {
+	in := x.in
+	if in.From != "" || in.Clear {
+		if err := checkDate("from", in.From); err != nil {
+			return err
+		}
+		x.days.First = in.From
+	}
+	if in.To != "" || in.Clear {
+		if err := checkDate("to", in.To); err != nil {
+			return err
+		}
+		x.days.Last = addDays(in.To, -1)
+	}
+	return x.checkRange()
+}
+
+func (x *billImport) checkRange() error {
+	switch {
+	case x.days.Last != "" && x.days.Last < x.days.First:
+		return api.InvalidField("to", "is not after from, %s; give the day after the file's last", x.days.First)
+	case x.days.First > x.today:
+		return api.InvalidField("from", "is after today, %s; give the file's first day", x.today)
+	}
+	return nil
+}
+
+// expectedDates returns the stated range, and then the recent past.
+func (x *billImport) expectedDates() []bill.Span {
+	midnight := func(date string) int64 {
+		t, _ := time.Parse(time.DateOnly, date) // it has been checked
+		return t.UnixMilli()
+	}
+	earliest, latest := addDays(x.today, -oldestShortDate), addDays(x.today, 1)
+	return []bill.Span{
+		{First: midnight(cmp.Or(x.days.First, earliest)), Last: midnight(cmp.Or(x.days.Last, latest))},
+		{First: midnight(earliest), Last: midnight(latest)},
+	}
+}
+
+// vendorsDate is the date in UTC, so that a vendor's month is ours in any zone.
+func vendorsDate(at int64) string { return time.UnixMilli(at).UTC().Format(time.DateOnly) }
+
+// settleDays completes the range by the dates of the file's rows, or else by its name.
+func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
+	var own fsm.Days
+	own.First, own.Last = bill.DaysInName(x.in.FileName)
+	if rows.First != 0 {
+		own = fsm.Days{First: vendorsDate(rows.First), Last: vendorsDate(rows.Last)}
+	}
+	x.days = fsm.Days{First: cmp.Or(x.days.First, own.First), Last: cmp.Or(x.days.Last, own.Last)}
+	const month = len("2026-01")
+	switch {
+	case x.days.First == "" || x.days.Last == "":
+		return api.InvalidField("from", "and to are required, because neither the file's rows nor its name have dates")
+	case isLump && own.First != "" && !x.days.Holds(own):
+		const other = "is named for %s to %s, and the range is %s to %s; leave out from and to, or export those days"
+		return api.InvalidField("file", other, own.First, own.Last, x.days.First, x.days.Last)
+	case isLump && x.days.First[:month] != x.days.Last[:month]:
+		const long = "is beyond the month of from (%s to %s), and this file's rows have no dates; export one calendar month at a time"
+		return api.InvalidField("to", long, x.days.First, x.days.Last)
+	}
+	x.out.FirstDay = x.days.First
+	x.out.LastDay = x.days.Last
+	x.known = fsm.Days{First: x.days.First, Last: min(x.days.Last, x.today)}
+	endsWithFile := isLump || x.days.Last > x.today // a range of past days may end with quiet ones
+	if endsWithFile && own.Last >= x.known.First {
+		x.known.Last = min(x.known.Last, own.Last)
+	}
+	if err := x.checkRange(); err != nil {
+		return err
+	}
+	_, err := x.View(func(v *fsm.View) error {
+		if err := v.CheckBookable(x.account, x.days); err != nil {
+			return err
+		}
+		return nil
+	})
+	return err
+}
+
+// checkErasesNothing refuses a file that would take back what its importer cannot have meant to, and warns of the rest.
+func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[billRow][]*bookedRow) error {
+	if x.in.Clear || len(booked) == 0 {
+		return nil
+	}
+	if len(billed) == 0 {
+		const empty = "has no billed row, and would take back the %s that are booked for these days; to do that, use clear (bursar cost-report clear). %s"
+		return api.InvalidField("file", empty, dollarText(x.out.Before), strings.Join(x.out.Warnings, " "))
+	}
+	was, is := dayTotals{}, dayTotals{}
+	for row, lines := range booked {
+		was[row.days] += sumOfRows(lines)
+	}
+	for row, usd := range billed {
+		is[row.days] += usd
+	}
+	for i, day := range []string{x.days.First, x.days.Last} {
+		isInferred := []string{x.in.From, x.in.To}[i] == ""
+		before, after := was.on(day), is.on(day)
+		switch {
+		case after >= before || before == 0:
+		case isInferred:
+			const shrinks = "has %s for %s, where %s is booked, so it may lack a part of that day; export whole days, or give from and to to replace them"
+			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
+		case i == 0 && was[fsm.Days{First: day, Last: day}] != 0:
+			x.say("The first day, %s, falls from %s to %s. If the export begins within that day, export it whole.", day, dollarText(before), dollarText(after))
+		}
+	}
+	if emptied := was.missingIn(is); emptied > maxEmptiedDays && slices.Contains([]string{x.in.From, x.in.To}, "") {
+		const gap = "runs from %s to %s, and has nothing for %d booked days in between; check its dates, or give from and to to replace them"
+		return api.InvalidField("file", gap, x.days.First, x.days.Last, emptied)
+	}
+	x.warnOfOtherPeople(billed, booked)
+	return nil
+}
+
+// dayTotals are nano-dollars by single days, or by those of a file without dates.
+type dayTotals map[fsm.Days]int64
+
+// on returns the sum of all that has a day.
+func (t dayTotals) on(day string) (usd int64) {
+	for days, amount := range t {
+		if days.Holds(fsm.Days{First: day, Last: day}) {
+			usd += amount
+		}
+	}
+	return usd
+}
+
+// missingIn counts the single days of which another total has nothing.
+func (t dayTotals) missingIn(other dayTotals) (n int) {
+	for days := range t {
+		if days.First == days.Last && other[days] == 0 {
+			n++
+		}
+	}
+	return n
+}
+
+func (x *billImport) warnOfOtherPeople(billed map[billRow]int64, booked map[billRow][]*bookedRow) {
+	had, stay := map[string]bool{}, map[string]bool{}
+	for row := range booked {
+		had[row.member] = true
+	}
+	delete(had, "")
+	for row := range billed {
+		if had[row.member] {
+			stay[row.member] = true
+		}
+	}
+	if 2*len(stay) < len(had) {
+		x.say("This file lacks most people that %s had for these days. A second workspace needs a report of its own.", x.bill.Name.ID)
+	}
+}
