@@ -51,3 +51,6 @@ export function useEdit<T>(exists: boolean, body: T, untouched = false) {
   }
   return { from, save };
 }
+
+/** `from` is the body as it was, if a form sends only its change. A shell gets the whole body. */
+export type Call = { method: string; path: string; from?: unknown; body?: unknown; data?: boolean };

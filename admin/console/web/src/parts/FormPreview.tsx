@@ -1,9 +1,8 @@
 // A warning below the buttons can be off the screen when they are pressed. So it is drawn at the top of their row, which
 // in a long form stays in view.
 import { createPortal } from "react-dom";
-import type { Write } from "../api/edit";
+import type { Call, Write } from "../api/edit";
 import { WritePreview } from "./Preview";
-import type { Call } from "./Same";
 
 /** The POSTs that the node can preview, and that stop or free callers. */
 const actions = /\/(move|archive|unarchive|enable|disable|freeze|unfreeze)$/;

@@ -5,10 +5,8 @@ import { node } from "../api/client";
 import { toJSON } from "../api/amount";
 import { useMe } from "../api/me";
 import { place } from "../place";
+import type { Call } from "../api/edit";
 import { FormPreview } from "./FormPreview";
-
-/** `from` is the body as it was, if a form sends only its change. A shell gets the whole body. */
-export type Call = { method: string; path: string; from?: unknown; body?: unknown; data?: boolean };
 
 /** A word as a shell takes it. */
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);

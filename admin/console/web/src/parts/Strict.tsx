@@ -2,7 +2,8 @@
 import { Checkbox } from "@mantine/core";
 import type { Schemas } from "../api/client";
 import { edit, put, send } from "../api/edit";
-import { quote, type Call } from "./Same";
+import type { Call } from "../api/edit";
+import { quote } from "./Same";
 
 export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at a hard limit.";
 

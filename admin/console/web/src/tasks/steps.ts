@@ -5,7 +5,8 @@ import { send, type Write } from "../api/edit";
 import type { Held } from "../api/roles";
 import { periodOf } from "../api/time";
 import { budgetFlags } from "../parts/BudgetFields";
-import { flags, quote, type Call } from "../parts/Same";
+import type { Call } from "../api/edit";
+import { flags, quote } from "../parts/Same";
 
 /** Without `cli`, no command says all of it. */
 export type Step = { cli?: string; call: Call };
