@@ -18,7 +18,7 @@ func (s *Span) add(at int64) {
 }
 
 // namedDays matches the end of spend-report-ID-2026-12-01-to-2026-12-31.csv, as Claude names its export.
-var namedDays = regexp.MustCompile(`(20\d\d-\d\d-\d\d)[ _-]*(?i:to|through|–|\.\.)[ _-]*(20\d\d-\d\d-\d\d)`)
+var namedDays = regexp.MustCompile(`(20\d\d-\d\d-\d\d)[ _-]*(?i:to|through|–|\.\.)?[ _-]*(20\d\d-\d\d-\d\d)`)
 
 // DaysInName returns the first and the last day that a file's name states, or two empty texts.
 func DaysInName(name string) (first, last string) {

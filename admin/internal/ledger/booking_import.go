@@ -38,6 +38,8 @@ type billImport struct {
 	persons map[string]person // by their names in the file and in the ledger
 	digest  uint64
 	out     client.ImportedBill
+
+	isPartial bool // the file has no dates, and is named for fewer days than it replaces
 }
 
 func (h *Handlers) importBill(ctx context.Context, in *importBillInput) (*api.Response[client.ImportedBill], error) {
@@ -130,13 +132,14 @@ func (x *billImport) checkLogins(v *fsm.View) error {
 			id = m.ID
 		} else if email != "" {
 			strangers = append(strangers, api.Shown(typed+" ("+email+")"))
+			continue // a typo must not take a known login from its member
 		}
 		if id != costreport.Of(v).MemberOfLogin(x.account, login) {
 			x.logins[login] = id
 		}
 	}
 	if len(strangers) > 0 {
-		x.say("These logins are given to people who are no members, and stay unknown: %s.", change.Some(strangers))
+		x.say("These logins are given to people who are no members, and stay unknown or with their earlier member: %s.", change.Some(strangers))
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -75,13 +74,16 @@ func (x *billImport) settleDays(rows bill.Span, isLump bool) error {
 	switch {
 	case x.days.First == "" || x.days.Last == "":
 		return api.InvalidField("from", "and to are required, because neither the file's rows nor its name have dates")
+	case x.in.From == "" && own.First > x.today:
+		return api.InvalidField("file", "begins on %s, which is after today; check its dates", own.First)
 	case isLump && own.First != "" && !x.days.Holds(own):
-		const other = "is named for %s to %s, and the range is %s to %s; leave out from and to, or export those days"
+		const other = "is named for %s to %s, and the range is %s to %s; leave out from and to, or rename the file if its name is wrong"
 		return api.InvalidField("file", other, own.First, own.Last, x.days.First, x.days.Last)
 	case isLump && x.days.First[:month] != x.days.Last[:month]:
 		const long = "is beyond the month of from (%s to %s), and this file's rows have no dates; export one calendar month at a time"
 		return api.InvalidField("to", long, x.days.First, x.days.Last)
 	}
+	x.isPartial = isLump && own.First != "" && own != x.days
 	x.out.FirstDay = x.days.First
 	x.out.LastDay = x.days.Last
 	x.known = fsm.Days{First: x.days.First, Last: min(x.days.Last, x.today)}
@@ -110,6 +112,13 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		const empty = "has no billed row, and would take back the %s that are booked for these days; to do that, use clear (bursar cost-report clear). %s"
 		return api.InvalidField("file", empty, dollarText(x.out.Before), strings.Join(x.out.Warnings, " "))
 	}
+	infersDays := x.in.From == "" || x.in.To == ""
+	if doubt := x.mayBeOtherBill(billed, booked); doubt != "" {
+		if infersDays {
+			return api.InvalidField("file", "would replace the %s that are booked; to do that, give from and to. %s", dollarText(x.out.Before), doubt)
+		}
+		x.say("%s", doubt)
+	}
 	was, is := dayTotals{}, dayTotals{}
 	for row, lines := range booked {
 		was[row.days] += sumOfRows(lines)
@@ -121,19 +130,26 @@ func (x *billImport) checkErasesNothing(billed map[billRow]int64, booked map[bil
 		isInferred := []string{x.in.From, x.in.To}[i] == ""
 		before, after := was.on(day), is.on(day)
 		switch {
+		case isInferred && after > before && len(x.logins) == 0 && lacksSomebody(billed, booked, fsm.Days{First: day, Last: day}):
+			const lacks = "lacks people who are booked for %s, so it may lack a part of that day; export whole days, or give from and to to replace them"
+			return api.InvalidField("file", lacks, day)
 		case after >= before || before == 0:
 		case isInferred:
 			const shrinks = "has %s for %s, where %s is booked, so it may lack a part of that day; export whole days, or give from and to to replace them"
 			return api.InvalidField("file", shrinks, dollarText(after), day, dollarText(before))
+		case i == 0 && x.isPartial:
+			x.say("The file is named for only a part of the range, and replaces all of it: %s falls to %s.", dollarText(before), dollarText(after))
 		case i == 0 && was[fsm.Days{First: day, Last: day}] != 0:
 			x.say("The first day, %s, falls from %s to %s. If the export begins within that day, export it whole.", day, dollarText(before), dollarText(after))
 		}
 	}
-	if emptied := was.missingIn(is); emptied > maxEmptiedDays && slices.Contains([]string{x.in.From, x.in.To}, "") {
+	if emptied := was.missingIn(is); emptied > maxEmptiedDays && infersDays {
 		const gap = "runs from %s to %s, and has nothing for %d booked days in between; check its dates, or give from and to to replace them"
 		return api.InvalidField("file", gap, x.days.First, x.days.Last, emptied)
 	}
-	x.warnOfOtherPeople(billed, booked)
+	if len(x.in.Where) > 0 && lacksSomebody(billed, booked, x.days) {
+		x.say("The filter leaves out people who are booked for these days, so their rows are taken back.")
+	}
 	return nil
 }
 
@@ -160,18 +176,37 @@ func (t dayTotals) missingIn(other dayTotals) (n int) {
 	return n
 }
 
-func (x *billImport) warnOfOtherPeople(billed map[billRow]int64, booked map[billRow][]*bookedRow) {
-	had, stay := map[string]bool{}, map[string]bool{}
+// countPeople counts the members who are booked on some days, and those of them whom the file lacks there.
+func countPeople(billed map[billRow]int64, booked map[billRow][]*bookedRow, days fsm.Days) (had, lacks int) {
+	members := map[string]bool{}
 	for row := range booked {
-		had[row.member] = true
-	}
-	delete(had, "")
-	for row := range billed {
-		if had[row.member] {
-			stay[row.member] = true
+		if row.member != "" && row.days.Overlaps(days) {
+			members[row.member] = true
 		}
 	}
-	if 2*len(stay) < len(had) {
-		x.say("This file lacks most people that %s had for these days. A second workspace needs a report of its own.", x.bill.Name.ID)
+	had = len(members)
+	for row := range billed {
+		if row.days.Overlaps(days) {
+			delete(members, row.member)
+		}
 	}
+	return had, len(members)
+}
+
+func lacksSomebody(billed map[billRow]int64, booked map[billRow][]*bookedRow, days fsm.Days) bool {
+	_, lacks := countPeople(billed, booked, days)
+	return lacks > 0
+}
+
+// mayBeOtherBill says why a file does not look like a newer export of its report, or returns "".
+func (x *billImport) mayBeOtherBill(billed map[billRow]int64, booked map[billRow][]*bookedRow) string {
+	had, lacks := countPeople(billed, booked, x.days)
+	changesKind := bill.IsVendor(x.bill.Vendor) && x.finished().Mapped != x.bill.Mapped
+	switch {
+	case 2*lacks > had && len(x.logins) == 0:
+		return "This file lacks most people that " + x.bill.Name.ID + " had for these days. A second workspace needs a report of its own."
+	case changesKind:
+		return "Only one of this file and the last is read with map. If one has fees and the other usage, book them under two report names."
+	}
+	return ""
 }

@@ -19,6 +19,9 @@ import (
 // maxEntriesOfForecast bounds the manual entries that are told apart from their vendor's usage.
 const maxEntriesOfForecast = 1_000
 
+// minDaysOfPastMonth keeps a stray row of last month from passing for a daily rate.
+const minDaysOfPastMonth = 7
+
 // knownDays is the time [from, to) within one month for which a report has been imported.
 type knownDays struct{ from, to int64 }
 
@@ -83,7 +86,11 @@ func (f *Forecaster) extendBills(ctx context.Context, q fsm.UsageQuery, t *Trend
 		for _, row := range groups[0] {
 			usage = saturate.Add(usage, api.AmountsOf(row.Usage)[fsm.CapBookedUSD])
 		}
-		daily := max(0, usage) / max(1, daysBetween(known.from, known.to))
+		days := max(1, daysBetween(known.from, known.to))
+		if known.to <= monthStart {
+			days = max(days, minDaysOfPastMonth)
+		}
+		daily := max(0, usage) / days
 		t.billedDaily = saturate.Add(t.billedDaily, daily)
 		t.stillToBill = saturate.Add(t.stillToBill, saturate.Mul(daily, daysBetween(max(known.to, monthStart), monthEnd)))
 	}

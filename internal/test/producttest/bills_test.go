@@ -84,15 +84,18 @@ func TestEachRowGoesToTheTeamOfItsDayAndNoWrongFileErasesIt(t *testing.T) {
 			}
 			const lump = "user_email,total_net_spend_usd\n" + kim + ",5\n"
 			for name, r := range map[string]httpReply{
-				"only headings":        b.drop(cursorHeadings, march),
-				"a mistyped filter":    b.drop(whole, object{"where": []string{"Kind=On-demand"}}),
-				"half of a first day":  b.drop(cursorHeadings+strings.Join(rows[1+2*dice.IntN(15):], ""), nil),
-				"half of a last day":   b.drop(cursorHeadings+strings.Join(rows[:1+2*dice.IntN(15)], ""), nil),
-				"a stray date":         b.drop(cursorHeadings+"2027-02-01,x,On-Demand,auto,1\n2027-04-01,x,On-Demand,auto,1\n", nil),
-				"another month's name": b.drop(lump, object{"file_name": "r-2027-02-01-to-2027-02-28.csv", "from": "2027-03-01", "to": "2027-04-01"}),
-				"ninety days":          b.drop(lump, object{"file_name": "r-2027-01-01-to-2027-03-31.csv"}),
-				"no days":              b.drop(lump, nil),
-				"credits as dollars":   b.drop("date_partition,email,usage_credits\n2027-03-01,x,5\n", nil),
+				"only headings":           b.drop(cursorHeadings, march),
+				"a mistyped filter":       b.drop(whole, object{"where": []string{"Kind=On-demand"}}),
+				"half of a first day":     b.drop(cursorHeadings+strings.Join(rows[1+2*dice.IntN(15):], ""), nil),
+				"half of a last day":      b.drop(cursorHeadings+strings.Join(rows[:1+2*dice.IntN(15)], ""), nil),
+				"a larger half":           b.drop(cursorHeadings+"2027-03-16,"+lee+",On-Demand,auto,999\n", nil),
+				"another workspace":       b.drop(strings.ReplaceAll(whole, "@", "2@"), nil),
+				"fees as the same report": b.drop(whole, object{"vendor": "cursor", "map": []string{"member=User", "cost=Cost"}}),
+				"a stray date":            b.drop(cursorHeadings+"2027-02-01,x,On-Demand,auto,1\n2027-04-01,x,On-Demand,auto,1\n", nil),
+				"another month's name":    b.drop(lump, object{"file_name": "r-2027-02-01-to-2027-02-28.csv", "from": "2027-03-01", "to": "2027-04-01"}),
+				"ninety days":             b.drop(lump, object{"file_name": "r-2027-01-01-to-2027-03-31.csv"}),
+				"no days":                 b.drop(lump, nil),
+				"credits as dollars":      b.drop("date_partition,email,usage_credits\n2027-03-01,x,5\n", nil),
 			} {
 				if r.status != 400 {
 					t.Errorf("seed %d, %s: %d %s", seed, name, r.status, r.body)
@@ -164,5 +167,19 @@ func TestBookedSpendIsNamedForecastAndCanBeExempt(t *testing.T) {
 			}
 		}
 		b.verify("firm")
+	})
+}
+
+func TestAMistypedLoginKeepsItsMember(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newFirm(t, time.Date(2027, 3, 16, 9, 0, 0, 0, time.UTC))
+		for _, email := range []string{kim, kim + "t"} {
+			b.mustDrop(cursorHeadings+"2027-03-01,octocat,On-Demand,opus,80\n", object{"logins": object{"octocat": email}})
+		}
+		lines := decoded[client.List[client.LedgerLine]](b.do("GET "+firm+"/ledger", nil)).Items
+		if len(lines) != 1 || lines[0].Chain[0] != "t0" {
+			t.Errorf("the ledger has %+v", lines)
+		}
 	})
 }
