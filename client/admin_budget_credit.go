@@ -20,6 +20,7 @@ type CreditGrant struct {
 	Reason    string     `json:"reason,omitempty" maxLength:"1000" doc:"the customer sees it"`
 
 	Price json.Number `json:"price,omitempty" doc:"what amount was sold for, in the account's invoice currency, such as 19.99. 0: free; absent: unknown"`
+	AsOf  *time.Time  `json:"as_of,omitempty" writeOnly:"true" doc:"when it was first granted. While a restore holds periods, it counts from then; otherwise from now"`
 
 	Status    string     `json:"status,omitempty" readOnly:"true" enum:"active,depleted,expired,voided"`
 	Remaining int64      `json:"remaining" required:"false" readOnly:"true"`

@@ -31,7 +31,7 @@ type EntityPlan struct {
 	OverageLimit int64       `json:"overage_limit,omitempty" unit:"capability" minimum:"0" maximum:"1000000000000000000" doc:"how far the balance may go below zero in each period, in the capability's smallest unit"`
 	Price        json.Number `json:"price,omitempty" doc:"of one seat and period, in place of the plan's"`
 	Used         *int64      `json:"used,omitempty" unit:"capability" label:"opening usage" omitted:"stays" minimum:"0" maximum:"1000000000000000000" doc:"what the customer had used in its period before it got its first plan. It counts once. The present usage is period.used"`
-	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing"`
+	AsOf         *time.Time  `json:"as_of,omitempty" omitted:"stays" doc:"the time of the caller's event. A write with an older one than the latest succeeds, and changes nothing. While a restore holds periods, the write counts from this time"`
 
 	ExtendTo *time.Time `json:"extend_to,omitempty" since:"10" doc:"a later end of the present period, such as a trial's, without new credits. It replaces anchor, and delays an earlier then.at. Responses do not repeat it"`
 

@@ -191,8 +191,10 @@ type Credits struct {
 	Unearned   int64            `msgpack:"un,omitempty"` // the part of Owed that is usage whose payment was taken back
 
 	// From Version10 on.
-	Closing     []closingPeriod `msgpack:"cl,omitempty"` // oldest first
-	OpenOverage *GrantMonth     `msgpack:"oo,omitempty"` // what the months have of the open period's overage
+	Closing     []closingPeriod   `msgpack:"cl,omitempty"` // oldest first
+	OpenOverage *GrantMonth       `msgpack:"oo,omitempty"` // what the months have of the open period's overage
+	TakenBack   int64             `msgpack:"tb,omitempty"` // the money that debits have taken of the open period's list price
+	Checkpoint  *creditCheckpoint `msgpack:"ck,omitempty"`
 }
 
 // lowReported is the LowBelow of a balance that was reported as low, and has had no grant since.
@@ -351,6 +353,7 @@ func (x *creditChange) begin(c *Credits, zones period.Rules, used, held int64) {
 	*x = creditChange{Credits: *c, zones: zones, used: used, held: held, tracks: c.Payer != paidByOverdraft}
 	x.Grants, x.Leftovers, x.ended = grants, slices.Clone(c.Leftovers), slices.Clone(c.Retired)
 	x.Closing = slices.Clone(c.Closing)
+	x.Checkpoint = nil
 }
 
 // draw spreads the usage that no grant has paid yet over the live grants, in order. Then they pay what debits owe.

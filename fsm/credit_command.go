@@ -32,6 +32,7 @@ type GrantCredits struct {
 	Account    string      `msgpack:"a"`
 	Assignment string      `msgpack:"i"`
 	Terms      CreditTerms `msgpack:"t"`
+	AsOf       int64       `msgpack:"o,omitempty"` // when it was first made; see INV16
 }
 
 // VoidCredits ends a grant, and takes away what remains of it. A grant that is spent or has expired becomes void
@@ -55,6 +56,9 @@ func (VoidCredits) kind() kind  { return kindVoidCredits }
 
 // Needs implements Versioned.
 func (c GrantCredits) Needs() Version {
+	if c.AsOf != 0 {
+		return Version10
+	}
 	if c.Terms.Price.Known {
 		return Version9
 	}
@@ -85,18 +89,19 @@ func (t *txn) applyGrantCredits(c GrantCredits) *Error {
 	if err := t.checkTakesCredits(r); err != nil {
 		return err
 	}
-	if err := terms.check(t.s.zoneRules(), t.s.now); err != nil {
+	if err := terms.check(t.s.zoneRules(), t.countsFrom(r, c.AsOf)); err != nil {
 		return err
 	}
 	b := t.materialized(r, 0)
-	x := t.beginCredits(r, b)
-	if err := x.admits(&terms); err != nil {
+	if err := t.beginCredits(r, b).admits(&terms); err != nil {
 		return err
 	}
-	g := x.add(terms, t.s.now)
+	at := t.countsFrom(r, c.AsOf)
+	x := t.beginCreditsAt(r, b, at)
+	g := x.add(terms, at)
 	t.put(creditIDKey(c.Account, c.Assignment, g.ID), g.Seq)
 	t.put(creditGrantKey(c.Account, c.Assignment, g.Seq), &g)
-	t.keepCredits(r, b, x)
+	t.keepCreditsAt(r, b, x, at)
 	b.topUp(t.roster, t.s.sliceCap(r, b))
 	t.audit(actionCreditPut, c.Account, c.Assignment, nil, g.document())
 	return nil

@@ -215,6 +215,7 @@ func (x *creditChange) openPeriod() {
 	p.UsedBefore, p.Sold, p.Adopted = x.used, 0, 0
 	p.Total = plan.Price{}
 	p.Unbacked = 0
+	x.TakenBack = 0
 	if p.Period.Seq == 1 {
 		x.adoptGrants()
 	}

@@ -19,6 +19,7 @@ const OpenOverageGrant = overageGrantPrefix + "open"
 // periodSale is what the books have of a period.
 type periodSale struct {
 	Sold         int64        `msgpack:"s,omitempty"`
+	TakenBack    int64        `msgpack:"b,omitempty"` // of the list price
 	Total        plan.Price   `msgpack:"t,omitempty"` // as stated
 	OverageTotal plan.Price   `msgpack:"o,omitempty"` // as stated
 	Shares       periodShares `msgpack:"h"`
@@ -93,7 +94,7 @@ func (x *creditChange) sellUnbacked(money int64) {
 // openSale returns the sale of the period that the plan's grant holds.
 func (x *creditChange) openSale(period *plan.Period) periodSale {
 	p := x.Plan
-	sale := periodSale{Sold: p.Sold, Total: p.Total, Shares: evenShares(period.Granted - p.Adopted + p.RolledIn)}
+	sale := periodSale{Sold: p.Sold, TakenBack: x.TakenBack, Total: p.Total, Shares: evenShares(period.Granted - p.Adopted + p.RolledIn)}
 	books := cmp.Or(x.planGrant().Books, &grantBooks{})
 	rolledIn := cmp.Or(books.Earlier, &creditRate{}).of(p.RolledIn)
 	if whole := rolledIn + p.Sold - p.Unbacked; whole > 0 {
@@ -104,6 +105,34 @@ func (x *creditChange) openSale(period *plan.Period) periodSale {
 
 // neverGranted reports whether a pause has kept a period from getting any of its allowance.
 func neverGranted(p *plan.Period) bool { return p.Granted == 0 && p.Allowance > 0 }
+
+// netOfTotal follows what a debit takes of the open period. A stated total is net of refunds, so there it takes no money.
+func (x *creditChange) netOfTotal(account GrantAccount, money Revenue) Revenue {
+	if money.TakenBack == 0 || !x.settlesPeriods || x.Plan == nil {
+		return money
+	}
+	switch isAllowance := x.Plan.Grant != 0 && account.Grant == x.planGrant().ID; {
+	case isAllowance && x.Plan.Total.Known:
+		money.Earned += money.TakenBack
+		money.TakenBack = 0
+	case isAllowance:
+		x.TakenBack += money.TakenBack
+	}
+	return money
+}
+
+// undoTakenBack precedes a period's first total, which has the refunds that its debits have booked.
+func (x *creditChange) undoTakenBack(grant string, p *PeriodTotal) {
+	taken := p.Sale.TakenBack
+	if taken == 0 || !p.IsStated() {
+		return
+	}
+	x.editMonth(periodAccount(grant, &p.Period, p.Sale.Total)).Money.Add(Revenue{Earned: taken, TakenBack: -taken})
+	p.Sale.TakenBack = 0
+	if p.stage == periodOpen {
+		x.TakenBack = 0
+	}
+}
 
 // restateOpen gives the open period a total, of which sold is the plan's to book.
 func (x *creditChange) restateOpen(total plan.Price, sold int64) {

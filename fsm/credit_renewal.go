@@ -66,6 +66,7 @@ func (t *txn) renewCredits(r *record, b *cachedBudget, by int64) {
 	if x.catchUp(by); x.tracks {
 		x.draw() // also at the turn of a month, so that the payer is known
 	}
+	x.keepCheckpoint(&b.Budget)
 	t.keepCredits(r, b, x)
 
 	actor, id := t.cmd.Actor, t.s.assignment(r).ID

@@ -105,7 +105,7 @@ func (x *creditChange) post(account GrantAccount, credits CreditMovements, money
 	}
 	m := x.editMonth(account)
 	m.Credits.Add(credits)
-	m.Money.Add(money)
+	m.Money.Add(x.netOfTotal(account, money))
 }
 
 // editMonth makes an account's movements in the latest month the change's own, and returns them.

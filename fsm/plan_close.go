@@ -228,7 +228,10 @@ func (v *View) PeriodsToClose(now int64) (next Body, more bool) {
 func (t *txn) holdPeriods() {
 	for r := range t.s.records.all() {
 		if r.credits() != nil {
-			t.noteProgress(func(s *Settings) { s.PeriodsHeldUntil = t.s.now + restoreHold })
+			t.noteProgress(func(s *Settings) {
+				s.PeriodsHeldUntil = t.s.now + restoreHold
+				s.BackupAt = t.clockBefore
+			})
 			return
 		}
 	}

@@ -250,7 +250,8 @@ func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
 	b := t.materialized(r, 0)
 	was := b.Credits.plan().document()
 
-	x := t.beginCredits(r, b)
+	at := t.countsFrom(r, t.firstMadeAt(put, b.Credits.plan()))
+	x := t.beginCreditsAt(r, b, at)
 	p := x.editPlan()
 	p.Borrowed = borrowed
 	p.Authors = put.Authors
@@ -266,15 +267,15 @@ func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
 	if opening > 0 { // the allowance pays it, so a pause comes afterwards
 		unpaused := put.Request
 		unpaused.Paused = false
-		x.followStep(p.Set(unpaused, x.zones, t.s.now))
+		x.followStep(p.Set(unpaused, x.zones, at))
 		if t.keepCredits(r, b, x); p.Period.Open {
 			t.countOpening(r, opening)
 		}
 		x = t.beginCredits(r, b)
 		p = x.editPlan()
 	}
-	x.followStep(p.Set(put.Request, x.zones, t.s.now))
-	t.keepCredits(r, b, x)
+	x.followStep(p.Set(put.Request, x.zones, at))
+	t.keepCreditsAt(r, b, x, at)
 	b.topUp(t.roster, t.s.sliceCap(r, b))
 	if keepsBinding := p.Bound == p.Choice.Plan; keepsBinding && p.Authors.SetAt(p.Bound) != "" {
 		t.swapBinding(m, "", p) // the binding passes to an author who stands higher

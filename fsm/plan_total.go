@@ -279,6 +279,7 @@ func (t *txn) restate(books periodBooks, p *PeriodTotal) {
 	}
 	grants, err := books.grantsOf(p)
 	t.fail(err)
+	x.undoTakenBack(grants.allowance.ID, p)
 	sold := max(0, sale.Total.Millionths-grants.adoptedPrice)
 	if p.stage == periodOpen {
 		x.restateOpen(sale.Total, sold)

@@ -81,7 +81,11 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 	if g.Renews != nil {
 		terms.Renews = new(api.DomainCadence(*g.Renews))
 	}
-	if err := h.Propose(ctx, fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}); err != nil {
+	grant := fsm.GrantCredits{Account: in.Account, Assignment: in.ID, Terms: terms}
+	if g.AsOf != nil && h.Machine().Version() >= fsm.Version10 { // no earlier version holds periods
+		grant.AsOf = g.AsOf.UnixMilli()
+	}
+	if err := h.Propose(ctx, grant); err != nil {
 		return nil, err
 	}
 	out, err := h.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})

@@ -151,6 +151,7 @@ class Billing:
             if payment.currency != CURRENCY:
                 raise ValueError(f"{payment.id} is not in {CURRENCY}: grant it by hand, as {grant_id}") from None
             grant: CreditGrant = {"amount": amount, "expires_at": moment(payment.created + PACK_SECONDS)}
+            grant["as_of"] = moment(payment.created)
             grant["price"] = round(cents * (1 - self.tax_in(payment) / payment.amount_received)) / 100
             self.admin.put_credit_grant(self.account, budget, grant_id, grant)
 

@@ -611,6 +611,7 @@ export type CreditEvent = {
 
 export type CreditGrant = {
   "amount": Integer;
+  "as_of"?: string;
   "created_at"?: string;
   "debited"?: Integer;
   "ends_at"?: string;

@@ -66,6 +66,7 @@ type creditGrantCmd struct {
 	Anchor   moment        `help:"With --renews: a time at which it renews. Default: calendar boundaries." placeholder:"TIME"`
 	Timezone string        `help:"With --renews: the IANA time zone of those times. Default: UTC." placeholder:"ZONE"`
 	Price    priceFlag     `help:"What the credits were sold for, in the account's invoice currency. 0: they are free. Default: unknown." placeholder:"PRICE"`
+	AsOf     moment        `env:"-" help:"To repeat a grant after a restore: when it was first made." placeholder:"TIME"`
 	Reason   string        `help:"Reason, which the customer sees." placeholder:"TEXT"`
 	AdminFlags
 }
@@ -79,6 +80,7 @@ func (c *creditGrantCmd) Run(ctx context.Context, k *kong.Context) error {
 		expires = c.Until.orNil()
 	}
 	g := client.CreditGrant{ID: c.ID, Priority: &c.Priority, ExpiresAt: expires, Reason: c.Reason, Price: json.Number(c.Price)}
+	g.AsOf = c.AsOf.orNil()
 	if c.Renews != "" {
 		g.Renews = new(client.ParseCadence(c.Renews))
 		g.Renews.Timezone, g.Renews.Anchor = c.Timezone, c.Anchor.orNil()

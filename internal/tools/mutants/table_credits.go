@@ -3,6 +3,14 @@ package main
 // creditBugs have the wrong grant pay for a call or get its refund, or strand credits.
 var creditBugs = []bug{
 	{
+		name:   "billing: a restore's renewals cannot be undone",
+		breaks: "calls that a repeated upgrade had paid become overage",
+		file:   "fsm/credit_renewal.go",
+		old:    "x.keepCheckpoint(&b.Budget)",
+		new:    "",
+		test:   "TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime",
+	},
+	{
 		name:   "billing: a late event goes by its arrival",
 		breaks: "the new allowance pays for the period before",
 		file:   "fsm/credit_plan_late.go",

@@ -45,6 +45,7 @@ Cadence = Literal["minute", "hour", "day", "week", "month", "quarter", "year", "
 
 CreditGrant = TypedDict("CreditGrant", {
     "amount": int,
+    "as_of": NotRequired[str],
     "created_at": NotRequired[str],
     "debited": NotRequired[int],
     "ends_at": NotRequired[str],
