@@ -15,7 +15,9 @@ const maxLabeledEntities = 200
 
 // bookedBy returns the providers of the bookings in a query's sums, by model. A label is not worth a failure, so it returns
 // none if the sums cannot be read.
-func (h *Handlers) bookedBy(ctx context.Context, account string, places []string, spans []UsageSpan, q fsm.UsageQuery) map[string][]string {
+func (h *Handlers) bookedBy(
+	ctx context.Context, account string, places []string, spans []UsageSpan, q fsm.UsageQuery,
+) map[string][]string {
 	vendors := map[string][]string{}
 	if api.Caller(ctx).IsView() { // a vendor's own suppliers are not its customers' business
 		return vendors

@@ -99,7 +99,8 @@ func (p *run) loosening(old *fsm.Assignment, before, after []*fsm.Assignment) (f
 	switch next := tightest(after, old); {
 	case slices.ContainsFunc(after, func(a *fsm.Assignment) bool { return p.isStricter(a, old) }):
 	case next == nil:
-		isMadeUnlimited := slices.ContainsFunc(after, func(a *fsm.Assignment) bool { return a.Unlimited && countsAllOf(a, old) && isStated(a) })
+		exempts := func(a *fsm.Assignment) bool { return a.Unlimited && countsAllOf(a, old) && isStated(a) }
+		isMadeUnlimited := slices.ContainsFunc(after, exempts)
 		return found("lifts_limit", "The "+p.withLimit(old)+" no longer limits "+whoMark+".").expectedIf(isMadeUnlimited || p.swapsPlan()), true
 	case next.Limit > old.Limit && !isStated(next):
 		detail := "The " + p.withLimit(next) + " replaces the " + p.withLimit(old) + " for " + whoMark + "."

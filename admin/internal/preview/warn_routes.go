@@ -98,7 +98,8 @@ func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.
 }
 
 func surelyServes(providers []gateway.Provider, model string) bool {
-	return slices.ContainsFunc(gateway.Candidates(providers, model), func(r client.Route) bool { return !wasOnlyAGuess(providers, r, model) })
+	isCertain := func(r client.Route) bool { return !wasOnlyAGuess(providers, r, model) }
+	return slices.ContainsFunc(gateway.Candidates(providers, model), isCertain)
 }
 
 // warnOfAliasesWithoutSpare names the aliases that the write leaves behind their models: a new alias, or an old one
