@@ -249,7 +249,7 @@ func (t *txn) followCost(x *correction) {
 			if !ok {
 				return 0
 			}
-			if by != 0 && t.s.version() >= Version10 && x.isBounded(c, part) {
+			if by != 0 && t.s.version() >= Version10 && x.isBounded(c, part, t.s.settings.EstimatesSince) {
 				return max(-counts, x.followEstimate(c, rate, part, usd+by))
 			}
 			return max(-counts, rate.Of(usd+by, c.Decimals)-rate.Of(usd, c.Decimals))

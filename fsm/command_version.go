@@ -118,6 +118,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	if from < Version8 && c.To >= Version8 {
 		t.capSlices(&s)
 	}
+	if from < Version10 && c.To >= Version10 && len(t.s.accounts) > 0 {
+		s.EstimatesSince = t.s.now
+	}
 	t.adoptZones(&s, from)
 	t.putSettings(&s)
 	if from == Version1 {

@@ -141,10 +141,10 @@ func (e *correctedEvent) countDerived(l *Line) {
 }
 
 // isBounded reports whether a part's derived amount follows an estimate, and not its cost. For a repricing, a reservation that
-// was charged without an estimate has that charge as its bound: nobody knows what the call has used.
-func (x *correction) isBounded(c *Capability, part int) bool {
+// was charged before there were estimates has that charge as its bound: nobody knows what the call has used.
+func (x *correction) isBounded(c *Capability, part int, estimatesSince int64) bool {
 	wasChargedInFull := x.event.estimated[partCapability{part, c.ID}] > 0
-	repricesWorstCase := x.c.Kind == KindReprice && wasChargedInFull
+	repricesWorstCase := x.c.Kind == KindReprice && wasChargedInFull && x.event.line.Settled <= estimatesSince
 	return repricesWorstCase || x.event.line.Event.HasEstimate()
 }
 

@@ -29,6 +29,8 @@ type Settings struct {
 
 	ZoneRules period.Rules `msgpack:"zr,omitempty"` // from Version9 on
 
+	EstimatesSince int64 `msgpack:"es,omitempty"` // the upgrade to Version10; an earlier line may be a worst case without saying so
+
 	// From Version10 on; see plan_close.go and plan_list.go.
 	PeriodsHeldUntil int64  `msgpack:"ph,omitempty"` // by a restore
 	BackupAt         int64  `msgpack:"bk,omitempty"` // the time of that restore's backup

@@ -1,7 +1,6 @@
 package producttest
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -23,22 +22,15 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 			in.do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit", "from_cost": object{"rate": "1000000"}}}})
 			in.do("PUT "+account+"/assignments", object{"assignments": []object{{"entity": "acme", "capability": "credits", "limit": int64(1e12), "cadence": "never"}}})
 			random := rand.New(rand.NewPCG(*firstSeed, 0))
-			for n := range 18 {
+			for n := range 12 {
 				id, runs := fmt.Sprint("m", n), int64(1+n%2)
 				input, limit, seen := 1+random.Int64N(900), 1000+random.Int64N(9000), random.Int64N(2000)
-				hasEstimate := n < 12 // gateways up to 0.8.0 send none
-				var firstCharge int64
 				setPrices := func() (credits int64) {
 					perInput, perOutput := 1+random.Int64N(9), 1+random.Int64N(9)
 					prices := object{"input_cost_per_token": float64(perInput) / 1e6, "output_cost_per_token": float64(perOutput) / 1e6}
 					in.do("PUT /v1/prices/overrides/"+id+"?effective_at=1999-12-31T00:00:00Z", prices)
 					if version < fsm.Version10 {
 						return runs * (input*perInput + limit*perOutput)
-					}
-					if !hasEstimate {
-						worstCase := runs * (input*perInput + limit*perOutput)
-						firstCharge = cmp.Or(firstCharge, worstCase)
-						return min(firstCharge, worstCase)
 					}
 					return runs * (input*perInput + min(seen, limit)*perOutput)
 				}
@@ -57,9 +49,7 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 				}
 				usage, estimate := object{"input_tokens": input, "output_tokens": limit}, fmt.Sprintf("input_tokens=%d,output_tokens=%d", input, seen)
 				event := object{"id": id, "account": "acme", "entities": []string{"acme"}, "model": id, "basis": "held", "usage": usage}
-				if hasEstimate {
-					event["metadata"] = object{"bursar.estimate": estimate + ";" + estimate}
-				}
+				event["metadata"] = object{"bursar.estimate": estimate + ";" + estimate}
 				if runs > 1 {
 					event["parts"] = []object{{"model": id, "usage": usage}}
 				}
@@ -69,7 +59,7 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 				expect("a repricing", reprice())
 				want = reprice()
 				expect("a second repricing", want)
-				if runs == 1 && hasEstimate && version >= fsm.Version10 {
+				if runs == 1 && version >= fsm.Version10 {
 					for _, cost := range []int64{want + 1, want - 1, want + 2, 1} {
 						in.do("POST "+account+"/adjustments", object{"id": fmt.Sprint(id, cost), "event_id": id, "kind": "adjust", "usage": object{"usd": 1000 * cost}})
 						expect("an adjustment", min(want, cost))
@@ -83,4 +73,41 @@ func TestCreditsFollowTheEstimateThroughCorrections(t *testing.T) {
 			in.verify("acme")
 		})
 	}
+}
+
+// Gateways up to 0.8.0 send no estimate, so their held line may be a worst case.
+func TestNoRepricingRaisesTheCreditsOfAnOlderHeldLine(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const account = "/v1/accounts/acme"
+		in := newInstall(t, time.Now(), fsm.Version9)
+		in.do("PUT "+account, object{"name": "Acme"})
+		in.do("PUT /v1/capabilities", object{"capabilities": []object{{"id": "credits", "unit": "credit", "from_cost": object{"rate": "1000000"}}}})
+		in.do("PUT "+account+"/assignments", object{"assignments": []object{{"entity": "acme", "capability": "credits", "limit": int64(1e12), "cadence": "never"}}})
+		setPrice := func(price int64) {
+			prices := object{"input_cost_per_token": 0, "output_cost_per_token": float64(price) / 1e6}
+			in.do("PUT /v1/prices/overrides/m?effective_at=1999-12-31T00:00:00Z", prices)
+		}
+		charge := func(id string) {
+			in.ingest(object{"id": id, "account": "acme", "entities": []string{"acme"}, "model": "m", "basis": "held", "usage": object{"output_tokens": 100}})
+		}
+		setPrice(4)
+		charge("older")
+		in.version = fsm.LatestVersion
+		in.restartAt(time.Now().Add(time.Minute), true)
+		time.Sleep(time.Second)
+		charge("newer")
+		for _, price := range []int64{8, 2, 3, 9} {
+			setPrice(price)
+			in.do("POST "+account+"/adjustments/reprice", object{"model": "m"})
+			got := map[string]int64{}
+			for _, line := range decoded[client.List[client.LedgerLine]](in.do("GET "+account+"/ledger", nil)).Items {
+				got[line.EventID] += line.Usage["credits"]
+			}
+			if got["older"] != 100*min(4, price) || got["newer"] != 100*price {
+				t.Errorf("at a price of %d, the credits are %v", price, got)
+			}
+		}
+		in.verify("acme")
+	})
 }
