@@ -117,7 +117,8 @@ func (p *run) isStricter(a, other *fsm.Assignment) bool {
 	}
 	alike := *a
 	alike.Cadence = other.Cadence
-	allowsNoMore := a.Leased() && !isPrepaid(a) && a.Limit <= other.Limit && countsAllOf(&alike, other)
+	mayHaveCredits := a.Cadence.Every == fsm.EveryNever
+	allowsNoMore := a.Leased() && !mayHaveCredits && a.Limit <= other.Limit && countsAllOf(&alike, other)
 	return allowsNoMore && length(a.Cadence) > length(other.Cadence)
 }
 

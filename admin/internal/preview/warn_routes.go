@@ -43,7 +43,8 @@ func (p *run) warnOfTakenModels(ctx context.Context, before, after []gateway.Pro
 		if len(gateway.Candidates(after[at:at+1], name)) == 0 {
 			continue
 		}
-		if work += len(after); work > maxRouteComparisons {
+		work += len(after)
+		if work > maxRouteComparisons {
 			p.out.Sample = true
 			break
 		}
@@ -83,7 +84,8 @@ func (p *run) warnOfUnservedModels(ctx context.Context, before, after []gateway.
 		if !surelyServes(written, name) {
 			continue
 		}
-		if work += len(after); work > maxRouteComparisons {
+		work += len(after)
+		if work > maxRouteComparisons {
 			p.out.Sample = true
 			break
 		}
