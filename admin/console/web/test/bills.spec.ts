@@ -10,9 +10,10 @@ test("a bill and a refund are booked, and the refund is reversed", async ({ open
   const book = () => form.getByRole("button", { name: "Book", exact: true }).click();
 
   await page.getByRole("button", { name: "Book a bill" }).click();
-  await form.getByRole("combobox", { name: "Vendor" }).fill("claude");
   const buffer = Buffer.from("user_email,total_net_spend_usd\nkim@example.test,60\n");
-  await form.locator("input[type=file]").setInputFiles({ name: "bill.csv", mimeType: "text/csv", buffer });
+  const today = new Date().toISOString().slice(0, 10);
+  const name = `spend-${today.slice(0, 8)}01-to-${today}.csv`;
+  await form.locator("input[type=file]").setInputFiles({ name, mimeType: "text/csv", buffer });
   await expect(form.getByRole("region", { name: "Unknown people" })).toContainText("kim@example.test: $60.00");
   await book();
   await expect(total).toContainText("$60.00");
