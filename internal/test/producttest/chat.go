@@ -293,7 +293,9 @@ func (c *chat) complete(lines []ledgerLine) {
 	}
 	if !slices.ContainsFunc(t.chats, c.learnsFrom) {
 		c.Unforeseen = deployments[books.model]
-		c.Unanswered = c.gateway.crashedIn(c.span) && c.Bills[c.Name].Least.Output <= 0
+		savedNothing := c.gateway.crashedIn(c.span) && c.Bills[c.Name].Least.Output <= 0
+		heardNothing := books.style == "unasked" && c.hungUp() && c.response.Code != http.StatusOK
+		c.Unanswered = savedNothing || heardNothing
 	}
 	life := oracle.Span{From: c.Admitted.From, To: c.Settled.To}
 	ungoverned := len(lines) == 0 || lines[0].Reservation == ""

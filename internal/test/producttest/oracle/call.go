@@ -65,7 +65,7 @@ type Call struct {
 
 	// Unforeseen is a name of the model that the gateway could not know before the response.
 	Unforeseen string
-	// Unanswered says that the gateway crashed before it had saved anything of the response, so Unforeseen may stay unknown.
+	// Unanswered says that the gateway has heard or saved nothing of the response, so Unforeseen may stay unknown.
 	Unanswered bool
 	// AddedSubject is a subject that the event names and the check did not.
 	AddedSubject string
