@@ -168,6 +168,8 @@ func (l *leadership) insist(step func() error) bool {
 // does.
 func (l *leadership) firstEntry() error {
 	_, _, err := l.n.apply(l.ctx, nil)
+	// A node that has just restarted knows the time of the earlier entries only now.
+	l.n.machine.View(func(v *fsm.View) { l.ledUntil = max(l.ledUntil, v.Now()) })
 	return err
 }
 
