@@ -34,7 +34,7 @@ type CreditGrant struct {
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 
 	OfPlan  bool   `json:"of_plan,omitempty" readOnly:"true" doc:"the customer's plan renews and ends it. amount is then that of the present period, with roll-over"`
-	Warning string `json:"warning,omitempty" readOnly:"true" doc:"in the response to a write: a policy's budget may keep the credits from being spent"`
+	Warning string `json:"warning,omitempty" readOnly:"true" doc:"in the response to a write: a policy's budget may keep the credits from being spent, or the grant cannot count from its as_of after a restore"`
 }
 
 // CreditDebit takes credits back, also spent ones, as after a chargeback. What the grants cannot pay is an overdraft.

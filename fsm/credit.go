@@ -337,6 +337,7 @@ type creditChange struct {
 
 	settlesPeriods bool  // the cluster is at Version10, or a statement is read
 	isRestoring    bool  // a restore holds periods and leftovers
+	isFinal        bool  // no replay may undo the change
 	served         int64 // see state.served
 }
 
@@ -353,7 +354,6 @@ func (x *creditChange) begin(c *Credits, zones period.Rules, used, held int64) {
 	*x = creditChange{Credits: *c, zones: zones, used: used, held: held, tracks: c.Payer != paidByOverdraft}
 	x.Grants, x.Leftovers, x.ended = grants, slices.Clone(c.Leftovers), slices.Clone(c.Retired)
 	x.Closing = slices.Clone(c.Closing)
-	x.Checkpoint = nil
 }
 
 // draw spreads the usage that no grant has paid yet over the live grants, in order. Then they pay what debits owe.

@@ -96,15 +96,29 @@ func (t *txn) applyGrantCredits(c GrantCredits) *Error {
 	if err := t.beginCredits(r, b).admits(&terms); err != nil {
 		return err
 	}
-	at := t.countsFrom(r, c.AsOf)
-	x := t.beginCreditsAt(r, b, at)
-	g := x.add(terms, at)
-	t.put(creditIDKey(c.Account, c.Assignment, g.ID), g.Seq)
-	t.put(creditGrantKey(c.Account, c.Assignment, g.Seq), &g)
-	t.keepCreditsAt(r, b, x, at)
+	g := t.addGrant(r, b, terms, t.countsFrom(r, c.AsOf))
 	b.topUp(t.roster, t.s.sliceCap(r, b))
 	t.audit(actionCreditPut, c.Account, c.Assignment, nil, g.document())
 	return nil
+}
+
+// addGrant makes a grant that counts from a time, and returns it.
+func (t *txn) addGrant(r *record, b *cachedBudget, terms CreditTerms, at int64) CreditGrant {
+	a := t.s.assignment(r)
+	step := creditStep{At: at, Grant: &terms}
+	if at < t.s.now {
+		t.repeatSale(r, b, step)
+		t.followPlan(t.s.accounts[a.Account], a.Spender())
+		g, _ := t.storedGrant(a.Account, a.ID, terms.ID)
+		return g
+	}
+	x := t.beginCredits(r, b)
+	t.journalWrite(r, x, step)
+	g := x.add(terms, at)
+	t.put(creditIDKey(a.Account, a.ID, g.ID), g.Seq)
+	t.put(creditGrantKey(a.Account, a.ID, g.Seq), &g)
+	t.keepCredits(r, b, x)
+	return g
 }
 
 func (t *txn) applyVoidCredits(c VoidCredits) *Error {
@@ -129,6 +143,7 @@ func (t *txn) applyVoidCredits(c VoidCredits) *Error {
 		return nil
 	}
 	was := g.document()
+	t.journalWrite(r, x, creditStep{Void: g.ID})
 	x.void(g, t.s.now)
 	x.arrange()
 	t.keepCredits(r, b, x)
@@ -157,6 +172,7 @@ func (t *txn) applyEndCredits(c EndCredits) *Error {
 		return ownedByPlan(g.ID, r.of.ID)
 	}
 	was := g.document()
+	t.journalWrite(r, x, creditStep{End: g.ID})
 	g.Stopped = true
 	x.draw()
 	t.keepCredits(r, b, x)
@@ -314,13 +330,19 @@ func (t *txn) beginCredits(r *record, b *cachedBudget) *creditChange {
 // copyCredits returns a copy of the credits of a budget, as they are.
 func (t *txn) copyCredits(r *record, b *cachedBudget) *creditChange {
 	x := cmp.Or(b.Credits, &Credits{}).change(t.s.zoneRules(), b.Used, b.Held)
+	x.Checkpoint = t.checkpointOf(r, &b.Budget)
+	t.configureCredits(r, x)
+	return x
+}
+
+// configureCredits gives a change the rules of its account and of the cluster's version.
+func (t *txn) configureCredits(r *record, x *creditChange) {
 	x.Timezone, x.tracks = t.s.accounts[r.account()].Zone(), t.s.version() >= Version7
 	if t.s.version() >= Version9 {
 		x.keepsRevenue, x.armsThresholds, x.termsOf = true, true, t.s.allowances(r.account())
 	}
 	x.isRestoring, x.served = t.s.holdsPeriods(t.s.now), t.s.served(t.s.now)
 	x.settlesPeriods = t.s.version() >= Version10 || x.isRestoring // a restore raises the version only in its second step
-	return x
 }
 
 // keepCredits makes a change the budget's credits. It reads nothing, so an entry with events only may call it.
@@ -336,6 +358,11 @@ func (t *txn) keepCredits(r *record, b *cachedBudget, x *creditChange) {
 	}
 	kept := x.Credits
 	kept.Grants, kept.Leftovers = slices.Clone(x.Grants), slices.Clone(x.Leftovers) // without room for more
+	isFinal := x.isFinal || len(x.periods) > 0                                      // a written row never changes
+	if isFinal && kept.Checkpoint != nil {
+		t.restartJournal(r, &kept, x.used)
+		x.Checkpoint = kept.Checkpoint
+	}
 	b.Credits = &kept
 	b.setLimit(b.ownLimit(r.limit, false), t.roster)
 	t.touch(&b.Budget)
@@ -378,6 +405,8 @@ func (t *txn) closeCredits(r *record) {
 	if x.Plan != nil {
 		t.del(resumedUsageKey(a.Account, a.Num))
 	}
+	t.deleteJournals(a, x)
+	t.s.noteClosing(r.num, &x.Credits)
 	x.voidAll(t.s.now)
 	for _, was := range live {
 		t.audit(actionCreditVoid, a.Account, a.ID, was.document(), x.find(was.ID).document())

@@ -193,15 +193,13 @@ func (t *txn) payCredits(r *record, b *cachedBudget, e *Event, l *Charge, s sett
 		return
 	}
 	admitted := t.admittedAt(e, l, s.row)
+	t.journalCall(r, b, lineStep{CalledAt: e.At, Amount: l.Amount, Admitted: admitted, Replaces: s.replaces})
 	lateAt := t.lateAt(b.Credits, e.At, admitted, s.replaces != 0)
 	if s.replaces == 0 && lateAt == 0 && b.Credits.paysAsBefore(b.Used, l.Amount, admitted) {
 		return
 	}
 	x, a, line := t.beginCredits(r, b), t.s.assignment(r), t.nextLine(r)
-	first := func(p creditPeriod) bool { return admitted != 0 && p.contains(admitted) }
-	if s.replaces != 0 {
-		first = amongPayers(t.paymentsOf(a, s.replaces, 0))
-	}
+	first := t.firstPayers(a, admitted, s.replaces)
 	paid := x.spend(min(l.Amount, math.MaxInt64-x.used), line, first, lateAt)
 	// A batch's results may be thousands of lines that one leftover pays, and they share one row. While anything is
 	// overdrawn the overdraft stays the payer, because draw notes repayments only then.
@@ -212,6 +210,14 @@ func (t *txn) payCredits(r *record, b *cachedBudget, e *Event, l *Charge, s sett
 	if len(paid) != 1 || !x.isStoredPayer(paid[0].By) {
 		t.put(paymentKey(a, rowsOfPayments, line), paid)
 	}
+}
+
+// firstPayers chooses the periods that pay first for a call: those of the line that it replaces, or else of its reservation.
+func (t *txn) firstPayers(a *Assignment, admitted int64, replaces uint64) func(creditPeriod) bool {
+	if replaces != 0 {
+		return amongPayers(t.paymentsOf(a, replaces, 0))
+	}
+	return func(p creditPeriod) bool { return admitted != 0 && p.contains(admitted) }
 }
 
 // nextLine returns the number of the next line in the ledger of r's account.
@@ -265,13 +271,14 @@ func (t *txn) chargeCorrection(tn *tenant, e *correctedEvent, key BudgetKey, amo
 	b, a := t.materialized(r, 0), t.s.assignment(r)
 	x, paid := t.beginCredits(r, b), t.paymentsOf(a, e.line.Seq, e.amounts[key])
 	lateAt := t.lateAt(b.Credits, e.line.Event.At, 0, true)
+	t.journalWrite(r, x, creditStep{Correction: &lineStep{Line: e.line.Seq, CalledAt: e.line.Event.At, Amount: amount, Paid: paid}})
 	// The limit rises before Used and falls after it, or the budget would become tight in between.
 	if amount > 0 {
 		paid = append(paid, x.spend(min(amount, math.MaxInt64-x.used), t.nextLine(r), amongPayers(paid), lateAt)...)
 		t.keepCredits(r, b, x)
 		t.charge(tn, key, amount)
 	} else {
-		refund{t, x, a, lateAt}.ofLine(e.line.Seq, paid, min(-amount, x.used))
+		refund{t, x, a, lateAt, t.s.now}.ofLine(e.line.Seq, paid, min(-amount, x.used))
 		t.charge(tn, key, amount)
 		t.keepCredits(r, b, x)
 	}
@@ -286,6 +293,7 @@ type refund struct {
 	a *Assignment
 
 	lateAt int64 // see txn.lateAt
+	now    int64
 }
 
 // ofLine gives an amount back to a line's payers, and takes it off their payments.
@@ -367,7 +375,7 @@ func (f refund) toGrant(p creditPeriod, amount int64) {
 		x.addOverage(c, -amount)
 		return
 	}
-	onlySpent := g.Ended == CreditDepleted && g.Until > f.t.s.now
+	onlySpent := g.Ended == CreditDepleted && g.Until > f.now
 	switch periodGoesOn := p.is(g.period()) && (g.Ended == "" || onlySpent); {
 	case !periodGoesOn || g.PausedAt != 0:
 		g.Used, x.Drawn = g.Used-amount, x.Drawn-amount

@@ -13,14 +13,20 @@ import "cmp"
 // lateAt returns the time by which an amount is paid, or 0 if the present grants, its reservation or its earlier payers
 // decide alone. at is the event's time, and admitted is 0 without a reservation.
 func (t *txn) lateAt(c *Credits, at, admitted int64, hasPayers bool) int64 {
-	at = cmp.Or(admitted, at)
 	goesByDate := c.Plan != nil || t.s.holdsPeriods(t.s.now)
-	switch {
-	case !goesByDate || t.s.version() < Version10:
+	if !goesByDate || t.s.version() < Version10 {
 		return 0
+	}
+	return c.lateAt(at, admitted, hasPayers, t.s.now)
+}
+
+// lateAt is txn.lateAt for credits that go by date.
+func (c *Credits) lateAt(at, admitted int64, hasPayers bool, now int64) int64 {
+	at = cmp.Or(admitted, at)
+	switch {
 	case c.closingAt(at) != nil:
 		return at
-	case admitted != 0 || hasPayers || at >= t.s.now:
+	case admitted != 0 || hasPayers || at >= now:
 		return 0
 	case c.Plan.wasPreviousAt(at) || c.hasLeftoverFor(at):
 		return at

@@ -66,7 +66,6 @@ func (t *txn) renewCredits(r *record, b *cachedBudget, by int64) {
 	if x.catchUp(by); x.tracks {
 		x.draw() // also at the turn of a month, so that the payer is known
 	}
-	x.keepCheckpoint(&b.Budget)
 	t.keepCredits(r, b, x)
 
 	actor, id := t.cmd.Actor, t.s.assignment(r).ID
@@ -147,6 +146,7 @@ func (t *txn) resetCredits(r *record) {
 	}
 	b, a := t.materialized(r, 0), t.s.assignment(r)
 	x := t.beginCredits(r, b)
+	x.isFinal = true // the times of a journal are those of the wrong clock
 	if month, _, _ := MonthAt(x.zones.Zone(x.Timezone), t.s.now); x.Month.Month > month {
 		x.openMonth(t.s.now)
 		x.closed = append(x.closed, scanAll[CreditMonth](t, creditPrefix(a.Account, a.ID, creditMonths))...)

@@ -1,47 +1,15 @@
 package fsm
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "slices"
 
 // The hazard: after a restore, the operator repeats the plans and grants that the backup lacks. If they counted from then on,
 // the calls that they had paid for would become overage.
 //
 //	INV16  While a restore holds periods, a plan or grant with its time leaves the credits as if it had come at that time.
 //
-// Renewals since the backup are undone for it, and made again. That is possible until anything else changes the credits.
-// From then on, a write counts from the latest renewal at the earliest.
-
-// creditCheckpoint is a budget before the renewals that followed a restore. Every other change of its credits drops it.
-type creditCheckpoint struct {
-	Credits Credits `msgpack:"c"`
-	Used    int64   `msgpack:"u,omitempty"`
-	Held    int64   `msgpack:"h,omitempty"`
-}
-
-// checkpoint returns nil unless the budget can go back. Most usage changes only Used.
-func (b *Budget) checkpoint() *creditCheckpoint {
-	if b.Credits == nil {
-		return nil
-	}
-	if c := b.Credits.Checkpoint; c != nil && c.Used == b.Used && c.Held == b.Held {
-		return c
-	}
-	return nil
-}
-
-// keepCheckpoint follows a renewal. b is the budget before it.
-func (x *creditChange) keepCheckpoint(b *Budget) {
-	if !x.isRestoring || len(x.periods) > 0 { // a written row never changes
-		return
-	}
-	x.Checkpoint = b.checkpoint()
-	if x.Checkpoint == nil {
-		x.Checkpoint = &creditCheckpoint{Credits: *b.Credits, Used: b.Used, Held: b.Held}
-		x.Checkpoint.Credits.Checkpoint = nil
-	}
-}
+// Live calls, resent calls and repeated sales come in any order. So the budget keeps a journal (credit_journal.go), which is
+// replayed in the order of time (credit_replay.go): for each such write, and once more before the rows are written.
+// Where that is not possible, a RepeatGap tells the writer.
 
 // changedAt returns the time of the latest grant, renewal, expiry or change of plans.
 func (c *Credits) changedAt() (at int64) {
@@ -63,11 +31,11 @@ func (t *txn) countsFrom(r *record, asOf int64) int64 {
 		return t.s.now
 	}
 	at := max(asOf, t.s.settings.BackupAt)
-	if credits := r.credits(); credits != nil {
-		if c := r.budgets.checkpoint(); c != nil {
-			credits = &c.Credits
-		}
-		at = max(at, credits.changedAt())
+	switch {
+	case t.journalLength(r) == maxReplayed:
+		at = max(at, r.credits().changedAt())
+	case r.credits() != nil:
+		at = max(at, t.checkpointOf(r, &r.budgets.Budget).From)
 	}
 	return min(at, t.s.now)
 }
@@ -94,68 +62,95 @@ func (t *txn) firstMadeAt(put *PlanPut, p *CustomerPlan) int64 {
 	return put.AsOf
 }
 
-// beginCreditsAt is beginCredits for a time from countsFrom. It may write, and keepCreditsAt must follow.
-func (t *txn) beginCreditsAt(r *record, b *cachedBudget, at int64) *creditChange {
-	if at == t.s.now {
-		return t.beginCredits(r, b)
-	}
-	if c := b.checkpoint(); c != nil {
-		t.undoRenewals(r, b, c.Credits)
+// repeatSale makes a plan or a grant as of a time from countsFrom.
+func (t *txn) repeatSale(r *record, b *cachedBudget, sale creditStep) {
+	if t.journalLength(r) == maxReplayed {
+		b.Credits = new(*b.Credits)
+		t.restartJournal(r, b.Credits, b.Used)
 	}
 	x := t.copyCredits(r, b)
-	if b.Credits == nil {
-		x.openMonth(at)
-		x.arrange()
-	}
-	x.catchUp(at)
-	x.draw()
-	return x
+	t.journalWrite(r, x, sale)
+	t.keepCredits(r, b, t.replayCredits(r, b, x.Checkpoint))
 }
 
-// keepCreditsAt keeps a change, and makes the renewals since its time.
-func (t *txn) keepCreditsAt(r *record, b *cachedBudget, x *creditChange, at int64) {
+// checkReplays refuses a list of plans whose journals are too long for one entry.
+func (t *txn) checkReplays(tn *tenant, writes []*PlanPut) *Error {
+	steps := 0
+	for i, put := range writes {
+		r := tn.entities[put.Entity].planRecord()
+		if r == nil && put.terms() != nil {
+			r = tn.entities[put.Entity].prepaidRecord(put.terms().Capability)
+		}
+		if t.firstMadeAt(put, r.credits().plan()) != 0 {
+			steps += t.journalLength(r)
+		}
+		if steps > maxReplayed {
+			return conflict("these customers have over %d calls since the restore to count again; send the first %d, and then the rest", maxReplayed, i)
+		}
+	}
+	return nil
+}
+
+// endJournal follows the hold. It puts the calls that came after a repeated sale in their place, and returns the steps read.
+func (t *txn) endJournal(r *record, b *cachedBudget) (steps int) {
+	c := b.Credits.Checkpoint
+	if c == nil {
+		return 0
+	}
+	if c.HasRepeats {
+		steps = t.journalLength(r)
+	}
+	x := t.beginCredits(r, b)
+	if steps > 0 && steps < maxReplayed {
+		x = t.replayCredits(r, b, c)
+	}
+	t.deleteJournals(t.s.assignment(r), x)
 	t.keepCredits(r, b, x)
-	if at < t.s.now {
-		t.updateCredits(b)
+	t.followPlan(t.s.accounts[r.account()], Spender{Entity: r.of.ID})
+	return steps
+}
+
+// RepeatGap says how a write that a restore has lost differs from its repetition.
+type RepeatGap struct {
+	CountsFrom      int64
+	IsLate          bool // CountsFrom is after the time at which it was first made
+	HasUndatedCalls bool // calls that came before the repetition count as made before CountsFrom
+}
+
+// WasLost reports whether a time is between the latest restore and its backup.
+func (v *View) WasLost(at int64) bool {
+	s := v.s.settings
+	return s != nil && s.BackupAt <= at && at < max(s.RestoredAt, s.PeriodsHeldUntil-restoreHold)
+}
+
+// RepeatGapOf returns the gap of a write to a budget, which was first made at asOf and counts from a time.
+func (v *View) RepeatGapOf(assignment uint64, asOf, countsFrom int64) RepeatGap {
+	credits := v.s.records.get(assignment).credits()
+	if credits == nil || asOf == 0 || !v.WasLost(asOf) {
+		return RepeatGap{}
+	}
+	return RepeatGap{
+		CountsFrom:      countsFrom,
+		IsLate:          countsFrom > asOf,
+		HasUndatedCalls: credits.Checkpoint != nil && asOf < credits.Checkpoint.UndatedUntil,
 	}
 }
 
-// undoRenewals gives a budget its earlier credits, and deletes the rows that renewals have written since.
-func (t *txn) undoRenewals(r *record, b *cachedBudget, earlier Credits) {
-	a, present := t.s.assignment(r), b.Credits
-	for _, g := range scanAll[CreditGrant](t, creditPrefix(a.Account, a.ID, creditGrants)) {
-		if g.Seq > earlier.Made {
-			t.del(creditIDKey(a.Account, a.ID, g.ID))
-			t.del(creditGrantKey(a.Account, a.ID, g.Seq))
+// PlanRepeatGap is RepeatGapOf for the write of a plan that has just been made.
+func (v *View) PlanRepeatGap(account string, put *PlanPut) RepeatGap {
+	a, b := v.PlanBudget(account, put.Entity, v.s.now)
+	if a == nil {
+		return RepeatGap{}
+	}
+	c := b.Credits.Checkpoint
+	if c == nil {
+		return v.RepeatGapOf(a.Num, put.AsOf, b.Credits.Plan.At)
+	}
+	asOf := put.AsOf
+	if anchor := put.Request.Anchor; anchor != nil {
+		if asOf == 0 || *anchor == c.PlanAt { // see firstMadeAt
+			asOf = *anchor
 		}
 	}
-	for _, g := range earlier.Grants {
-		t.put(creditGrantKey(a.Account, a.ID, g.Seq), &g)
-	}
-	for seq := earlier.Month.Seq; seq < present.Month.Seq; seq++ {
-		t.del(creditMonthKey(a.Account, a.ID, seq))
-	}
-	for _, key := range t.repaymentsAfter(a, earlier.Repayments) {
-		t.del(key)
-	}
-	earlier.PayerSince = -1 // so that the next payer gets a row; those in between have paid no line
-	if earlier.Plan != nil {
-		earlier.Plan = new(*earlier.Plan)
-		earlier.Plan.Bound = present.Plan.Bound
-		earlier.Plan.Followed = present.Plan.Followed
-	}
-	b.Credits = &earlier
-}
-
-// repaymentsAfter returns the keys of a budget's repayments beyond a number of them.
-func (t *txn) repaymentsAfter(a *Assignment, count uint64) (keys [][]byte) {
-	lower, upper := prefixRange(paymentPrefix(a, rowsOfRepayments))
-	_ = t.scan(lower, upper, true, func(key, _ []byte) (bool, error) { // t has the error
-		isLater := binary.BigEndian.Uint64(key[len(key)-8:]) > count
-		if isLater {
-			keys = append(keys, slices.Clone(key))
-		}
-		return isLater, nil
-	})
-	return keys
+	return v.RepeatGapOf(a.Num, asOf, c.PlanAt)
 }

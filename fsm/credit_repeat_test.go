@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -11,16 +12,11 @@ import (
 	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
-// randomSale returns a pack or a change of plans, with its time. After a pack, a change begins a period: the calls come
-// after all sales, so an upgrade would also pay what the pack had paid before it.
-func randomSale(rnd *rand.Rand, s subscriber, earlier []Body) Body {
-	choices := 4
-	if slices.ContainsFunc(earlier, func(b Body) bool { return b.kind() == kindGrantCredits }) {
-		choices = 2
-	}
+// randomSale returns a pack or a change of plans, with its time.
+func randomSale(rnd *rand.Rand, s subscriber) Body {
 	put := withOverage([]string{"free", "pro", "max"}[rnd.IntN(3)])
 	put.AsOf = s.now
-	switch hasPlan := s.at(s.now).Credits.plan() != nil; rnd.IntN(choices) {
+	switch hasPlan := s.at(s.now).Credits.plan() != nil; rnd.IntN(4) {
 	case 0:
 		if hasPlan {
 			pack := CreditTerms{ID: fmt.Sprint("pack", s.now), Amount: 700, Priority: DefaultCreditPriority, Price: priceOf(900)}
@@ -35,8 +31,51 @@ func randomSale(rnd *rand.Rand, s subscriber, earlier []Body) Body {
 	return PutPlans{Account: "acme", Items: []PlanPut{put}}
 }
 
+// randomLiveStep returns something that a customer or its vendor does after a restore.
+func randomLiveStep(rnd *rand.Rand, hasPlan bool) func(subscriber) {
+	amount := 1 + rnd.Int64N(900)
+	kind := rnd.IntN(6)
+	return func(s subscriber) {
+		id := fmt.Sprint("live", s.now)
+		switch {
+		case kind == 0:
+			s.refund(s.payAt(s.now, amount))
+		case kind == 1:
+			s.must(DebitCredits{Account: "acme", Assignment: s.a.ID, Terms: DebitTerms{ID: id, Amount: amount, Grant: "welcome"}})
+		case kind == 2:
+			s.grant(CreditTerms{ID: id, Amount: amount, Price: priceOf(amount)})
+			s.must(VoidCredits{Account: "acme", Assignment: s.a.ID, Grant: id})
+		case kind == 3 && hasPlan:
+			s.state(s.now, amount)
+		default:
+			s.payAt(s.now, amount)
+		}
+	}
+}
+
+// interleave merges lists at random, and keeps the order within each.
+func interleave(rnd *rand.Rand, lists ...[]func()) (merged []func()) {
+	for total := len(slices.Concat(lists...)); len(merged) < total; {
+		if i := rnd.IntN(len(lists)); len(lists[i]) > 0 {
+			merged = append(merged, lists[i][0])
+			lists[i] = lists[i][1:]
+		}
+	}
+	return merged
+}
+
+// kept returns what was sold and not taken back, over all months.
+func (s subscriber) kept() (money int64) {
+	for at := int64(testStart); at <= s.now; _, at = s.m.ZoneRules().Period(*monthly, at) {
+		for _, g := range s.books(at) {
+			money += g.Money.Sold - g.Money.TakenBack
+		}
+	}
+	return money
+}
+
 func TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range uint64(64) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 16))
 			lost, restored := newSubscriber(t), newSubscriber(t)
@@ -50,14 +89,15 @@ func TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime(t *testing.T) {
 				}
 			}
 			var sales []Body
-			var calls [][2]int64
+			var calls []func()
 			for range 1 + rnd.IntN(4) {
 				lost.now += minute + rnd.Int64N(25*dayMS)
-				sales = append(sales, randomSale(rnd, lost, sales))
+				sales = append(sales, randomSale(rnd, lost))
 				lost.must(sales[len(sales)-1])
 				lost.now += minute
 				amount := 1 + rnd.Int64N(1500)
-				calls = append(calls, [2]int64{lost.now, amount})
+				at := lost.now
+				calls = append(calls, func() { restored.payAt(at, amount) })
 				lost.payAt(lost.now, amount)
 			}
 			lost.now += minute + rnd.Int64N(35*dayMS)
@@ -66,28 +106,142 @@ func TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime(t *testing.T) {
 			restored.now = lost.now
 			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
 			restored.reopen()
+			var plans, packs, live []func()
 			for _, sale := range sales {
-				restored.must(sale)
-				restored.must(sale)
+				repeat := func() {
+					restored.must(sale)
+					restored.must(sale)
+				}
+				if sale.kind() == kindGrantCredits {
+					packs = append(packs, repeat)
+				} else {
+					plans = append(plans, repeat)
+				}
 			}
-			for _, call := range calls {
-				restored.payAt(call[0], call[1])
+			for range rnd.IntN(5) {
+				step := randomLiveStep(rnd, seed%4 != 0)
+				live = append(live, func() {
+					for _, s := range []subscriber{lost, restored} {
+						s.now++
+						step(s)
+					}
+				})
+			}
+			rnd.Shuffle(len(calls), reflect.Swapper(calls))
+			rnd.Shuffle(len(packs), reflect.Swapper(packs))
+			for _, step := range interleave(rnd, plans, packs, calls, live, []func(){func() { restored.reopen() }}) {
+				step()
+				sound(t, restored.m)
 			}
 			restored.must(ResumePeriods{})
 
 			outcome := func(s subscriber) string {
 				s.serve(2 * closeWait)
 				remaining, overdraft := new(s.at(s.now)).CreditBalance()
-				return fmt.Sprintf("%d %+v", remaining-overdraft, s.rows())
+				return fmt.Sprintf("%d %d %+v", remaining-overdraft, s.kept(), s.rows())
 			}
 			if diff := cmp.Diff(outcome(lost), outcome(restored)); diff != "" {
-				t.Errorf("the balance and the rows differ:\n%s", diff)
+				t.Errorf("the balance, the money and the rows differ:\n%s", diff)
+			}
+			if len(restored.m.s.closing) > 0 {
+				t.Error("the journal has outlasted the hold")
 			}
 			if backedUp != "" {
 				restored.refund(backedUp)
 			}
 			sound(t, restored.m)
 		})
+	}
+}
+
+// restoreAfterUpgrade restores in the next period, and returns an upgrade that the backup lacks.
+func (s subscriber) restoreAfterUpgrade() PlanPut {
+	upgrade := withOverage("max")
+	upgrade.AsOf = s.now + minute
+	s.now = s.at(s.now).Credits.Plan.Period.End + dayMS
+	s.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
+	return upgrade
+}
+
+func TestARepeatedPlanSaysWhenItCannotCountFromItsTime(t *testing.T) {
+	calls := func(s subscriber, count int) {
+		for range count / 500 {
+			events := make([]Event, 500)
+			for i := range events {
+				events[i] = s.dated(s.now-int64(i), 1)
+			}
+			s.must(settle(1, events...))
+		}
+	}
+	for name, c := range map[string]struct {
+		before func(subscriber, *PlanPut)
+		isLate bool
+	}{
+		"many calls":     {func(s subscriber, _ *PlanPut) { calls(s, maxReplayed-500) }, false},
+		"too many calls": {func(s subscriber, _ *PlanPut) { calls(s, maxReplayed) }, true},
+		"a pause":        {func(_ subscriber, put *PlanPut) { put.Request.Paused = true }, true},
+		"a later plan":   {func(s subscriber, _ *PlanPut) { s.put(onPlan("free")) }, true},
+		"after the hold": {func(s subscriber, _ *PlanPut) { s.must(ResumePeriods{}); s.serve(minute) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := payingSubscriber(t, LatestVersion)
+			upgrade := s.restoreAfterUpgrade()
+			c.before(s, &upgrade)
+			s.put(upgrade)
+			s.m.View(func(v *View) {
+				if gap := v.PlanRepeatGap("acme", &upgrade); gap.IsLate != c.isLate {
+					t.Errorf("a write as of %d has the gap %+v", upgrade.AsOf, gap)
+				}
+			})
+			sound(t, s.m)
+		})
+	}
+}
+
+func TestARepeatedSaleKeepsReservationsAndRefunds(t *testing.T) {
+	s := payingSubscriber(t, LatestVersion)
+	backedUp := s.pay(100)
+	s.reserve("batch", 300)
+	s.now += minute
+	pack := GrantCredits{Account: "acme", Assignment: s.a.ID, Terms: CreditTerms{ID: "pack", Amount: 50, Priority: 50}, AsOf: s.now}
+	s.now = s.at(s.now).Credits.Plan.Period.End
+	s.restoreInPlace()
+	s.reserve("live", 70)
+	s.refund(backedUp)
+	live := s.payAt(s.now, 10)
+	s.must(pack)
+	s.offers(1400 + 50 + 500 - 70 - 10)
+	s.finish("batch", 300)
+	s.must(ResumePeriods{})
+	s.serve(2 * closeWait)
+	s.refund(live)
+	s.closed(1450, "300/400/300/0")
+}
+
+func TestATotalBringsBackOverageThatWasInvoicedAndRefunded(t *testing.T) {
+	lost := payingSubscriber(t, LatestVersion)
+	began := lost.now
+	call := lost.pay(1400)
+	lost.renew()
+	lost.serve(2 * closeWait)
+	lost.refund(call)
+
+	restored := payingSubscriber(t, LatestVersion)
+	restored.restoreAfterUpgrade()
+	restored.must(ResumePeriods{})
+	restored.serve(2 * closeWait)
+	restored.state(began, 4000+400*5)
+	if restored.kept() != lost.kept() {
+		t.Errorf("the books have %d, and had %d", restored.kept(), lost.kept())
+	}
+}
+
+func TestATotalIsAtMostThirtyYearsAhead(t *testing.T) {
+	for years, isRefused := range map[int64]bool{30: false, 31: true} {
+		total := totalAt(testStart+years*365*dayMS, 1)
+		if err := total.check(testStart); (err != nil) != isRefused {
+			t.Errorf("%d years ahead: %v", years, err)
+		}
 	}
 }
 

@@ -34,6 +34,7 @@ type Settings struct {
 	// From Version10 on; see plan_close.go and plan_list.go.
 	PeriodsHeldUntil int64  `msgpack:"ph,omitempty"` // by a restore
 	BackupAt         int64  `msgpack:"bk,omitempty"` // the time of that restore's backup
+	RestoredAt       int64  `msgpack:"rat,omitempty"`
 	ServedMS         int64  `msgpack:"sv,omitempty"` // how long the cluster has served while periods waited
 	ServedUntil      int64  `msgpack:"su,omitempty"` // the time up to which that is counted
 	UnlistedFrom     string `msgpack:"uf,omitempty"` // the key from which older closed periods are in no account's list yet

@@ -72,18 +72,18 @@ func (t *txn) checkBillingDay(r *record, put *PlanPut) *Error {
 
 // prepareFirstPeriod looks for what a customer has had so far. It returns the usage of a policy's budget that the plan
 // replaces.
-func (t *txn) prepareFirstPeriod(r *record, x *creditChange, terms *plan.Allowance) (used int64) {
+func (t *txn) prepareFirstPeriod(r *record, x *creditChange, terms *plan.Allowance, at int64) (used int64) {
 	a, p := t.s.assignment(r), x.Plan
 	if x.Made > 0 {
 		for _, g := range scanAll[CreditGrant](t, creditPrefix(a.Account, a.ID, creditGrants)) {
-			if g.Ended == CreditDepleted && g.Until > t.s.now && g.Until != Forever && x.find(g.ID) == nil {
+			if g.Ended == CreditDepleted && g.Until > at && g.Until != Forever && x.find(g.ID) == nil {
 				x.ended = append(x.ended, g)
 			}
 		}
 	}
 	continueFrom := func(c Cadence) {
 		if p.Anchor == nil {
-			p.Continue(c, x.zones, t.s.now)
+			p.Continue(c, x.zones, at)
 		}
 	}
 	for _, g := range slices.Backward(x.Grants) {
@@ -120,15 +120,25 @@ func (t *txn) policyUsage(m *treeNode) (all []leftBudget) {
 func (t *txn) countOpening(r *record, used int64) {
 	b := t.materialized(r, 0)
 	x := t.beginCredits(r, b)
-	p := x.editPlan()
-	if r.created >= p.Period.Start { // all that a pack has paid is of this period, too
-		p.UsedBefore = min(p.UsedBefore, 0)
-	}
-	p.Opening = used
-	uncounted := max(0, used-(x.used-p.UsedBefore))
-	x.spend(uncounted, t.nextLine(r), func(of creditPeriod) bool { return x.grant(of.Grant).OfPlan }, 0)
-	x.Thresholds.Reached = x.percentUsed(x.used) // the earlier system has sent those alerts
+	uncounted := x.beginOpening(r, used)
+	t.journalWrite(r, x, creditStep{Opening: &openingStep{Used: used, Uncounted: uncounted}})
+	x.spendOpening(uncounted, t.nextLine(r))
 	t.keepCredits(r, b, x)
 	t.charge(t.s.accounts[r.account()], b.Key, uncounted)
 	t.put(resumedUsageKey(r.account(), r.num), &resumedUsage{Used: uncounted})
+}
+
+// beginOpening notes the opening usage, and returns the part of it that the budget has not counted.
+func (x *creditChange) beginOpening(r *record, used int64) (uncounted int64) {
+	p := x.editPlan()
+	if r.created >= p.Period.Start && p.Period.Seq == 1 { // all that a pack has paid is of this period, too
+		p.UsedBefore = min(p.UsedBefore, 0)
+	}
+	p.Opening = used
+	return max(0, used-(x.used-p.UsedBefore))
+}
+
+func (x *creditChange) spendOpening(amount int64, line uint64) {
+	x.spend(amount, line, func(of creditPeriod) bool { return x.grant(of.Grant).OfPlan }, 0)
+	x.Thresholds.Reached = x.percentUsed(x.used) // the earlier system has sent those alerts
 }

@@ -143,7 +143,7 @@ func (t *txn) finishPeriods(r *record, b *cachedBudget, isDue func(*closingPerio
 }
 
 func (s *state) noteClosing(num uint64, c *Credits) {
-	if len(c.Closing) > 0 {
+	if len(c.Closing) > 0 || c.Checkpoint != nil {
 		s.closing[num] = struct{}{}
 	} else {
 		delete(s.closing, num)
@@ -194,9 +194,15 @@ func (t *txn) applyClosePeriods(c ClosePeriods) *Error {
 	}
 	served := t.s.served(t.s.now)
 	t.noteProgress(func(s *Settings) { s.ServedMS, s.ServedUntil = served, t.s.now })
+	replayed := 0
 	for _, num := range c.Assignments {
+		if replayed >= maxReplayed { // the others are still due at the next beat
+			break
+		}
 		if r := t.s.records.get(num); r.credits() != nil && !t.s.accounts[r.account()].purging {
-			t.finishPeriods(r, t.materialized(r, 0), func(p *closingPeriod) bool { return p.isDue(served) })
+			b := t.materialized(r, 0)
+			replayed += t.endJournal(r, b)
+			t.finishPeriods(r, b, func(p *closingPeriod) bool { return p.isDue(served) })
 		}
 	}
 	return nil
@@ -212,7 +218,7 @@ func (v *View) PeriodsToClose(now int64) (next Body, more bool) {
 	var due []uint64
 	served, read := v.s.served(now), 0
 	for num := range v.s.closing { // each search begins at a random place
-		if c := v.s.records.get(num).credits(); c != nil && c.findClosing(func(p *closingPeriod) bool { return p.isDue(served) }) != nil {
+		if c := v.s.records.get(num).credits(); c != nil && c.awaitsClose(served) {
 			due = append(due, num)
 		}
 		read++
@@ -224,14 +230,20 @@ func (v *View) PeriodsToClose(now int64) (next Body, more bool) {
 	return ClosePeriods{Assignments: due}, isListing || len(due) == MaxRenewed
 }
 
+// awaitsClose reports whether ClosePeriods has a journal to end or a row to write.
+func (c *Credits) awaitsClose(served int64) bool {
+	return c.Checkpoint != nil || c.findClosing(func(p *closingPeriod) bool { return p.isDue(served) }) != nil
+}
+
 // holdPeriods follows a restore. A cluster without credits has nothing to hold, and so nothing to resume.
 func (t *txn) holdPeriods() {
+	t.noteProgress(func(s *Settings) {
+		s.BackupAt = t.clockBefore
+		s.RestoredAt = t.s.now
+	})
 	for r := range t.s.records.all() {
 		if r.credits() != nil {
-			t.noteProgress(func(s *Settings) {
-				s.PeriodsHeldUntil = t.s.now + restoreHold
-				s.BackupAt = t.clockBefore
-			})
+			t.noteProgress(func(s *Settings) { s.PeriodsHeldUntil = t.s.now + restoreHold })
 			return
 		}
 	}

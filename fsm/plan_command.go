@@ -109,6 +109,9 @@ func (t *txn) applyPutPlans(c PutPlans) *Error {
 			return err
 		}
 	}
+	if err := t.checkReplays(tn, writes); err != nil {
+		return err
+	}
 	for _, put := range writes {
 		t.putPlan(tn, put, c.Borrowed)
 	}
@@ -250,38 +253,65 @@ func (t *txn) putPlan(tn *tenant, put *PlanPut, borrowed []string) {
 	b := t.materialized(r, 0)
 	was := b.Credits.plan().document()
 
-	at := t.countsFrom(r, t.firstMadeAt(put, b.Credits.plan()))
-	x := t.beginCreditsAt(r, b, at)
-	p := x.editPlan()
-	p.Borrowed = borrowed
-	p.Authors = put.Authors
-	p.FollowEdits(x.termsOf, Forever)
-	if put.Extends {
-		x.extendPeriod(*put.Request.Anchor)
-	}
-	var opening int64
-	if p.Period.Seq == 0 && terms != nil {
-		found := t.prepareFirstPeriod(r, x, terms)
-		opening = *cmp.Or(put.Used, &found)
-	}
-	if opening > 0 { // the allowance pays it, so a pause comes afterwards
-		unpaused := put.Request
-		unpaused.Paused = false
-		x.followStep(p.Set(unpaused, x.zones, at))
-		if t.keepCredits(r, b, x); p.Period.Open {
-			t.countOpening(r, opening)
-		}
-		x = t.beginCredits(r, b)
-		p = x.editPlan()
-	}
-	x.followStep(p.Set(put.Request, x.zones, at))
-	t.keepCreditsAt(r, b, x, at)
+	t.setPlan(r, b, planStep{Put: *put, Borrowed: borrowed, WrittenAt: t.s.now})
+	p := b.Credits.Plan
 	b.topUp(t.roster, t.s.sliceCap(r, b))
 	if keepsBinding := p.Bound == p.Choice.Plan; keepsBinding && p.Authors.SetAt(p.Bound) != "" {
 		t.swapBinding(m, "", p) // the binding passes to an author who stands higher
 	}
 	t.followPlan(tn, Spender{Entity: m.ID})
 	t.auditPlan(r, was)
+}
+
+// setPlan makes a write of a plan in the budget's credits.
+func (t *txn) setPlan(r *record, b *cachedBudget, write planStep) {
+	at := t.countsFrom(r, t.firstMadeAt(&write.Put, b.Credits.plan()))
+	x := t.beginCredits(r, b)
+	if x.Checkpoint != nil { // the latest write decides the plan, so it overtakes no other
+		at = max(at, x.Checkpoint.PlanAt)
+	}
+	opening := t.preparePlan(r, x, &write, t.s.now, Forever)
+	countOpening := func() {
+		if opening > 0 && b.Credits.Plan.Period.Open {
+			t.countOpening(r, opening)
+		}
+	}
+	if at < t.s.now {
+		t.repeatSale(r, b, creditStep{At: at, Plan: &write})
+		countOpening()
+		return
+	}
+	set := func(step *planStep) {
+		t.journalWrite(r, x, creditStep{Plan: step})
+		x.followStep(x.Plan.Set(step.Put.Request, x.zones, t.s.now))
+		t.keepCredits(r, b, x)
+	}
+	if opening > 0 { // the allowance pays it, so a pause comes afterwards
+		unpaused := write
+		unpaused.Put.Request.Paused = false
+		set(&unpaused)
+		countOpening()
+		x = t.beginCredits(r, b)
+		x.editPlan()
+	}
+	set(&write)
+}
+
+// preparePlan does what precedes the request of a write at a time. It returns the opening usage of a first period.
+func (t *txn) preparePlan(r *record, x *creditChange, write *planStep, at, editedBefore int64) (opening int64) {
+	put := &write.Put
+	p := x.editPlan()
+	p.Borrowed = write.Borrowed
+	p.Authors = put.Authors
+	p.FollowEdits(x.termsOf, editedBefore)
+	if put.Extends {
+		x.extendPeriod(*put.Request.Anchor)
+	}
+	if p.Period.Seq != 0 || put.terms() == nil {
+		return 0
+	}
+	found := t.prepareFirstPeriod(r, x, put.terms(), at)
+	return *cmp.Or(put.Used, &found)
 }
 
 // auditPlan records a change of a customer's plan, if there is one.

@@ -100,7 +100,6 @@ func (t *txn) followPlan(tn *tenant, sp Spender) {
 	x.followStep(plan.Step{})
 	bound, followed := p.Bound, p.Followed
 	p.Bound, p.Followed = p.Choice.Plan, p.Cadence
-	x.Checkpoint = b.checkpoint() // no credits have moved
 	t.keepCredits(r, b, x)
 
 	if bound != p.Bound {

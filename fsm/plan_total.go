@@ -17,6 +17,9 @@ const actionPeriodTotalPut = "period_total.put"
 // maxPrepaid bounds a customer's future periods that have a total.
 const maxPrepaid = 60
 
+// maxPrepaidYears bounds how far ahead they are, so that a mistyped year is noticed.
+const maxPrepaidYears = 30
+
 // PutPeriodTotal states what a customer has paid for the period that has a time. It may be repeated.
 type PutPeriodTotal struct {
 	Account      string     `msgpack:"a"`
@@ -198,11 +201,13 @@ func (b periodBooks) grantsOf(p *PeriodTotal) (found periodGrants, err error) {
 	return found, err
 }
 
-func (c *PutPeriodTotal) check() *Error {
+func (c *PutPeriodTotal) check(now int64) *Error {
 	isPrice := func(p plan.Price) bool { return p.Millionths >= 0 && p.Millionths <= plan.MaxPrice }
 	switch {
 	case c.At <= 0 || c.At >= period.MaxTime:
 		return invalid("at", "lies outside the years 1970 to 9998; name a time within the period")
+	case c.At > now+maxPrepaidYears*366*dayMS:
+		return invalid("at", "is %s, more than %d years ahead; name a time within the period that was paid", timestamp(c.At), maxPrepaidYears)
 	case !c.Total.Known && !c.OverageTotal.Known:
 		return invalid("total", "is missing; give total, overage_total or both")
 	case !isPrice(c.Total) || !isPrice(c.OverageTotal):
@@ -217,7 +222,7 @@ func noPeriod(entity string, at int64) *Error {
 
 func (t *txn) applyPutPeriodTotal(c PutPeriodTotal) *Error {
 	tn, refusal := t.account(c.Account)
-	if refusal := cmp.Or(refusal, c.check()); refusal != nil {
+	if refusal := cmp.Or(refusal, c.check(t.s.now)); refusal != nil {
 		return refusal
 	}
 	r := tn.entities[c.Entity].planRecord()
@@ -226,28 +231,44 @@ func (t *txn) applyPutPeriodTotal(c PutPeriodTotal) *Error {
 	}
 	b := t.materialized(r, 0)
 	x := t.beginCredits(r, b)
-	x.editPlan()
-	if refusal := x.expectPeriod(c.At); refusal != nil {
+	books := periodBooks{t.tail.reader(), t.s.assignment(r), x}
+	p, refusal := t.periodOfTotal(books, &c)
+	if refusal != nil {
 		return refusal
 	}
-	books := periodBooks{t.tail.reader(), t.s.assignment(r), x}
-	p, err := books.at(c.At)
-	t.fail(err)
-	if p == nil {
-		return noPeriod(c.Entity, c.At)
-	}
-	if c.OverageTotal.Known && !p.IsInvoiceable() {
-		return conflict("the period of %q at %s has not closed with overage; leave overage_total out", c.Entity, timestamp(c.At))
-	}
 	was := p.totalDocument()
-	p.Sale.Total = cmp.Or(c.Total, p.Sale.Total)
-	p.Sale.OverageTotal = cmp.Or(c.OverageTotal, p.Sale.OverageTotal)
+	p.take(&c)
 	if is := p.totalDocument(); is != was {
+		t.journalWrite(r, x, creditStep{Total: &c})
 		t.restate(books, p)
 		t.keepCredits(r, b, x)
 		t.audit(actionPeriodTotalPut, c.Account, c.Entity, was, is)
 	}
 	return nil
+}
+
+// periodOfTotal returns the period that a total is for, if that can take it.
+func (t *txn) periodOfTotal(books periodBooks, c *PutPeriodTotal) (*PeriodTotal, *Error) {
+	books.x.editPlan()
+	if refusal := books.x.expectPeriod(c.At); refusal != nil {
+		return nil, refusal
+	}
+	p, err := books.at(c.At)
+	t.fail(err)
+	if p == nil {
+		return nil, noPeriod(c.Entity, c.At)
+	}
+	if c.OverageTotal.Known && !p.IsInvoiceable() {
+		return nil, conflict("the period of %q at %s has not closed with overage; leave overage_total out. If a restore has lost overage that was paid, add that to total",
+			c.Entity, timestamp(c.At))
+	}
+	return p, nil
+}
+
+// take gives the period the totals that a write states.
+func (p *PeriodTotal) take(c *PutPeriodTotal) {
+	p.Sale.Total = cmp.Or(c.Total, p.Sale.Total)
+	p.Sale.OverageTotal = cmp.Or(c.OverageTotal, p.Sale.OverageTotal)
 }
 
 // expectPeriod makes a place for the total of a future period, if a time is in one.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
@@ -89,12 +90,34 @@ func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) 
 		return nil, err
 	}
 	out, err := h.getCreditGrant(ctx, &creditGrantInput{in.Account, in.ID, in.Grant})
-	if err == nil && budget.Subject == "" {
-		h.Machine().View(func(v *fsm.View) {
-			out.Body.Warning = strings.Join(CreditCapWarnings(v, in.Account, budget.Entity, budget.Capability), ". ")
-		})
+	if err != nil {
+		return nil, err
 	}
-	return out, err
+	h.Machine().View(func(v *fsm.View) {
+		warnings := RepeatWarnings(v.RepeatGapOf(budget.Num, grant.AsOf, out.Body.CreatedAt.UnixMilli()))
+		if budget.Subject == "" {
+			warnings = append(warnings, CreditCapWarnings(v, in.Account, budget.Entity, budget.Capability)...)
+		}
+		out.Body.Warning = strings.Join(warnings, ". ")
+	})
+	return out, nil
+}
+
+// RepeatRemedy ends a warning about a plan or a grant that is repeated after a restore.
+const RepeatRemedy = "Calls that were paid for may be invoiced as overage, and the balance may differ. " +
+	"Compare this customer's closed periods with your invoices before you bill them; " +
+	"correct the balance with `bursar credit grant` or `credit debit`, and the books with `bursar entity paid`"
+
+// RepeatWarnings says so if a write that is repeated after a restore does not count as it first did.
+func RepeatWarnings(gap fsm.RepeatGap) []string {
+	from := time.UnixMilli(gap.CountsFrom).UTC().Format(time.RFC3339)
+	switch {
+	case gap.IsLate:
+		return []string{fmt.Sprintf("as_of: after the restore, this write counts only from %s. %s", from, RepeatRemedy)}
+	case gap.HasUndatedCalls:
+		return []string{fmt.Sprintf("as_of: this write counts from %s, but some later calls may count as made before it. %s", from, RepeatRemedy)}
+	}
+	return nil
 }
 
 // checkChangesNoLimit keeps a caller who has only credit:grant from the grants that amount to a plan or a higher limit.

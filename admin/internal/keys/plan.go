@@ -97,6 +97,7 @@ func (h *Handlers) writePlans(ctx context.Context, account, list string, given [
 			h.Machine().View(func(v *fsm.View) { x.Warnings = append(ofFirstPlan[i], planWarnings(v, account, &given[i], &x)...) })
 			x.Warnings = append(x.Warnings, periodWarnings(&before[i], &x)...)
 		}
+		x.Warnings = append(x.Warnings, h.repeatWarnings(account, &put.Items[i], x.Ignored)...)
 		stored = append(stored, x)
 	}
 	return stored, nil

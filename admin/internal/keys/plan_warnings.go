@@ -141,3 +141,16 @@ func (h *Handlers) bindingWarnings(account string, policies, entities []string) 
 	})
 	return warnings
 }
+
+// repeatWarnings says so if a plan that is repeated after a restore does not count as it first did.
+func (h *Handlers) repeatWarnings(account string, put *fsm.PlanPut, isIgnored bool) (warnings []string) {
+	h.Machine().View(func(v *fsm.View) {
+		switch {
+		case !isIgnored:
+			warnings = budgets.RepeatWarnings(v.PlanRepeatGap(account, put))
+		case v.WasLost(put.AsOf):
+			warnings = []string{"as_of: unless you have sent it once since the restore, this write does not count at all. " + budgets.RepeatRemedy}
+		}
+	})
+	return warnings
+}

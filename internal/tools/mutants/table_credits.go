@@ -11,6 +11,14 @@ var creditBugs = []bug{
 		test:   "TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime",
 	},
 	{
+		name:   "billing: a journal is replayed in the order of arrival",
+		breaks: "after a restore, a call that precedes a repeated upgrade turns paid calls into overage",
+		file:   "fsm/credit_replay.go",
+		old:    "slices.SortStableFunc(steps, replayOrder)",
+		new:    "_ = replayOrder",
+		test:   "TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime",
+	},
+	{
 		name:   "billing: a late event goes by its arrival",
 		breaks: "the new allowance pays for the period before",
 		file:   "fsm/credit_plan_late.go",

@@ -1,0 +1,205 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// While a restore holds periods, a budget keeps a checkpoint of its credits, and a journal of all that has moved them since.
+// Renewals and reservations need no steps: they follow from the clock and from the reservations' rows.
+// The journal is in the store, and is deleted after the hold. Events only write to it.
+
+// maxReplayed bounds the steps of one replay, because no entry may take long.
+const maxReplayed = 50_000
+
+// creditCheckpoint is a budget before the first step of its journal. It is never changed in place.
+type creditCheckpoint struct {
+	Credits Credits `msgpack:"c"`
+	Used    int64   `msgpack:"u,omitempty"`
+	Held    int64   `msgpack:"h,omitempty"`
+
+	Journal      uint64 `msgpack:"j,omitempty"` // counts the budget's journals; 0: it has none, and only renewals have followed
+	Line         uint64 `msgpack:"l,omitempty"` // the first of the ledger that Used lacks
+	From         int64  `msgpack:"f,omitempty"` // no step counts from an earlier time
+	UndatedUntil int64  `msgpack:"d,omitempty"` // Used may have calls up to this time; 0: only those of the backup
+
+	Writes     uint64 `msgpack:"w,omitempty"` // counts the steps that are no calls
+	PlanAt     int64  `msgpack:"p,omitempty"` // from when the latest write of the plan counts
+	HasRepeats bool   `msgpack:"r,omitempty"` // a plan or a grant counts from before it was written
+}
+
+// creditStep is one row of a journal. It has one of the fields after At.
+type creditStep struct {
+	At int64 `msgpack:"t"` // from when it counts
+
+	Call       *lineStep       `msgpack:"c,omitempty"`
+	Correction *lineStep       `msgpack:"r,omitempty"`
+	Plan       *planStep       `msgpack:"p,omitempty"`
+	Opening    *openingStep    `msgpack:"o,omitempty"`
+	Grant      *CreditTerms    `msgpack:"g,omitempty"`
+	Debit      *DebitTerms     `msgpack:"d,omitempty"`
+	Total      *PutPeriodTotal `msgpack:"s,omitempty"`
+	Void       string          `msgpack:"v,omitempty"` // a grant's id
+	End        string          `msgpack:"e,omitempty"` // likewise
+}
+
+// lineStep is what a call has charged, or what a correction has changed of that.
+type lineStep struct {
+	Line     uint64          `msgpack:"l"` // of the call
+	CalledAt int64           `msgpack:"t"`
+	Amount   int64           `msgpack:"a"`
+	Admitted int64           `msgpack:"d,omitempty"`
+	Replaces uint64          `msgpack:"r,omitempty"`
+	Paid     []creditPayment `msgpack:"p,omitempty"` // before the correction
+}
+
+// planStep is a write of a plan.
+type planStep struct {
+	Put       PlanPut  `msgpack:"p"`
+	Borrowed  []string `msgpack:"b,omitempty"`
+	WrittenAt int64    `msgpack:"t"`
+}
+
+// openingStep is the usage that a customer has brought into its first period.
+type openingStep struct {
+	Used      int64 `msgpack:"u"`
+	Uncounted int64 `msgpack:"n,omitempty"` // the part that the budget lacked
+}
+
+// savedRow is a row of the store as it was before a journal's first write.
+type savedRow struct {
+	Key   []byte `msgpack:"k"`
+	Value []byte `msgpack:"v"`
+}
+
+// The kinds of rows of one journal.
+const (
+	rowOfSaved  = 'r'
+	rowsOfSteps = 's'
+)
+
+func (c *creditCheckpoint) prefix(a *Assignment, rows byte) []byte {
+	return append(binary.BigEndian.AppendUint64(creditPrefix(a.Account, a.ID, creditJournals), c.Journal), rows)
+}
+
+// stepKey sorts steps by their arrival.
+func (c *creditCheckpoint) stepKey(a *Assignment, nextLine, write uint64) []byte {
+	key := binary.BigEndian.AppendUint64(c.prefix(a, rowsOfSteps), nextLine)
+	return binary.BigEndian.AppendUint64(key, write)
+}
+
+// checkpointOf returns the checkpoint that a budget has after its next change, or nil.
+func (t *txn) checkpointOf(r *record, b *Budget) *creditCheckpoint {
+	var stored *creditCheckpoint
+	if b.Credits != nil {
+		stored = b.Credits.Checkpoint
+	}
+	switch {
+	case stored != nil && stored.Journal != 0:
+		return stored
+	case !t.s.holdsPeriods(t.s.now):
+		return nil
+	case stored != nil && stored.Used == b.Used && stored.Held == b.Held:
+		return t.newCheckpoint(r, &stored.Credits, b.Used)
+	}
+	c := t.newCheckpoint(r, cmp.Or(b.Credits, &Credits{}), b.Used)
+	wasUsedWithoutCredits := b.Credits == nil && b.Used > 0
+	if stored != nil || wasUsedWithoutCredits {
+		c.UndatedUntil = t.s.now
+	}
+	return c
+}
+
+func (t *txn) newCheckpoint(r *record, credits *Credits, used int64) *creditCheckpoint {
+	c := &creditCheckpoint{Credits: *credits, Used: used, Journal: 1, Line: t.nextLine(r)}
+	c.Credits.Checkpoint = nil
+	c.From = min(t.s.now, max(t.s.settings.BackupAt, credits.changedAt()))
+	return c
+}
+
+// restartJournal gives credits that are being stored a checkpoint of the present, so nothing before it is undone.
+func (t *txn) restartJournal(r *record, credits *Credits, used int64) {
+	c := t.newCheckpoint(r, credits, used)
+	c.Journal = credits.Checkpoint.Journal + 1
+	c.PlanAt = min(t.s.now, credits.Checkpoint.PlanAt)
+	c.UndatedUntil = t.s.now
+	credits.Checkpoint = c
+}
+
+// journalCall notes the call that is the ledger's next line, if the budget keeps a journal. It reads nothing.
+func (t *txn) journalCall(r *record, b *cachedBudget, call lineStep) {
+	c := t.checkpointOf(r, &b.Budget)
+	if c == nil {
+		return
+	}
+	if c != b.Credits.Checkpoint {
+		t.keepCredits(r, b, t.beginCredits(r, b))
+	}
+	call.Line = t.nextLine(r)
+	step := creditStep{At: min(t.s.now, cmp.Or(call.Admitted, call.CalledAt)), Call: new(call)}
+	if call.Replaces != 0 { // it follows the void of that line
+		step.At = t.s.now
+	}
+	t.put(c.stepKey(t.s.assignment(r), call.Line, math.MaxUint64), &step)
+}
+
+// journalWrite notes any other step, before that writes a row. Without a time, the step counts from now.
+func (t *txn) journalWrite(r *record, x *creditChange, step creditStep) {
+	if x.Checkpoint == nil {
+		return
+	}
+	a := t.s.assignment(r)
+	c := new(*x.Checkpoint)
+	if c.Writes == 0 {
+		t.put(c.prefix(a, rowOfSaved), t.rowsThatWritesChange(a))
+	}
+	c.Writes++
+	step.At = cmp.Or(step.At, t.s.now)
+	if step.Plan != nil {
+		c.PlanAt = step.At
+	}
+	if step.At < t.s.now {
+		c.HasRepeats = true
+	}
+	t.put(c.stepKey(a, t.nextLine(r), c.Writes), &step)
+	x.Checkpoint = c
+}
+
+// rowsThatWritesChange returns a budget's grants, totals and repayments. Calls and renewals change only those of them that
+// the checkpoint has.
+func (t *txn) rowsThatWritesChange(a *Assignment) (rows []savedRow) {
+	for _, prefix := range [][]byte{
+		creditPrefix(a.Account, a.ID, creditGrants),
+		creditPrefix(a.Account, a.ID, creditTotals),
+		paymentPrefix(a, rowsOfRepayments),
+	} {
+		lower, upper := prefixRange(prefix)
+		_ = t.scan(lower, upper, false, func(key, value []byte) (bool, error) { // t has the error
+			rows = append(rows, savedRow{slices.Clone(key), slices.Clone(value)})
+			return true, nil
+		})
+	}
+	return rows
+}
+
+// journalLength counts a budget's steps, up to maxReplayed. r may be nil.
+func (t *txn) journalLength(r *record) (steps int) {
+	if r.credits() == nil || r.credits().Checkpoint == nil {
+		return 0
+	}
+	lower, upper := prefixRange(r.credits().Checkpoint.prefix(t.s.assignment(r), rowsOfSteps))
+	_ = t.scan(lower, upper, false, func(_, _ []byte) (bool, error) { // t has the error
+		steps++
+		return steps < maxReplayed, nil
+	})
+	return steps
+}
+
+func (t *txn) deleteJournals(a *Assignment, x *creditChange) {
+	if x.Checkpoint != nil {
+		t.delFew(prefixRange(creditPrefix(a.Account, a.ID, creditJournals)))
+		x.Checkpoint = nil
+	}
+}
