@@ -44,6 +44,7 @@ type ledgerResend struct {
 	cannotRead bool                 // the control plane
 	exists     map[resend.Name]bool // by entity
 	tooOld     uint64
+	refunded   map[resend.Name][]refundedCall // by entity
 
 	// Under mu.
 	keyPaths  map[string][]string
@@ -66,6 +67,7 @@ func resendLedger(ctx context.Context, s *Conn, sender *eventSender, in io.Reade
 		conn:        s,
 		corrections: resend.NewCorrections(),
 		exists:      map[resend.Name]bool{},
+		refunded:    map[resend.Name][]refundedCall{},
 		keyPaths:    map[string][]string{},
 		corrected:   map[resend.Name]correctedCall{},
 	}
@@ -82,6 +84,7 @@ func resendLedger(ctx context.Context, s *Conn, sender *eventSender, in io.Reade
 		return err
 	}
 	r.nameTheRest(ctx)
+	r.nameLateRefunds(ctx)
 	return nil
 }
 
@@ -97,6 +100,7 @@ func (r *ledgerResend) send(ctx context.Context, l *client.LedgerLine) error {
 		return nil
 	}
 	correction := r.corrections.Net(l)
+	r.noteRefund(l, correction)
 	switch {
 	case time.Since(l.At) > fsm.MaxPast:
 		r.tooOld++

@@ -34,6 +34,16 @@ type Correction struct {
 	hasCall bool
 }
 
+// Lowers reports whether the corrections have taken anything off the call.
+func (c *Correction) Lowers() bool {
+	for _, amount := range c.usage {
+		if amount < 0 {
+			return true
+		}
+	}
+	return c.Void
+}
+
 // Corrections has those of one file. Add every line, in any order, and then call Net for every call.
 type Corrections struct {
 	seen     map[lineID]bool // exports may overlap

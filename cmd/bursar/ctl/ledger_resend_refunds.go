@@ -1,0 +1,65 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/resend"
+)
+
+// The hazard: a call was invoiced as overage, and refunded in credits afterwards. An export sends it net of that refund, so
+// its period closes again with less overage than the customer has paid. Only the operator has the invoice.
+
+// refundedCall is a call of the export that a correction has lowered.
+type refundedCall struct {
+	id         string
+	calledAt   time.Time
+	refundedAt time.Time
+}
+
+// noteRefund remembers a call if its correction lowers it. c may be nil.
+func (r *ledgerResend) noteRefund(l *client.LedgerLine, c *resend.Correction) {
+	if c == nil || !c.Lowers() {
+		return
+	}
+	for _, id := range resend.Payers(l) {
+		entity := resend.Name{Account: l.Account, ID: id}
+		r.refunded[entity] = append(r.refunded[entity], refundedCall{l.EventID, l.At, c.At})
+	}
+}
+
+// nameLateRefunds names the calls that were refunded after their plan's period had ended.
+func (r *ledgerResend) nameLateRefunds(ctx context.Context) {
+	const remedy = "If such a period closes again with less overage than you invoiced, the books lack that money. Add it to the period's total: " +
+		"bursar entity paid ACCOUNT CUSTOMER --at TIME_OF_CALL --total AMOUNT"
+	byName := func(a, b resend.Name) int { return cmp.Or(cmp.Compare(a.Account, b.Account), cmp.Compare(a.ID, b.ID)) }
+	needsRemedy := false
+	for _, entity := range slices.SortedFunc(maps.Keys(r.refunded), byName) {
+		var periods []client.PeriodTotal
+		_ = r.lookUp(ctx, func(ctx context.Context) (err error) { // an entity that is missing has no periods
+			periods, err = client.Collect(r.conn.PeriodTotals(ctx, entity.Account, entity.ID))
+			return err
+		})
+		if r.cannotRead {
+			fmt.Fprintln(r.progress, "Warning: the file has refunds, and some may have come after their plan's period had ended.")
+			needsRemedy = true
+			break
+		}
+		for _, call := range r.refunded[entity] {
+			endsBetween := func(p client.PeriodTotal) bool { return p.End.After(call.calledAt) && !p.End.After(call.refundedAt) }
+			if slices.ContainsFunc(periods, endsBetween) {
+				fmt.Fprintf(r.progress, "Warning: call %s of %s at %s was refunded after its period had ended.\n",
+					visible(call.id), visible(entity.ID), call.calledAt.Format(time.RFC3339))
+				needsRemedy = true
+			}
+		}
+	}
+	if needsRemedy {
+		fmt.Fprintln(r.progress, remedy)
+	}
+}
