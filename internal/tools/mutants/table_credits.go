@@ -5,9 +5,9 @@ var creditBugs = []bug{
 	{
 		name:   "billing: a restore's renewals cannot be undone",
 		breaks: "calls that a repeated upgrade had paid become overage",
-		file:   "fsm/credit_renewal.go",
-		old:    "x.keepCheckpoint(&b.Budget)",
-		new:    "",
+		file:   "fsm/credit_command.go",
+		old:    "x.isFinal || len(x.periods) > 0",
+		new:    "true",
 		test:   "TestSalesThatAreRepeatedAfterARestoreCountFromTheirTime",
 	},
 	{
