@@ -232,7 +232,14 @@ func batchesOf[T any](put func(*Conn, context.Context, string, []T) ([]T, error)
 }
 
 func batchesOfCluster[T any](put func(*Conn, context.Context, []T) ([]T, error)) listWriter {
-	return batchesOf(func(s *Conn, ctx context.Context, _ string, all []T) ([]T, error) { return put(s, ctx, all) })
+	write := batchesOf(func(s *Conn, ctx context.Context, _ string, all []T) ([]T, error) { return put(s, ctx, all) })
+	return func(w *fileWriter, ctx context.Context, k *kind) error {
+		if w.s.comparison == nil && w.isAllStored(ctx, k) { // an account's admin may not even repeat these, and its export has them
+			w.done.count(k, len(w.entries(k)))
+			return nil
+		}
+		return write(w, ctx, k)
+	}
 }
 
 func removeOfCluster(remove func(*Conn, context.Context, string) error) func(*Conn, context.Context, string, string) error {

@@ -99,6 +99,18 @@ func (w *fileWriter) storedByName(ctx context.Context, k *kind) (map[string]any,
 	return byName, err
 }
 
+// isAllStored reports whether the cluster is known to have every entry of a list just as the file has it.
+func (w *fileWriter) isAllStored(ctx context.Context, k *kind) bool {
+	stored, err := k.list(w.s, ctx, w.account)
+	isChange := func(entry any) bool {
+		isSame := func(x any) bool {
+			return k.nameOf(w.account, x) == k.nameOf(w.account, entry) && !w.differs(k, x, entry, entry)
+		}
+		return !slices.ContainsFunc(stored, isSame)
+	}
+	return err == nil && !slices.ContainsFunc(w.entries(k), isChange)
+}
+
 // differs reports whether an entry may change a stored object, which can be nil, and tells a dry run how. To repeat a
 // write is not always harmless: that of a retention ends the pause which a restore has begun.
 func (w *fileWriter) differs(k *kind, stored, entry, complete any) bool {
