@@ -31,6 +31,7 @@ type ImportedMembers struct {
 
 	Columns      []string `json:"columns,omitempty" nullable:"false" doc:"the columns that were read, such as: Login as email"`
 	AccountRoles []string `json:"account_roles,omitempty" nullable:"false" doc:"the roles that are given in the whole account, such as: owner for ada@example.com"`
+	CostCenters  []string `json:"cost_centers,omitempty" nullable:"false" doc:"those that teams without one get from the file, such as: 4100 for Web"`
 }
 
 // ImportedMember is what becomes of one person.

@@ -44,6 +44,11 @@ func (s *State) maxLife(v fsm.ModuleView, k *Key, toBind []string) (life int64) 
 	return life
 }
 
+// MaxDaysOfNew returns how many days the secret of a key that is still to be made may live, or 0 if there is no limit.
+func (s *State) MaxDaysOfNew(v fsm.ModuleView, k *Key, toBind []string) int {
+	return int(s.maxLife(v, k, toBind) / dayMS)
+}
+
 // orForever makes a time comparable of which 0 means never.
 func orForever(at int64) int64 { return cmp.Or(at, fsm.Forever) }
 

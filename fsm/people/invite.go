@@ -202,6 +202,8 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 		return s.mayNotGive(by, to, role, g.Entity)
 	case !role.givenAt(v.Version(), e.Type):
 		f.Add(field+".entity", "is %q, of type %q; role %q is held at entities of type %q", e.ID, e.Type, role.ID, role.Tier)
+	case s.lacksTeamBudgets(v, by, role, e):
+		return forbidden("appointing the admin of team %q also needs assignment:write there; ask an owner", e.ID)
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (s *State) judge(v fsm.ModuleView, r *Rights, p Permission, path, from []*f
 	}
 	for len(from) > 1 && !s.isTier(r.Account, from[0].Type) {
 		if from[0].Type == TypeTeam && slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Entity == from[0].ID }) && s.holds(v, r, p, from[:1]) {
-			break // as a member or the lead of the team
+			break // as a member, the lead or the admin of the team
 		}
 		from = from[1:]
 	}
@@ -102,7 +102,7 @@ func (s *State) holds(v fsm.ModuleView, r *Rights, p Permission, from []*fsm.Ent
 	return slices.ContainsFunc(r.Grants, func(g Grant) bool {
 		role := s.Role(r.Account, g.Role)
 		return role != nil && role.Allows(v.Version(), p) && (role.everywhere() ||
-			slices.ContainsFunc(from, func(e *fsm.Entity) bool { return e.ID == g.Entity && role.HeldAt(e.Type) }))
+			slices.ContainsFunc(from, func(e *fsm.Entity) bool { return e.ID == g.Entity && role.HeldAt(v.Version(), e.Type) }))
 	})
 }
 
@@ -127,6 +127,22 @@ func (s *State) MayGive(v fsm.ModuleView, by *Rights, to string, role *Role, ent
 	return !slices.ContainsFunc(role.Permissions, func(p Permission) bool {
 		return !s.holds(v, by, p, path) || role.everywhere() && !s.holdsEverywhere(by, p)
 	})
+}
+
+// MayAppoint reports whether somebody may give a role at an entity to somebody new.
+func (s *State) MayAppoint(v fsm.ModuleView, by *Rights, role *Role, e *fsm.Entity) bool {
+	return role.givenAt(v.Version(), e.Type) && s.MayGive(v, by, "", role, e.ID) && !s.lacksTeamBudgets(v, by, role, e)
+}
+
+// lacksTeamBudgets reports whether a role would make a team's admin, although by sets none of that team's budgets.
+// Otherwise the lead of a team above would get an admin's rights through an accomplice.
+func (s *State) lacksTeamBudgets(v fsm.ModuleView, by *Rights, role *Role, e *fsm.Entity) bool {
+	if role.ID != ProjectAdmin || e.Type != TypeTeam {
+		return false
+	}
+	own := s.Judge(v, by, Write("assignment"), e.ID)
+	below := s.JudgeBelow(v, by, Write("assignment"), e.ID)
+	return !own.Allowed() && !below.Allowed()
 }
 
 // Rules reports whether somebody may do all that an owner may.

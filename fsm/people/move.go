@@ -87,7 +87,7 @@ func (c MoveMember) check(s *State, v fsm.ModuleView) *fsm.Error {
 		case !s.MayGive(v, by, place.receiver, role, place.id):
 			return forbidden("moving a member needs member:write for both places, and you lack it for %q", place.id)
 		case place.field == "from":
-		case !role.HeldAt(e.Type):
+		case !role.HeldAt(v.Version(), e.Type):
 			f.Add("to", "is %q, of type %q; name a team or a project", e.ID, e.Type)
 		case e.Archived:
 			f.Add("to", "is %q, which is archived; unarchive it first", e.ID)

@@ -24,6 +24,9 @@ const UsageRead Permission = "usage:read"
 // CreditGrant gives and refunds credits, but changes no limit or plan. assignment:write includes it.
 const CreditGrant Permission = "credit:grant"
 
+// LedgerBook books bills, refunds and moves of spend, and sets cost centers. It changes no call. ledger:correct includes it.
+const LedgerBook Permission = "ledger:book"
+
 // Resources are what can be read and written.
 var Resources = []string{
 	"entity", "assignment", "key", "policy", "member", "role", "ledger", "statement", "alert", "request", "provider", "content", "audit", "token", "account",
@@ -40,14 +43,14 @@ func allPermissions() (all []Permission) {
 	for _, r := range Resources {
 		all = append(all, Read(r), Write(r))
 	}
-	return append(all, KeyOwn, RequestApprove, LedgerCorrect, StatementFinalize, UsageRead, CreditGrant)
+	return append(all, KeyOwn, RequestApprove, LedgerCorrect, StatementFinalize, UsageRead, CreditGrant, LedgerBook)
 }
 
 // Valid reports whether a permission exists.
 func (p Permission) Valid() bool { return slices.Contains(Permissions, p) }
 
 // permissionSince has the cluster version of each permission that was added later.
-var permissionSince = map[Permission]fsm.Version{UsageRead: fsm.Version9, CreditGrant: fsm.Version9}
+var permissionSince = map[Permission]fsm.Version{UsageRead: fsm.Version9, CreditGrant: fsm.Version9, LedgerBook: fsm.Version10}
 
 // ExistsAt is Valid for a cluster of some version.
 func (p Permission) ExistsAt(v fsm.Version) bool { return p.Valid() && v >= permissionSince[p] }
@@ -58,6 +61,9 @@ func (p Permission) IsAmong(list []Permission) bool {
 		return true
 	}
 	if p == CreditGrant && slices.Contains(list, Write("assignment")) {
+		return true
+	}
+	if p == LedgerBook && slices.Contains(list, LedgerCorrect) {
 		return true
 	}
 	return slices.Contains(list, p)

@@ -29,11 +29,12 @@ const (
 	Finance      = "finance"
 	TeamLead     = "team_lead"
 	Support      = "support"
+	Bookkeeper   = "bookkeeper"
 )
 
 // builtInSince has the cluster version of each role that was built in later. An account may have had a custom role
 // of that id before, so such a role yields to a custom one.
-var builtInSince = map[string]fsm.Version{Finance: fsm.Version3, TeamLead: fsm.Version6, Support: fsm.Version9}
+var builtInSince = map[string]fsm.Version{Finance: fsm.Version3, TeamLead: fsm.Version6, Support: fsm.Version9, Bookkeeper: fsm.Version10}
 
 // The tiers that every account has. Each custom role adds its own.
 const (
@@ -42,8 +43,8 @@ const (
 	TierProject = "project"
 )
 
-// TypeTeam is no tier, so the admins above a team also manage what is inside it. The built-in roles team_lead and
-// member are held at a team all the same.
+// TypeTeam is no tier, so the admins above a team also manage what is inside it. The built-in roles team_lead,
+// project_admin and member are held at a team all the same.
 const TypeTeam = "team"
 
 // Builtin lists the built-in roles.
@@ -59,9 +60,7 @@ var Builtin = []*Role{
 		"member:read", "member:write", "role:read", "ledger:read", UsageRead, "alert:read", "alert:write", "request:read", "request:write", KeyOwn, RequestApprove,
 	}},
 	{ID: Ordinary, Name: "Member", Tier: TierProject, Permissions: []Permission{"request:write", KeyOwn}},
-	{ID: Finance, Name: "Finance", Tier: TierAccount, Permissions: []Permission{
-		"entity:read", "assignment:read", "ledger:read", UsageRead, "statement:read", "statement:write", StatementFinalize,
-	}},
+	{ID: Finance, Name: "Finance", Tier: TierAccount, Permissions: ofFinance},
 	{ID: TeamLead, Name: "Team lead", Tier: TypeTeam, Permissions: []Permission{
 		"entity:read", "assignment:read", "key:read", "member:read", "member:write", "role:read", "ledger:read", UsageRead, "alert:read",
 		"request:read", "request:write", KeyOwn, RequestApprove,
@@ -69,6 +68,11 @@ var Builtin = []*Role{
 	{ID: Support, Name: "Support", Tier: TierAccount, Permissions: []Permission{
 		"entity:read", "assignment:read", "policy:read", "ledger:read", UsageRead, "alert:read", CreditGrant,
 	}},
+	{ID: Bookkeeper, Name: "Finance with bookkeeping", Tier: TierAccount, Permissions: append(slices.Clone(ofFinance), LedgerBook)},
+}
+
+var ofFinance = []Permission{
+	"entity:read", "assignment:read", "ledger:read", UsageRead, "statement:read", "statement:write", StatementFinalize,
 }
 
 func reads() []Permission {
@@ -119,11 +123,11 @@ func (s *State) Roles(account string) []*Role {
 	return append(slices.DeleteFunc(slices.Clone(Builtin), hidden), own...)
 }
 
-// GivenBy lists the roles of a tier that allow an action.
+// GivenBy lists the roles that allow an action at entities of a type.
 func (s *State) GivenBy(v fsm.Version, account string, p Permission, tier string) []string {
 	ids := []string{}
 	for _, r := range s.Roles(account) {
-		if r.Tier == tier && r.ExistsAt(v) && r.Allows(v, p) {
+		if r.HeldAt(v, tier) && r.ExistsAt(v) && r.Allows(v, p) {
 			ids = append(ids, r.ID)
 		}
 	}
@@ -131,18 +135,22 @@ func (s *State) GivenBy(v fsm.Version, account string, p Permission, tier string
 }
 
 // HeldAt reports whether the role counts at entities of a type.
-func (r *Role) HeldAt(entityType string) bool {
-	return entityType == r.Tier || r.Account == "" && r.ID == Ordinary && entityType == TypeTeam
+func (r *Role) HeldAt(v fsm.Version, entityType string) bool {
+	if entityType == r.Tier {
+		return true
+	}
+	isAlsoOfTeams := r.ID == Ordinary || r.ID == ProjectAdmin && v >= fsm.Version10
+	return entityType == TypeTeam && r.Account == "" && isAlsoOfTeams
 }
 
 // givenAt reports whether a command may give the role at entities of a type. Old entries gave none at a team.
 func (r *Role) givenAt(v fsm.Version, entityType string) bool {
-	return entityType == r.Tier || v >= fsm.Version5 && r.HeldAt(entityType)
+	return entityType == r.Tier || v >= fsm.Version5 && r.HeldAt(v, entityType)
 }
 
 // everywhere reports whether the role holds at every tier, and not only at its own.
 func (r *Role) everywhere() bool {
-	return r.Account == "" && slices.Contains([]string{Owner, Auditor, Finance, Support}, r.ID)
+	return r.Account == "" && slices.Contains([]string{Owner, Auditor, Finance, Support, Bookkeeper}, r.ID)
 }
 
 // isTier reports whether roles may be held at entities of a type.

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func (h *Handlers) entityRoutes() {
@@ -15,7 +16,8 @@ func (h *Handlers) entityRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-entities", Tag: "entities",
 		Summary: "List an account's entities by id, the root and archived ones included", Reach: api.OfAccount, Needs: "entity:read", At: api.Anywhere}, h.listEntities)
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path, ID: "put-entities", Tag: "entities",
-		Summary: "Create or change entities, all or none", Reach: api.OfAccount, Needs: "entity:write", At: api.InHandler}, h.putEntities)
+		Summary: "Create or change entities, all or none; ledger:book changes only metadata.cost_center",
+		Reach:   api.OfAccount, Needs: "entity:write", Or: []people.Permission{people.LedgerBook}, At: api.InHandler}, h.putEntities)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path + "/{id}", ID: "get-entity", Tag: "entities",
 		Summary: "Get an entity", Reach: api.OfAccount, Needs: "entity:read", At: "path.id"}, h.getEntity)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{id}/archive", ID: "archive-entity", Tag: "entities",
@@ -88,12 +90,14 @@ func (h *Handlers) putEntities(ctx context.Context, in *putEntitiesInput) (*api.
 func (h *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) error {
 	fresh := map[string]string{} // parents of new entities
 	var changed, parents []string
+	keepsBooks := h.KeepsBooks(ctx, put.Account)
 	h.Machine().View(func(v *fsm.View) {
 		for _, e := range put.Items {
-			if v.Entity(put.Account, e.ID) != nil {
-				changed = append(changed, e.ID)
-			} else {
+			stored := v.Entity(put.Account, e.ID)
+			if stored == nil {
 				fresh[e.ID] = cmp.Or(e.Parent, put.Account)
+			} else if !keepsBooks || !api.KeepsAllButCostCenter(*stored, e) {
+				changed = append(changed, e.ID)
 			}
 		}
 	})

@@ -5,6 +5,7 @@
 //	routes.go             the handlers and their routes
 //	key.go                API keys
 //	key_owner.go          what keeps a member's keys to that member's budgets
+//	key_life.go           how long a new key may last
 //	key_move.go           moving a shared key
 //	key_search.go         finding a key by its secret or its hint
 //	key_last_use.go       when keys were last used

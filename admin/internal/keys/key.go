@@ -39,6 +39,9 @@ func (h *Handlers) keyRoutes() {
 		Summary: "Make a member's own key a shared key of its entity, which works whatever becomes of the member", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, h.handOverKey)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: one + "/move", ID: "move-key", Tag: "keys",
 		Summary: "Charge a shared key to another entity from now on; it keeps its secret, budgets and policies", Reach: api.OfAccount, Needs: "key:write", At: "path.id"}, h.moveKey)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/choices/key-life", ID: "get-key-life-choices", Tag: "keys",
+		Summary: "Get the longest life that policies allow a new key",
+		Reach:   api.OfAccount, Needs: "key:read", At: "query.entity", Or: []people.Permission{people.KeyOwn}}, h.keyLifeChoices)
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/search", ID: "search-keys", Tag: "keys", Reads: true,
 		Summary: "Find keys by a secret or a hint, which the body keeps out of URLs and logs", Reach: api.OfAccount, Needs: "key:read", At: api.Anywhere, Own: people.KeyOwn}, h.searchKeys)
 }

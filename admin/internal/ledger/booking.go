@@ -1,12 +1,8 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
@@ -15,7 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
-	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // maxListedRows bounds each list in a booking's response.
@@ -27,17 +22,17 @@ func (h *Handlers) bookingRoutes() {
 		path = "/v1/accounts/{account}" + path
 		return api.Route{Method: method, Path: path, ID: id, Tag: "ledger", Summary: summary, Reach: api.OfAccount, Needs: needs}
 	}
-	imports := route(http.MethodPost, "/bill-imports", "import-bill", people.LedgerCorrect,
+	imports := route(http.MethodPost, "/bill-imports", "import-bill", people.LedgerBook,
 		"Book a vendor's bill by person and team, or preview that; if a row is wrong, nothing is written")
 	imports.MaxBody = maxBillBytes
 	api.Handle(h.API, imports, h.importBill)
 	api.Handle(h.API, route(http.MethodGet, "/bills", "list-bills", api.AnyMember,
 		"List the vendors whose bills are booked, and the day up to which each is known"), h.listBills)
-	api.Handle(h.API, route(http.MethodPost, "/manual-entries", "create-manual-entry", people.LedgerCorrect,
+	api.Handle(h.API, route(http.MethodPost, "/manual-entries", "create-manual-entry", people.LedgerBook,
 		"Book a fee or a refund, or move spend between teams or people"), h.createEntry)
 	api.Handle(h.API, route(http.MethodGet, "/manual-entries", "list-manual-entries", "ledger:read",
 		"List manual entries, newest first"), h.listEntries)
-	api.Handle(h.API, route(http.MethodPost, "/manual-entries/{id}/reverse", "reverse-manual-entry", people.LedgerCorrect,
+	api.Handle(h.API, route(http.MethodPost, "/manual-entries/{id}/reverse", "reverse-manual-entry", people.LedgerBook,
 		"Take a manual entry back; the same request again changes nothing"), h.reverseEntry)
 }
 
@@ -112,76 +107,4 @@ func (h *Handlers) closedWarnings(ctx context.Context, account string, days fsm.
 		return err
 	})
 	return warnings, err
-}
-
-// budgetEffects adds up what bookings do to the present periods of hard budgets.
-type budgetEffects struct {
-	of      map[budgetID]*budgetEffect
-	skipped string // whose budget of a month or more does not hold a booking's days
-}
-
-// budgetID also tells budgets apart that a default has yet to give.
-type budgetID struct {
-	fsm.Spender
-	num        uint64
-	models     string
-	start, end int64
-}
-
-type budgetEffect struct {
-	client.StoppedBudget
-	hadRoom    bool
-	unrelieved int64
-}
-
-// add takes in a booking. member is its member's name.
-func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, member string) {
-	now := api.Now()
-	if all.of == nil {
-		all.of = map[budgetID]*budgetEffect{}
-	}
-	for _, p := range v.BookedPeriods(account, b, member) {
-		_, email, _ := strings.Cut(p.Subject, ":")
-		if !p.Counts && !b.Undoes && fsm.HoldsAMonth(p.Start, p.End) {
-			all.skipped = cmp.Or(email, p.Entity)
-		}
-		if !p.Counts || !p.Leased() || p.End <= now {
-			continue
-		}
-		id := budgetID{p.Spender(), p.Num, strings.Join(p.Models, ","), p.Start, p.End}
-		if all.of[id] == nil {
-			budget := v.Budget(p.Assignment, p.Start)
-			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every)}
-			x.Limit, x.Used = budget.Limit, budget.Used
-			all.of[id] = &budgetEffect{x, x.Used < x.Limit, budget.Unrelieved}
-		}
-		all.of[id].Used = saturate.Add(all.of[id].Used, amountAt(b, p.Num))
-	}
-}
-
-// amountAt returns what a booking asks of a budget that holds its days.
-func amountAt(b *fsm.Booking, budget uint64) (amount int64) {
-	if !b.Undoes {
-		return b.USD
-	}
-	for _, c := range b.Charges {
-		if c.Budget.Assignment == budget {
-			amount += c.Amount
-		}
-	}
-	return amount
-}
-
-// stops returns the budgets that are newly exhausted, those of teams first.
-func (all *budgetEffects) stops() (stopped []client.StoppedBudget) {
-	for x := range maps.Values(all.of) {
-		x.Used -= x.unrelieved
-		if x.hadRoom && x.Used >= x.Limit {
-			stopped = append(stopped, x.StoppedBudget)
-		}
-	}
-	slices.SortFunc(stopped, func(a, b client.StoppedBudget) int {
-		return cmp.Or(cmp.Compare(a.Member, b.Member), cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Limit, b.Limit))
-	})
-	return stopped
 }

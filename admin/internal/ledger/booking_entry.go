@@ -38,7 +38,11 @@ func (h *Handlers) createEntry(ctx context.Context, in *createEntryInput) (*api.
 		return &api.Response[client.ManualEntry]{Index: h.Applied(), Body: stored}, nil
 	}
 	entry := &costreport.Entry{Name: name}
-	if _, err := h.View(func(v *fsm.View) error { return planEntry(v, x, entry) }); err != nil {
+	var effects budgetEffects
+	if _, err := h.View(func(v *fsm.View) error { return planEntry(v, x, entry, &effects) }); err != nil {
+		return nil, err
+	}
+	if err := h.checkNoOwnRelief(ctx, in.Account, &effects); err != nil {
 		return nil, err
 	}
 	x.Reversed = false
@@ -63,12 +67,11 @@ func isMove(x *client.ManualEntry) bool { return x.FromEntity != "" || x.FromMem
 
 // planEntry gives a request its defaults, and the entry its lines. A move charges before it relieves, so that a budget
 // above both sides ends where it began.
-func planEntry(v *fsm.View, x *client.ManualEntry, entry *costreport.Entry) error {
+func planEntry(v *fsm.View, x *client.ManualEntry, entry *costreport.Entry, effects *budgetEffects) error {
 	account := entry.Name.Account
 	if err := checkEntry(v, account, x); err != nil {
 		return err
 	}
-	effects := budgetEffects{}
 	add := func(entity, member string, usd int64) {
 		b := fsm.Booking{
 			Kind: fsm.KindManual, Provider: x.Provider, Chain: chainOf(v, account, entity), Member: member,
@@ -231,14 +234,20 @@ func (h *Handlers) reverseEntry(ctx context.Context, in *api.ObjectInput) (*api.
 		return nil, api.NotFound("no manual entry %q", api.Shown(in.ID))
 	}
 	if !x.Reversed {
+		var effects budgetEffects
+		members := []string{x.Member, x.FromMember} // of the lines
 		h.Machine().View(func(v *fsm.View) {
 			entry.Audit = entryDocument(v, in.Account, &x)
-			for _, l := range slices.Backward(lines) {
+			for i, l := range slices.Backward(lines) {
 				b := v.Rebook([]*fsm.Line{l}, -l.Booking().USD)
 				b.Reason = x.Reason
+				effects.add(v, in.Account, &b, members[i])
 				entry.Lines = append(entry.Lines, b)
 			}
 		})
+		if err := h.checkNoOwnRelief(ctx, in.Account, &effects); err != nil {
+			return nil, err
+		}
 		x.Reversed, err = true, h.Propose(ctx, costreport.Command{Entry: entry}.Body())
 	}
 	return &api.Response[client.ManualEntry]{Index: h.Applied(), Body: x}, err

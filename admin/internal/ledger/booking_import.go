@@ -66,7 +66,10 @@ func (h *Handlers) importBill(ctx context.Context, in *importBillInput) (*api.Re
 	if err := x.checkErasesNothing(billed, booked); err != nil {
 		return nil, err
 	}
-	lines := x.differences(billed, booked)
+	lines, effects := x.differences(billed, booked)
+	if err := h.checkNoOwnRelief(ctx, in.Account, &effects); err != nil {
+		return nil, err
+	}
 	if len(lines) > 0 {
 		err = x.warn(ctx)
 	}

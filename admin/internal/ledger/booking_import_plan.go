@@ -62,7 +62,7 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 
 // differences returns the lines after which the ledger has what is billed. A row stays in the team that it was first
 // booked to, so a person's move changes nothing.
-func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) (lines []fsm.Booking) {
+func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) (lines []fsm.Booking, effects budgetEffects) {
 	rows := slices.AppendSeq(slices.Collect(maps.Keys(billed)), maps.Keys(booked))
 	slices.SortFunc(rows, compareBillRows)
 	rows = slices.Compact(rows)
@@ -71,7 +71,6 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	for _, p := range x.persons {
 		members[p.email] = p.member
 	}
-	var effects budgetEffects
 	for some := range slices.Chunk(rows, fsm.MaxBookings) { // a view holds up the log
 		x.Machine().View(func(v *fsm.View) {
 			for _, row := range some {
@@ -93,7 +92,7 @@ func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]
 	stops := effects.stops()
 	x.out.Stopped, x.out.Stops = len(stops), api.OrNone(stops[:min(len(stops), maxListedRows)])
 	x.count(rows, billed, booked)
-	return lines
+	return lines, effects
 }
 
 // bookedChains returns where each member's rows are booked, by their first days.

@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // maxSubjectNames bounds the names of one month. Callers choose them.
@@ -19,6 +20,9 @@ func (h *Handlers) subjectNameRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/usage/subjects", ID: "get-usage-subjects", Tag: "ledger",
 		Summary: "The subjects and tags that calls have named in this month or the last, by which usage can be grouped",
 		Reach:   api.OfAccount, Needs: "ledger:read", Or: api.OrUsage, At: "query.entity"}, h.getUsageSubjects)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/choices/groupings", ID: "get-grouping-choices", Tag: "ledger",
+		Summary: "List the groupings of usage that the caller may choose, without the entity types and tags that are not in use",
+		Reach:   api.OfAccount, Needs: "ledger:read", At: "query.entity", Own: people.KeyOwn, Mine: true}, h.groupingChoices)
 }
 
 type usageSubjectsInput struct {
@@ -32,7 +36,7 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 		return nil, err
 	}
 	if in.Entity != "" && in.Entity != in.Account {
-		names, err := h.subjectNamesOf(ctx, in.Account, in.Entity)
+		names, err := h.subjectNamesOf(ctx, in.Account, fsm.LedgerFilter{Entity: in.Entity})
 		return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: names}}, err
 	}
 	thisMonth, _ := fsm.BucketMonth.Period(zone, api.Now())
@@ -52,9 +56,10 @@ func (h *Handlers) getUsageSubjects(ctx context.Context, in *usageSubjectsInput)
 	return &api.Response[client.UsageSubjects]{Index: index, Body: client.UsageSubjects{Names: slices.Compact(names)}}, err
 }
 
-// subjectNamesOf reads an entity's latest lines, because the sums of subjects are those of the whole account.
-func (h *Handlers) subjectNamesOf(ctx context.Context, account, entity string) ([]string, error) {
-	lines, _, err := h.Machine().ListLedger(ctx, account, fsm.LedgerFilter{Entity: entity, SkipWrittenOff: true}, 0, fsm.MaxPage)
+// subjectNamesOf reads the latest lines of an entity or a member, because the sums of subjects are those of the whole account.
+func (h *Handlers) subjectNamesOf(ctx context.Context, account string, whose fsm.LedgerFilter) ([]string, error) {
+	whose.SkipWrittenOff = true
+	lines, _, err := h.Machine().ListLedger(ctx, account, whose, 0, fsm.MaxPage)
 	found := map[string]bool{}
 	for i := 0; i < len(lines) && len(found) < maxSubjectNames; i++ {
 		for name := range lines[i].Event.Subjects.All() {

@@ -11,6 +11,7 @@
 //	move.go             moving members, and who is in a team
 //	import*.go          members from a spreadsheet: its rows and teams, the differences, their writes and mail
 //	role.go             roles
+//	role_choices.go     the roles that a caller may give
 //	role_explain.go     why a member may or may not do something
 //	token.go            access tokens of the cluster
 //	me.go               what the caller may do

@@ -77,6 +77,7 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 	}
 	out := client.ImportedMembers{NewTeams: []string{}, IgnoredColumns: api.OrNone(p.sheet.ignored), Notes: api.OrNone(p.notes())}
 	out.Columns, out.AccountRoles = p.sheet.chosen, p.accountRoles()
+	out.CostCenters = p.centers.texts()
 	for _, c := range p.changes {
 		out.Items = append(out.Items, c.ImportedMember)
 	}
@@ -88,7 +89,7 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 
 // planImport compares a request's rows with the account.
 func (h *Handlers) planImport(ctx context.Context, in *importInput) (p *importPlan, err error) {
-	p = &importPlan{account: in.Account, asked: &in.Body, listed: map[string]sheetRow{}, wrong: map[int]string{}}
+	p = &importPlan{account: in.Account, asked: &in.Body, listed: map[string]sheetRow{}, wrong: map[int]string{}, centers: costCenters{}}
 	if err := h.Barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -117,6 +118,7 @@ func (h *Handlers) planImport(ctx context.Context, in *importInput) (p *importPl
 		}))
 	}
 	p.noteNamesakes()
+	h.settleCostCenters(ctx, p)
 	return p, err
 }
 
@@ -244,6 +246,7 @@ func (h *Handlers) writeImport(ctx context.Context, p *importPlan, deadline time
 	if err := p.createTeams(ctx, h.Propose); err != nil {
 		return err
 	}
+	h.writeCostCenters(ctx, p)
 	var failed atomic.Int64
 	others, own := p.writing(ctx)
 	for _, changes := range [][]*memberChange{others, own} {

@@ -31,6 +31,7 @@ const (
 	columnTeam
 	columnDepartment
 	columnRole
+	columnCostCenter
 )
 
 // columnKinds has the headings of each column. If a sheet has several of them, the first here counts.
@@ -53,6 +54,10 @@ var columnKinds = [...]struct {
 	columnTeam:       {"team", []string{"team", "team name"}, nil},
 	columnDepartment: {"department", []string{"department", "department name"}, []string{"abteilung", "département", "departamento"}},
 	columnRole:       {"role", []string{"role"}, nil},
+	columnCostCenter: {"cost center", nil, []string{
+		"cost center", "cost centre", "cost center code", "cost centre code", "cost center id", "cost centre id",
+		"kostenstelle", "centre de coût", "centro de coste", "centro de costo",
+	}},
 }
 
 // notTheirOwn matches the heading of a column that is about somebody else, or is not for work.
@@ -157,6 +162,7 @@ func chooseColumns(t *bill.Table) (at columns, err error) {
 		findExported(columnTeam)
 	}
 	findExported(columnDepartment)
+	findExported(columnCostCenter)
 	return at, nil
 }
 

@@ -51,6 +51,7 @@ type importPlan struct {
 	listed  map[string]sheetRow // by email
 	wrong   map[int]string      // by line; 0: of no row
 	former  []string            // the emails of the rows that skipFormerAddress has skipped
+	centers costCenters
 }
 
 // refuse notes what is wrong with a row.
@@ -110,6 +111,7 @@ func (p *importPlan) compare(ctx context.Context, v *fsm.View, row sheetRow) err
 		err = p.update(ctx, v, c, m, team, role)
 	}
 	if err == nil {
+		p.centers.note(team, row.costCenter)
 		p.changes = append(p.changes, c)
 	}
 	return err
@@ -150,11 +152,16 @@ func roleNamed(v *fsm.View, account, cell string) (*people.Role, error) {
 }
 
 // grantNear returns a role at a team, which may be nil, or at the nearest entity above it where that role is held.
+// A project_admin is a team's only if no project is above.
 func (p *importPlan) grantNear(v *fsm.View, role *people.Role, team *fsm.Entity) (people.Grant, error) {
 	for e := cmp.Or(team, v.Entity(p.account, p.account)); e != nil; e = v.Entity(p.account, e.Parent) {
-		if role.HeldAt(e.Type) {
+		prefersProject := role.ID == people.ProjectAdmin && e.Type == people.TypeTeam
+		if role.HeldAt(v.Version(), e.Type) && !prefersProject {
 			return people.Grant{Role: role.ID, Entity: e.ID}, nil
 		}
+	}
+	if team != nil && role.HeldAt(v.Version(), team.Type) {
+		return people.Grant{Role: role.ID, Entity: team.ID}, nil
 	}
 	if team == nil || team.ID == p.account {
 		return people.Grant{}, fmt.Errorf("the role %s needs a team; name one", role.ID)
@@ -179,7 +186,7 @@ func (p *importPlan) invite(v *fsm.View, c *memberChange, team *fsm.Entity, role
 		return nil
 	}
 	c.Team = nameOf(team)
-	if isAbove := grant.Entity != team.ID; isAbove && ordinary.HeldAt(team.Type) { // somebody in finance has a team, too
+	if isAbove := grant.Entity != team.ID; isAbove && ordinary.HeldAt(v.Version(), team.Type) { // somebody in finance has a team, too
 		c.add = append(c.add, people.Grant{Role: people.Ordinary, Entity: team.ID})
 	}
 	return nil
@@ -210,6 +217,11 @@ func (p *importPlan) update(ctx context.Context, v *fsm.View, c *memberChange, m
 		grant, err := p.grantNear(v, role, team)
 		if err != nil {
 			return err
+		}
+		isHeldInTeam := func(g people.Grant) bool { return g.Role == role.ID && g.Entity == present.ID }
+		staysInTeams := present.Type == people.TypeTeam && team.Type == people.TypeTeam
+		if staysInTeams && slices.ContainsFunc(m.Grants, isHeldInTeam) { // a team's admin does not rise to its project
+			grant.Entity = team.ID
 		}
 		c.changeRole(m, grant, present.ID, team.ID)
 	}

@@ -34,7 +34,8 @@ type sheet struct {
 
 type sheetRow struct {
 	client.MemberRow
-	line int
+	line       int
+	costCenter string
 }
 
 // field names a row in an error.
@@ -89,7 +90,7 @@ func (s *sheet) read(file string) error {
 			s.notes = append(s.notes, fmt.Sprintf("skipped the total in line %d", row.Line))
 			break
 		}
-		if err := checkCellLengths(table, row, at[:]); err != nil {
+		if err := checkCellLengths(table, row, at[:columnCostCenter]); err != nil {
 			return err
 		}
 		cell := func(column int) string { return row.Cell(at[column]) }
@@ -105,6 +106,7 @@ func (s *sheet) read(file string) error {
 			Team:  teamOrDepartment(tidy(cell(columnTeam)), cell(columnDepartment), at[columnTeam] >= 0),
 			Role:  cell(columnRole),
 		})
+		s.rows[len(s.rows)-1].costCenter = costCenterIn(cell(columnCostCenter))
 	}
 	s.noteLines("rows that are marked as gone, and count as missing", goneLines)
 	s.noteOtherStatuses(table, statuses)
@@ -178,7 +180,7 @@ func isTotalRow(row bill.TableRow) bool {
 
 func (s *sheet) add(line int, x client.MemberRow) {
 	x = client.MemberRow{Email: addressIn(x.Email), Name: tidy(x.Name), Team: tidy(x.Team), Role: tidy(x.Role)}
-	s.rows = append(s.rows, sheetRow{x, line})
+	s.rows = append(s.rows, sheetRow{MemberRow: x, line: line})
 }
 
 // tidy removes what nobody sees in a cell, so that cells which look alike are equal.

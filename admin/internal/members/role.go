@@ -14,6 +14,9 @@ func (h *Handlers) roleRoutes() {
 	const path = "/v1/accounts/{account}/roles"
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: path, ID: "list-roles", Tag: "members",
 		Summary: "List an account's roles: the built-in ones, then its own", Reach: api.OfAccount, Needs: "role:read", At: api.Anywhere}, h.listRoles)
+	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/choices/roles", ID: "get-role-choices", Tag: "members",
+		Summary: "List the roles that the caller may give, and where",
+		Reach:   api.OfAccount, Needs: "role:read", At: api.Anywhere}, h.roleChoices)
 	api.Handle(h.API, api.Route{Method: http.MethodPut, Path: path + "/{id}", ID: "put-role", Tag: "members",
 		Summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", Reach: api.OfAccount, Needs: "role:write"}, h.putRole)
 	api.Handle(h.API, api.Route{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-role", Tag: "members",

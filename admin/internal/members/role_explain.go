@@ -150,6 +150,6 @@ func explainOwnToken(v *fsm.View, t *people.Token, m *people.Member, action stri
 	for _, p := range t.Permissions {
 		out.Permissions = append(out.Permissions, string(p))
 	}
-	out.OK = !out.Closed && slices.Contains(out.Permissions, action)
+	out.OK = !out.Closed && people.Permission(action).IsAmong(t.Permissions)
 	return out
 }

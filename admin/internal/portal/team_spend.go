@@ -154,7 +154,8 @@ func (r *teamReport) addPeople() {
 func (r *teamReport) addMember(v *fsm.View, m *people.Member) {
 	counted := map[string]bool{}
 	for _, g := range m.Grants {
-		if t := r.teams[g.Entity]; t != nil && t.Leads != nil && g.Role == people.TeamLead {
+		leads := g.Role == people.TeamLead || g.Role == people.ProjectAdmin
+		if t := r.teams[g.Entity]; t != nil && t.Leads != nil && leads {
 			t.Leads = slices.Compact(append(t.Leads, api.MemberOrKeyName(v, r.account, m.ID)))
 		}
 		for e := v.Entity(r.account, g.Entity); e != nil; e = v.Entity(r.account, e.Parent) {

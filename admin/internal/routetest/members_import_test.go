@@ -58,12 +58,12 @@ func (p teams) wantNoWrite(what string, do func()) {
 func TestNextMonthsSheetChangesOnlyTheDifferences(t *testing.T) {
 	p := newTeams(t)
 	ownKey(p.Plane, "mem_test", "laptop", "web")
-	const may = "Staff\nFirst name;Last name;Work email;Department;Role;Cost centre\n;;ADA@acme.test;;;7\nBo;Li;bo@acme.test;Données & IA;Team lead;7\n\n" +
+	const may = "Staff\nFirst name;Last name;Work email;Department;Role;Floor\n;;ADA@acme.test;;;7\nBo;Li;bo@acme.test;Données & IA;Team lead;7\n\n" +
 		"Cy;;Cy <cy@acme.test>;données  & ｉａ.;;8\nDi;;di@acme.test;APP;finance;\nEd;;ed@acme.test;app;team_lead\nTotal;5\n"
 	const invited = "ada unchanged, bo invited, cy invited, di invited, ed invited"
 	p.wantNoWrite("a dry run", func() {
 		got := p.wantActions(p.Root, may, `"dry_run":true,`, invited)
-		if fmt.Sprint(got.NewTeams, got.IgnoredColumns, got.Items[1].Invitation) != "[Données & IA] [Cost centre] <nil>" {
+		if fmt.Sprint(got.NewTeams, got.IgnoredColumns, got.Items[1].Invitation) != "[Données & IA] [Floor] <nil>" {
 			t.Errorf("the preview is %+v", got)
 		}
 	})

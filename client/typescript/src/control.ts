@@ -499,6 +499,12 @@ export type CheckResponse = {
   "warnings"?: Array<Warning> | null;
 };
 
+export type Choices = {
+  "groupings"?: Array<Grouping>;
+  "max_key_days"?: Integer;
+  "roles"?: Array<RoleChoice>;
+};
+
 export type ClosedPeriod = {
   "capability": string;
   "closed_at": string;
@@ -963,6 +969,11 @@ export type GroupRole = {
   "role": string;
 };
 
+export type Grouping = {
+  "by": string;
+  "entity_type"?: string;
+};
+
 export type Guarantee = {
   "guarantee_allocations": boolean;
 };
@@ -1081,6 +1092,7 @@ export type ImportedMember = {
 export type ImportedMembers = {
   "account_roles"?: Array<string>;
   "columns"?: Array<string>;
+  "cost_centers"?: Array<string>;
   "ignored_columns": Array<string>;
   "items": Array<ImportedMember>;
   "new_teams": Array<string>;
@@ -2547,6 +2559,12 @@ export type Role = {
   "permissions": Array<string>;
   "tier": string;
   "updated_at"?: string;
+};
+
+export type RoleChoice = {
+  "entity"?: string;
+  "role": string;
+  "types": Array<string>;
 };
 
 export type RoleSaid = {

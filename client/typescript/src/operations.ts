@@ -500,6 +500,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/usage/forecast", ids: { "account": account }, query });
   }
 
+  /** List the groupings of usage that the caller may choose, without the entity types and tags that are not in use. */
+  getGroupingChoices(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "member"?: string }): Promise<c.Choices> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/choices/groupings", ids: { "account": account }, query });
+  }
+
   /** Get one of an account's guardrails, without its secrets. */
   getGuardrail(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Guardrail> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id }, query });
@@ -533,6 +538,11 @@ export class Operations extends ControlPlane {
   /** Get an API key, without its secret. */
   getKey(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Key> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id }, query });
+  }
+
+  /** Get the longest life that policies allow a new key. */
+  getKeyLifeChoices(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "own"?: boolean; "policies"?: Array<string> | null }): Promise<c.Choices> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/choices/key-life", ids: { "account": account }, query });
   }
 
   /** Get one of the cluster's MCP servers, without its secrets. */
@@ -613,6 +623,11 @@ export class Operations extends ControlPlane {
   /** Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk. */
   getRetention(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Retention> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/retention", ids: { "account": account }, query });
+  }
+
+  /** List the roles that the caller may give, and where. */
+  getRoleChoices(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Choices> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/choices/roles", ids: { "account": account }, query });
   }
 
   /** Which nodes have removed the bytes of erased and purged data from their disks. */
@@ -1485,7 +1500,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/scim", ids: { "account": account }, body, once: true });
   }
 
-  /** Create or change entities, all or none. */
+  /** Create or change entities, all or none; ledger:book changes only metadata.cost_center. */
   putEntities(account: string, body: c.Entities): Promise<c.Entities> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/entities", ids: { "account": account }, body });
   }

@@ -112,6 +112,7 @@ func (c *memberImportCmd) print(s *Conn, result client.ImportedMembers) error {
 		}
 	}
 	printList("New teams", result.NewTeams)
+	printList("Cost centers", result.CostCenters)
 	printList("Columns", result.Columns)
 	printList("Ignored columns", result.IgnoredColumns)
 	printList("Note", result.Notes)

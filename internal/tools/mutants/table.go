@@ -1029,6 +1029,15 @@ var coreBugs = []bug{
 		test:   "TestNobodyGivesMoreThanHeHolds",
 	},
 	{
+		name:   "rights: a bookkeeper refunds their own team",
+		breaks: "the team spends more than its owner allowed",
+		file:   "admin/internal/ledger/booking_effects.go",
+		old:    "g.Entity == e.ID && g.Role != people.Ordinary",
+		new:    "false",
+		in:     "internal/test/producttest",
+		test:   "TestNoSequenceOfTeamAdminsGivesATeamMoreThanItsOwnerAllowed",
+	},
+	{
 		name:   "edits: a stale revision is taken",
 		breaks: "an edit undoes a write that came between its read and its command",
 		file:   "fsm/command_revision.go",

@@ -409,6 +409,10 @@ class Operations(ControlPlane):
         """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest; vendors' usage goes on as on its known days."""
         return self._json(Operation("GET", "/v1/accounts/{account}/usage/forecast", ids={"account": account}, query={"consistency": consistency, "capability": capability, "entity": entity, "model": model}))
 
+    def get_grouping_choices(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, member: str | None = None) -> c.Choices:
+        """List the groupings of usage that the caller may choose, without the entity types and tags that are not in use."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/choices/groupings", ids={"account": account}, query={"consistency": consistency, "entity": entity, "member": member}))
+
     def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
         """Get one of an account's guardrails, without its secrets."""
         return self._json(Operation("GET", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -436,6 +440,10 @@ class Operations(ControlPlane):
     def get_key(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Key:
         """Get an API key, without its secret."""
         return self._json(Operation("GET", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
+    def get_key_life_choices(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, own: bool | None = None, policies: list[str] | None = None) -> c.Choices:
+        """Get the longest life that policies allow a new key."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/choices/key-life", ids={"account": account}, query={"consistency": consistency, "entity": entity, "own": own, "policies": policies}))
 
     def get_mcp_server(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
         """Get one of the cluster's MCP servers, without its secrets."""
@@ -500,6 +508,10 @@ class Operations(ControlPlane):
     def get_retention(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Retention:
         """Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk."""
         return self._json(Operation("GET", "/v1/accounts/{account}/retention", ids={"account": account}, query={"consistency": consistency}))
+
+    def get_role_choices(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Choices:
+        """List the roles that the caller may give, and where."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/choices/roles", ids={"account": account}, query={"consistency": consistency}))
 
     def get_scrub(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Scrub:
         """Which nodes have removed the bytes of erased and purged data from their disks."""
@@ -1198,7 +1210,7 @@ class Operations(ControlPlane):
         return self._json(Operation("PUT", "/v1/accounts/{account}/scim", ids={"account": account}, body=body, repeatable=False))
 
     def put_entities(self, account: str, body: c.Entities) -> c.Entities:
-        """Create or change entities, all or none."""
+        """Create or change entities, all or none; ledger:book changes only metadata.cost_center."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body))
 
     def put_entity_plan(self, account: str, id: str, body: c.EntityPlan) -> c.EntityPlan:
@@ -1911,6 +1923,10 @@ class AsyncOperations(AsyncControlPlane):
         """Forecast this month's usage from that of the last 14 days, of which the highest counts as the second highest; vendors' usage goes on as on its known days."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/usage/forecast", ids={"account": account}, query={"consistency": consistency, "capability": capability, "entity": entity, "model": model}))
 
+    async def get_grouping_choices(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, member: str | None = None) -> c.Choices:
+        """List the groupings of usage that the caller may choose, without the entity types and tags that are not in use."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/choices/groupings", ids={"account": account}, query={"consistency": consistency, "entity": entity, "member": member}))
+
     async def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
         """Get one of an account's guardrails, without its secrets."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -1938,6 +1954,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_key(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Key:
         """Get an API key, without its secret."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
+    async def get_key_life_choices(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, own: bool | None = None, policies: list[str] | None = None) -> c.Choices:
+        """Get the longest life that policies allow a new key."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/choices/key-life", ids={"account": account}, query={"consistency": consistency, "entity": entity, "own": own, "policies": policies}))
 
     async def get_mcp_server(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
         """Get one of the cluster's MCP servers, without its secrets."""
@@ -2002,6 +2022,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_retention(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Retention:
         """Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/retention", ids={"account": account}, query={"consistency": consistency}))
+
+    async def get_role_choices(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Choices:
+        """List the roles that the caller may give, and where."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/choices/roles", ids={"account": account}, query={"consistency": consistency}))
 
     async def get_scrub(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Scrub:
         """Which nodes have removed the bytes of erased and purged data from their disks."""
@@ -2700,7 +2724,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("PUT", "/v1/accounts/{account}/scim", ids={"account": account}, body=body, repeatable=False))
 
     async def put_entities(self, account: str, body: c.Entities) -> c.Entities:
-        """Create or change entities, all or none."""
+        """Create or change entities, all or none; ledger:book changes only metadata.cost_center."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/entities", ids={"account": account}, body=body))
 
     async def put_entity_plan(self, account: str, id: str, body: c.EntityPlan) -> c.EntityPlan:

@@ -791,6 +791,23 @@ CheckResponse = TypedDict("CheckResponse", {
     "warnings": NotRequired[list[Warning] | None],
 })
 
+Grouping = TypedDict("Grouping", {
+    "by": str,
+    "entity_type": NotRequired[str],
+})
+
+RoleChoice = TypedDict("RoleChoice", {
+    "entity": NotRequired[str],
+    "role": str,
+    "types": list[str],
+})
+
+Choices = TypedDict("Choices", {
+    "groupings": NotRequired[list[Grouping]],
+    "max_key_days": NotRequired[int],
+    "roles": NotRequired[list[RoleChoice]],
+})
+
 ClosedPeriod = TypedDict("ClosedPeriod", {
     "capability": str,
     "closed_at": str,
@@ -1419,6 +1436,7 @@ ImportedMember = TypedDict("ImportedMember", {
 ImportedMembers = TypedDict("ImportedMembers", {
     "account_roles": NotRequired[list[str]],
     "columns": NotRequired[list[str]],
+    "cost_centers": NotRequired[list[str]],
     "ignored_columns": list[str],
     "items": list[ImportedMember],
     "new_teams": list[str],

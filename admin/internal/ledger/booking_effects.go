@@ -1,0 +1,122 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
+
+// budgetEffects adds up what bookings do to the present periods of hard budgets.
+type budgetEffects struct {
+	of      map[budgetID]*budgetEffect
+	skipped string // whose budget of a month or more does not hold a booking's days
+}
+
+// budgetID also tells budgets apart that a default has yet to give.
+type budgetID struct {
+	fsm.Spender
+	num        uint64
+	models     string
+	start, end int64
+}
+
+type budgetEffect struct {
+	client.StoppedBudget
+	usedBefore int64
+	unrelieved int64
+}
+
+// add takes in a booking. member is its member's name.
+func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, member string) {
+	now := api.Now()
+	if all.of == nil {
+		all.of = map[budgetID]*budgetEffect{}
+	}
+	for _, p := range v.BookedPeriods(account, b, member) {
+		_, email, _ := strings.Cut(p.Subject, ":")
+		if !p.Counts && !b.Undoes && fsm.HoldsAMonth(p.Start, p.End) {
+			all.skipped = cmp.Or(email, p.Entity)
+		}
+		if !p.Counts || !p.Leased() || p.End <= now {
+			continue
+		}
+		id := budgetID{p.Spender(), p.Num, strings.Join(p.Models, ","), p.Start, p.End}
+		if all.of[id] == nil {
+			budget := v.Budget(p.Assignment, p.Start)
+			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every)}
+			x.Limit, x.Used = budget.Limit, budget.Used
+			all.of[id] = &budgetEffect{x, x.Used, budget.Unrelieved}
+		}
+		all.of[id].Used = saturate.Add(all.of[id].Used, amountAt(b, p.Num))
+	}
+}
+
+// amountAt returns what a booking asks of a budget that holds its days.
+func amountAt(b *fsm.Booking, budget uint64) (amount int64) {
+	if !b.Undoes {
+		return b.USD
+	}
+	for _, c := range b.Charges {
+		if c.Budget.Assignment == budget {
+			amount += c.Amount
+		}
+	}
+	return amount
+}
+
+// stops returns the budgets that are newly exhausted, those of teams first.
+func (all *budgetEffects) stops() (stopped []client.StoppedBudget) {
+	for x := range maps.Values(all.of) {
+		after := x.StoppedBudget
+		after.Used -= x.unrelieved
+		if x.usedBefore < x.Limit && after.Used >= x.Limit {
+			stopped = append(stopped, after)
+		}
+	}
+	slices.SortFunc(stopped, func(a, b client.StoppedBudget) int {
+		return cmp.Or(cmp.Compare(a.Member, b.Member), cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Limit, b.Limit))
+	})
+	return stopped
+}
+
+// checkNoOwnRelief refuses bookings that, taken together, give room to a budget of the caller's own. That needs ledger:correct.
+func (h *Handlers) checkNoOwnRelief(ctx context.Context, account string, all *budgetEffects) error {
+	if h.Allow(ctx, account, people.LedgerCorrect, account) == nil {
+		return nil
+	}
+	caller := api.Caller(ctx).In(account)
+	_, err := h.View(func(v *fsm.View) error {
+		for _, x := range all.of {
+			if x.Used < x.usedBefore && x.isOwnOf(v, caller) {
+				const own = "this would give %s back to your own budget (%s), which needs ledger:correct; ask an owner or another bookkeeper"
+				return api.Forbidden(own, dollarText(x.usedBefore-x.Used), cmp.Or(x.Member, x.Entity))
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// isOwnOf reports whether a budget is somebody's personal one, or that of a place which they lead or manage.
+func (x *budgetEffect) isOwnOf(v *fsm.View, r *people.Rights) bool {
+	s := people.Of(v)
+	if x.Member != "" {
+		holder := s.MemberByAnyAddress(r.Account, x.Member)
+		return holder != nil && holder.ID == r.ID
+	}
+	for e := v.Entity(r.Account, x.Entity); e != nil && e.ID != r.Account; e = v.Entity(r.Account, e.Parent) {
+		isInCharge := func(g people.Grant) bool { return g.Entity == e.ID && g.Role != people.Ordinary }
+		if s.StandsFor(e, r.ID) || slices.ContainsFunc(r.Grants, isInCharge) {
+			return true
+		}
+	}
+	return false
+}

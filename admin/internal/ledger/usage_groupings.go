@@ -1,0 +1,72 @@
+package ledger
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/bursar-dev/bursar/admin/internal/api"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+type groupingsInput struct {
+	Account string `path:"account"`
+	Entity  string `query:"entity" doc:"for the usage of this entity"`
+	Member  string `query:"member" address:"member" doc:"for the usage of this member"`
+}
+
+func (h *Handlers) groupingChoices(ctx context.Context, in *groupingsInput) (*api.Response[client.Choices], error) {
+	subjects, err := h.subjectsInUse(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	all := groupings(fsm.ByModel, byTool)
+	if in.Member == "" {
+		levels, err := h.levelsInUse(in.Account, cmp.Or(in.Entity, in.Account))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, levels...)
+		all = append(all, groupings(fsm.ByKey, fsm.ByMember, fsm.BySpender, fsm.ByProvider)...)
+	}
+	for _, name := range subjects {
+		all = append(all, client.Grouping{By: "subject:" + name})
+	}
+	if in.Member == "" && in.Entity == "" {
+		all = append(all, groupings(fsm.ByEntityType)...)
+	}
+	return &api.Response[client.Choices]{Index: h.Applied(), Body: client.Choices{Groupings: all}}, nil
+}
+
+func groupings(dimensions ...fsm.Dimension) (all []client.Grouping) {
+	for _, by := range dimensions {
+		all = append(all, client.Grouping{By: string(by)})
+	}
+	return all
+}
+
+func (h *Handlers) subjectsInUse(ctx context.Context, in *groupingsInput) ([]string, error) {
+	if in.Member != "" {
+		return h.subjectNamesOf(ctx, in.Account, fsm.LedgerFilter{Entity: in.Entity, Member: in.Member})
+	}
+	used, err := h.getUsageSubjects(ctx, &usageSubjectsInput{in.Account, in.Entity})
+	if err != nil {
+		return nil, err
+	}
+	return used.Body.Names, nil
+}
+
+// levelsInUse returns a grouping for each type of which there is an entity at or below one.
+func (h *Handlers) levelsInUse(account, top string) (levels []client.Grouping, err error) {
+	types, _, err := h.Machine().ListEntityTypes("", api.PageMax)
+	for _, t := range types {
+		if t.ID == fsm.TypeAccount || t.ID == fsm.TypeKey {
+			continue
+		}
+		h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.Subtrees{top}, Type: t.ID}, func(*fsm.View, *fsm.Entity) bool {
+			levels = append(levels, client.Grouping{By: string(fsm.ByEntity), EntityType: t.ID})
+			return false
+		})
+	}
+	return levels, err
+}
