@@ -77,6 +77,9 @@ func (c *accountExportCmd) Run(ctx context.Context, k *kong.Context) error {
 			return fmt.Errorf("the export in %s is incomplete: %w", c.Directory, err)
 		}
 		noteWriteOffs(ctx, s, k.Stderr, c.Account, client.LedgerFilter{})
+		if !c.Cluster {
+			fmt.Fprintln(k.Stderr, "Shared providers, prices and discounts are not in this export; an operator adds them with --cluster.")
+		}
 		return e.report()
 	})
 }

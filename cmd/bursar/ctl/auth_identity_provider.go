@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -44,15 +43,10 @@ func (c *idpSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.MoveKeys && len(c.Group) == 0 && bool(c.Keep) {
 		return UsageError{errors.New("--move-keys is for the groups beside it: give each with --group")}
 	}
-	for _, g := range c.Group {
-		parts := strings.Split(g, "=")
-		n := len(parts) - 2 // a group's name may have the sign, too
-		if n < 1 {
-			return UsageError{fmt.Errorf("--group %q: write it as eng=project_admin=chatbot", g)}
-		}
-		p.Roles = append(p.Roles, client.GroupRole{Group: strings.Join(parts[:n], "="), Role: parts[n], Entity: parts[n+1], MoveKeys: c.MoveKeys})
-	}
 	var err error
+	if p.Roles, err = parseGroupRoles(c.Group, c.Account, c.MoveKeys); err != nil {
+		return err
+	}
 	if p.ClientSecret, err = readSecret("--secret-file", c.SecretFile); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
 // The values of --output. JSON is the API's own: amounts in the smallest unit.
@@ -39,6 +40,9 @@ func writeTable[T any](w io.Writer, columns []column[T], rows []T) error {
 	columns = slices.DeleteFunc(slices.Clone(columns), func(c column[T]) bool {
 		return c.optional && !slices.ContainsFunc(rows, func(row T) bool { return c.cell(row) != "" })
 	})
+	if node.IsTerminal(w) { // scripts read the others
+		columns = forPeople(columns, rows)
+	}
 	cells := make([][]string, len(rows)+1)
 	for _, c := range columns {
 		cells[0] = append(cells[0], c.title)

@@ -17,7 +17,7 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string      `arg:"" help:"ID of the account."`
-	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member, spender (the member, or else the key), provider, subject:NAME and metadata:KEY, and model and capability." enum:"entity,entity_type,key,member,spender,provider,subject:NAME,metadata:KEY,model,capability,cause" placeholder:"DIMENSION"`
+	By         []dimension `aliases:"group-by" help:"Group by: one of an entity type such as team, entity, entity_type, key, member, spender (the member, or else the key), provider, subject:NAME and metadata:KEY, and model and metric (or capability)." enum:"entity,entity_type,key,member,spender,provider,subject:NAME,metadata:KEY,model,capability,cause,metric,TYPE" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only usage charged to this entity; with --by entity, it and its descendants." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
@@ -31,24 +31,11 @@ type usageCmd struct {
 	Exact      bool        `help:"Cut the first and the last sum at --from and --to, as the table always does." env:"-"`
 	Limit      int         `help:"Maximum rows. Default: all." placeholder:"N"`
 	insightFlags
+	level string // the entity type that --by has named
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"table, json, or csv: all rows, in dollars or of --capability, and cut at the hours of --from and --to." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
-}
-
-// dimension is what usage is grouped by.
-type dimension string
-
-// String returns the form of a dimension, which kong looks for in the flag's enum.
-func (d dimension) String() string {
-	if strings.HasPrefix(string(d), "subject:") {
-		return "subject:NAME"
-	}
-	if strings.HasPrefix(string(d), "metadata:") {
-		return "metadata:KEY"
-	}
-	return string(d)
 }
 
 type usageRow struct {
@@ -59,7 +46,11 @@ type usageRow struct {
 func (c *usageCmd) columns() []column[usageRow] {
 	columns := []column[usageRow]{{title: "FROM", cell: func(r usageRow) string { return r.Bucket.UTC().Format(time.RFC3339) }}}
 	for _, by := range c.By {
-		columns = append(columns, column[usageRow]{title: strings.ToUpper(string(by)), cell: func(r usageRow) string { return text(r.Group[string(by)]) }})
+		title := string(by)
+		if by == "entity" && c.level != "" {
+			title = c.level
+		}
+		columns = append(columns, column[usageRow]{title: strings.ToUpper(title), cell: func(r usageRow) string { return text(r.Group[string(by)]) }})
 	}
 	return append(columns,
 		column[usageRow]{title: "EVENTS", number: true, cell: func(r usageRow) string { return strconv.FormatInt(r.Events, 10) }},
@@ -68,6 +59,9 @@ func (c *usageCmd) columns() []column[usageRow] {
 
 // Run implements kong's command.
 func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := c.readLevel(); err != nil {
+		return UsageError{err}
+	}
 	if err := c.checkReport(isGiven(k, "every")); err != nil {
 		return UsageError{err}
 	}
@@ -79,6 +73,9 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	c.By = slices.Compact(c.By)
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
+		if err := c.checkLevel(ctx, s); err != nil {
+			return err
+		}
 		f := client.UsageFilter{
 			GroupBy: mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
 			Member: c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability, Period: c.Period, Exact: c.Exact,

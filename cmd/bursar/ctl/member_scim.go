@@ -26,17 +26,9 @@ type scimConnectCmd struct {
 }
 
 func (c *scimConnectCmd) Run(ctx context.Context, k *kong.Context) error {
-	roles := []client.GroupRole{}
-	for _, text := range c.Group {
-		group, role, ok := strings.Cut(text, "=")
-		role, entity, named := strings.Cut(role, "@")
-		if !ok || group == "" || role == "" {
-			return UsageError{fmt.Errorf("--group %q: write it as Engineers=project_admin@chatbot", text)}
-		}
-		if !named {
-			entity = c.Account
-		}
-		roles = append(roles, client.GroupRole{Group: group, Role: role, Entity: entity, MoveKeys: c.MoveKeys})
+	roles, err := parseGroupRoles(c.Group, c.Account, c.MoveKeys)
+	if err != nil {
+		return err
 	}
 	return c.With(k, func(s *Conn) error {
 		d, err := s.PutDirectory(ctx, c.Account, roles)

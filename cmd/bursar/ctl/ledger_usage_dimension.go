@@ -1,0 +1,67 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// dimension is what usage is grouped by.
+type dimension string
+
+// plainDimensions are those without an argument. Any other word is an entity type.
+var plainDimensions = []string{"entity", "entity_type", "key", "member", "spender", "provider", "model", "metric", "capability", "cause"}
+
+const anyEntityType = "TYPE"
+
+// String returns the form of a dimension, which kong looks for in the flag's enum.
+func (d dimension) String() string {
+	switch {
+	case strings.HasPrefix(string(d), "subject:"):
+		return "subject:NAME"
+	case strings.HasPrefix(string(d), "metadata:"):
+		return "metadata:KEY"
+	case d == "", slices.Contains(plainDimensions, string(d)):
+		return string(d)
+	}
+	return anyEntityType
+}
+
+// readLevel rewrites --by in the API's words: team is entity, with the entity type team.
+func (c *usageCmd) readLevel() error {
+	for i, by := range c.By {
+		if by == "metric" {
+			c.By[i] = "capability"
+		}
+		if by.String() != anyEntityType {
+			continue
+		}
+		if c.EntityType != "" && c.EntityType != string(by) {
+			return fmt.Errorf("--by %q does not go with the entity type %q; name one type", string(by), c.EntityType)
+		}
+		c.level = string(by)
+		c.EntityType = c.level
+		c.By[i] = "entity"
+	}
+	return nil
+}
+
+// checkLevel refuses a mistyped --by, which would otherwise give an empty table.
+func (c *usageCmd) checkLevel(ctx context.Context, s *Conn) error {
+	if c.level == "" {
+		return nil
+	}
+	types, err := client.Collect(s.EntityTypes(ctx))
+	if err != nil {
+		return fmt.Errorf("--by %q may be an entity type, and those cannot be read: %w", c.level, err)
+	}
+	ids := mapped(types, func(t client.EntityType) string { return t.ID })
+	if slices.Contains(ids, c.level) {
+		return nil
+	}
+	const unknown = "--by must be one of %s, subject:NAME and metadata:KEY, or an entity type (%s), but got %q"
+	return UsageError{fmt.Errorf(unknown, strings.Join(plainDimensions, ", "), strings.Join(ids, ", "), c.level)}
+}
