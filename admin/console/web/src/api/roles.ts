@@ -16,11 +16,12 @@ const others: Record<string, string> = { "key:own": "create their own keys", "re
 export const permissions: Record<string, string> = {
   ...Object.fromEntries(Object.entries(things).flatMap(([id, name]) => [[`${id}:read`, `see ${name}`], [`${id}:write`, `change ${name}`]])), ...others,
   "credit:grant": "give and refund credits",
+  "ledger:book": "book bills, refunds and moves, and set cost centers",
   "usage:read": "see sums of usage",
 };
 
 /** These concern the whole account, so they allow nothing in a role that is held below it. */
-const ofAccount = /^(provider|content|audit|token|account):|^(role:write|ledger:write|ledger:correct|statement:finalize)$/;
+const ofAccount = /^(provider|content|audit|token|account):|^(role:write|ledger:write|ledger:correct|ledger:book|statement:finalize)$/;
 
 /** The permissions that allow something in a role of a tier. Nothing changes the audit trail. */
 export const permissionsAt = (tier: string) => Object.keys(permissions).filter((p) => p !== "audit:write" && (tier === "account" || !ofAccount.test(p)));
@@ -31,4 +32,6 @@ export const oneOf = (type: string) => (type === "account" ? "the account" : `${
 export const useRoles = () => useAsk(["roles"], (account) => take(api.GET("/v1/accounts/{account}/roles", { params: { path: { account } } })), { refetchInterval: false, staleTime: 60_000, enabled: useMe().can("role:read") }).data?.items ?? [];
 
 const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", finance: "Finance", org_admin: "Organization admin", project_admin: "Project admin", team_lead: "Team lead", member: "Member" };
-export const nameOfRole = (roles: Role[], id: string) => built[id] ?? (roles.find((r) => r.id === id)?.name || (id === "support" ? "Support" : id));
+/** A custom role may have one of these ids. */
+const later: Record<string, string> = { support: "Support", bookkeeper: "Finance with bookkeeping" };
+export const nameOfRole = (roles: Role[], id: string) => built[id] ?? (roles.find((r) => r.id === id)?.name || later[id] || id);

@@ -47,10 +47,7 @@ function Spend() {
   const span = useSpan("30d", "minute");
   const entity = useScope("ledger:read");
   const member = useOwnCalls();
-  const { groups, within } = useGroups(member ? "member" : entity ? "part" : "account");
-  const needsWholeAccount = query.by === "entity_type" || ofSubject(query.by ?? "");
-  const isOffered = member ? groups.some((g) => g.value === query.by) : !entity || !needsWholeAccount;
-  const by = query.by && isOffered ? query.by : "model";
+  const { by, groups, within } = useGroups({ entity, member }, query.by);
   const then = within(by).find((g) => g.value === query.then)?.value;
   const capability = query.metric ?? "usd";
   const bucket = bucketsFor(span).find((b) => b === query.bucket) ?? span.bucket;

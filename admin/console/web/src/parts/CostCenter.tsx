@@ -3,14 +3,28 @@ import { Button, Group, Modal, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
 import { edit } from "../api/edit";
+import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
 import { Failure } from "./Say";
+
+/** For those who keep the books, and change nothing else of an entity. */
+export function CostCenterButton({ of }: { of: Kin }) {
+  const [isOpen, setOpen] = useState(false);
+  if (!useMe().holds("ledger:book")) return null;
+  return (
+    <>
+      <Button variant="default" onClick={() => setOpen(true)}>Cost center</Button>
+      {isOpen && <CostCenter of={of} close={() => setOpen(false)} />}
+    </>
+  );
+}
 
 export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const { id: account } = useAccount();
   const read = () => take(api.GET("/v1/accounts/{account}/entities/{id}", { params: { path: { account, id: k.id } } }));
   const { data, error } = useAsk(["metadata", k.id], read, { refetchInterval: false, placeholderData: undefined });
   const [key, setKey] = useState("cost_center");
+  const choosesKey = useMay("entity:write", k.id);
   const [typed, setTyped] = useState<string>();
   const value = typed ?? data?.metadata?.[key] ?? "";
   const having = (costCenter?: string) => ({ entities: [{ id: k.id, metadata: { [key]: costCenter || undefined } }] });
@@ -20,7 +34,7 @@ export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
           <TextInput label="Cost center" description="Entities below inherit it. Leave it empty to inherit from above." value={value} onChange={(e) => setTyped(e.currentTarget.value)} data-autofocus />
-          <TextInput label="Metadata key" required value={key} onChange={(e) => setKey(e.currentTarget.value.trim())} />
+          {choosesKey && <TextInput label="Metadata key" required value={key} onChange={(e) => setKey(e.currentTarget.value.trim())} />}
           <Failure error={error ?? save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={typed === undefined}>Save</Button></Group>
         </Stack>

@@ -16,6 +16,7 @@ import { Bar } from "./Bar";
 import { BudgetCard } from "./BudgetCard";
 import { FromDefault } from "./BudgetCells";
 import { ChangeLimitButton } from "./ChangeLimit";
+import { CostCenterButton } from "./CostCenter";
 import { EntityMenu, NewEntity, useChildTypes } from "./EntityMenu";
 import { InheritedList } from "./Inherited";
 import { Failure, Waiting } from "./Say";
@@ -45,7 +46,7 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const range = self?.period ? between(self.period.start) : "month";
   const above = data?.items.slice(0, -1).reverse().filter((k) => k.budgets.length) ?? [];
   return (
-    <Beside title={self?.name || id} sub={self && <>{self.type} · <code>{self.id}</code>{self.archived && " · archived"}</>} tools={self && self.type !== "key" && self.parent && mayChange && <EntityMenu of={self} />} close={close}>
+    <Beside title={self?.name || id} sub={self && <>{self.type} · <code>{self.id}</code>{self.archived && " · archived"}</>} tools={self && self.type !== "key" && self.parent && (mayChange ? <EntityMenu of={self} /> : <CostCenterButton of={self} />)} close={close}>
       <Failure error={error} />
       {!data && !error && <Waiting />}
       {data && self && (

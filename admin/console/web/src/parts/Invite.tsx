@@ -2,40 +2,40 @@
 import { Alert, Button, Group, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState, type FormEvent } from "react";
 import { useAddress } from "../address";
+import { useRoleChoices } from "../api/choices";
 import { api, node, take, type Problem } from "../api/client";
-import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
 import { fromNow, startOfTyped } from "../api/time";
 import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
-import { EntityField, useFirstOfType } from "./EntityField";
+import { EntityField } from "./EntityField";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
-import { useTypes } from "./useTypes";
 
 /** A role, and the entity of its tier that it is held at. */
 function useGrant() {
   const { id: account } = useAccount();
-  const me = useMe();
-  const all = useRoles(), types = useTypes();
-  // Nobody gives a role above their own.
-  const depth = (tier?: string) => (tier === "account" ? -1 : (types.find((t) => t.id === tier)?.depth ?? ["org", "project"].indexOf(tier ?? "")) + (tier === "project" ? 0.5 : 0));
-  const own = me.roles.map((h) => ({ ...h, tier: all.find((r) => r.id === h.role)?.tier })).filter((h) => me.places("member:write").includes(h.entity));
-  const roles = all.filter((r) => me.holds("member:write") || own.some((h) => depth(h.tier) <= depth(r.tier)));
+  const all = useRoles();
+  const choices = useRoleChoices();
+  const roles = all.filter((r) => choices.some((c) => c.role === r.id));
   const [id, setID] = useState("member");
   const [typed, setEntity] = useState<string>();
   const role = roles.find((r) => r.id === id);
+  const choice = choices.find((c) => c.role === id);
   const whole = role?.tier === "account";
-  const tiers = role && (role.builtin && role.id === "member" ? [role.tier, "team"] : [role.tier]);
-  const places = useFirstOfType(whole ? undefined : role?.tier);
-  const only = places.all && places.items.length === 1 ? places.items[0]!.id : undefined;
-  const entity = typed ?? own.find((h) => h.tier === role?.tier)?.entity ?? only ?? "";
+  const tiers = choice?.types;
+  const entity = typed ?? choice?.entity ?? "";
   const grant: Held = { role: id, entity: whole ? account : entity.trim() };
-  const says = role?.permissions.map((p) => permissions[p] ?? p) ?? [];
+  const writesFirst = (a: string, b: string) => Number(a.endsWith(":read")) - Number(b.endsWith(":read"));
+  const says = role?.permissions.toSorted(writesFirst).map((p) => permissions[p] ?? p) ?? [];
+  function labelOf(roleID: string) {
+    const isOnlyOfTeams = choices.find((c) => c.role === roleID)?.types.join() === "team";
+    return roleID === "project_admin" && isOnlyOfTeams ? "Team admin" : nameOfRole(roles, roleID);
+  }
   const fields = (
     <>
       <Group grow align="start">
-        <Select label="Role" value={id} allowDeselect={false} onChange={(v) => v && setID(v)} data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))} />
+        <Select label="Role" value={id} allowDeselect={false} onChange={(v) => v && setID(v)} data={roles.map((r) => ({ value: r.id!, label: labelOf(r.id!) }))} />
         {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.join(" or ") ?? "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}

@@ -72,7 +72,7 @@ export function AddTeam({ close }: { close: () => void }) {
     return undefined;
   };
   const above = useChain(parent).data?.items ?? [];
-  const joining = useJoining(id);
+  const joining = useJoining(id, !!monthly.amount);
   const approval = useLeadApproval(id, above, joining.lead.emails.length > 0);
   const possible = !!parent && (parents.exists || operates);
   const steps = [
@@ -100,6 +100,7 @@ export function AddTeam({ close }: { close: () => void }) {
           />
         )}
       </SimpleGrid>
+      {joining.adminField}
       {joining.field}
       <SharedLimits chain={above} />
       {approval.fields}

@@ -1,6 +1,7 @@
 // People who join a team: members move there with their keys, and the others are invited.
-import { Text } from "@mantine/core";
+import { Checkbox, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
+import { useState } from "react";
 import { api, take } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { homesOf, nameOfMember } from "../api/teams";
@@ -9,7 +10,7 @@ import { Failure } from "../parts/Say";
 import { useEmails } from "./fields";
 import { moveStep, type Invitees } from "./steps";
 
-export function useJoining(team: string) {
+export function useJoining(team: string, hasBudget: boolean) {
   const { id: account } = useAccount();
   const lead = useEmails(), members = useEmails();
   const emails = members.emails.filter((e) => !lead.emails.includes(e));
@@ -22,13 +23,25 @@ export function useJoining(team: string) {
   const present = (found.data ?? []).filter((m) => emails.includes(m.email!));
   const movers = present.map((member) => ({ member, homes: homesOf(member).filter((place) => place !== team) })).filter((m) => m.homes.length);
   const isPlaced = (email: string) => present.some((m) => m.email === email && homesOf(m).length);
+  const [isAdmin, setAdmin] = useState(false);
+  const hasLead = lead.emails.length > 0;
+  const lacksBudget = hasLead && isAdmin && !hasBudget; // a service's key is outside every member's limit
   const invitees: Invitees[] = [
-    { emails: lead.emails, role: { role: "team_lead", entity: team } },
+    { emails: lead.emails, role: { role: isAdmin ? "project_admin" : "team_lead", entity: team } },
     { emails: emails.filter((e) => !isPlaced(e)), role: { role: "member", entity: team } },
   ];
   return {
-    valid: lead.valid && members.valid && known, anybody: lead.emails.length + emails.length > 0, lead, invitees,
+    valid: lead.valid && members.valid && known && !lacksBudget, anybody: lead.emails.length + emails.length > 0, lead, invitees,
     steps: movers.flatMap(({ member, homes }) => homes.map((from) => moveStep(account, member, from, team))),
+    adminField: hasLead && (
+      <Checkbox
+        label="Make them the team’s admin"
+        description="They also manage its service keys and policies. They cannot raise what the team may spend."
+        error={lacksBudget && "Give the team a budget first, so that its keys have a limit"}
+        checked={isAdmin}
+        onChange={(e) => setAdmin(e.currentTarget.checked)}
+      />
+    ),
     field: (
       <div>
         {members.many("Members", "Members move here with their own keys. Those who are new get an invitation.")}

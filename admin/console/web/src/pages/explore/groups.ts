@@ -1,9 +1,7 @@
 // What Explore can group by, and the filters that select one group.
 import type { Query } from "../../address";
-import { api, take } from "../../api/client";
-import { subjectName, useDefaults } from "../../api/defaults";
-import { useMe } from "../../api/me";
-import { useAsk } from "../../api/queries";
+import { useGroupings } from "../../api/choices";
+import { subjectName } from "../../api/defaults";
 import type { TopItem, TopQuery } from "../../api/top";
 import { useTypes } from "../../parts/useTypes";
 
@@ -32,41 +30,37 @@ export function only(by: string, { id, kind }: Pick<TopItem, "id" | "kind">): Qu
   return by === "entity_type" ? { type: id } : { entity: id };
 }
 
-function useSubjects(enabled: boolean): Group[] {
-  const defaults = useDefaults(useMe().holds("assignment:read")).data?.items ?? [];
-  const used = useAsk(
-    ["subjects"],
-    (account) => take(api.GET("/v1/accounts/{account}/usage/subjects", { params: { path: { account } } })),
-    { enabled, refetchInterval: 60_000 },
-  );
-  const limited = defaults.flatMap((d) => (d.subject && d.subject !== "member" ? d.subject : []));
-  const names = new Set(["end_user", "session", ...limited, ...(used.data?.names ?? [])]);
-  return enabled ? [...names].map((name) => ({ value: `subject:${name}`, label: subjectName(name) })) : [];
-}
+const labels: Record<string, string> = {
+  model: "Model",
+  tool: "Tool",
+  key: "Key",
+  member: "Member",
+  spender: "Spender",
+  provider: "Provider",
+  entity_type: "Level",
+};
 
-/** The groups, and those that can divide one. Subjects and levels have sums for the whole account only. */
-export function useGroups(reach: "account" | "part" | "member") {
-  const wholeAccount = reach === "account";
-  const models = [
-    { value: "model", label: "Model" },
-    { value: "tool", label: "Tool" },
-  ];
-  const levels = [...useTypes().map((t) => ({ value: t.id, label: t.name || t.id })), { value: "key", label: "Key" }];
-  const isTaken = (g: Group) => levels.some((level) => level.label.toLowerCase() === g.label.toLowerCase());
-  const ofOthers = [
-    ...levels,
-    { value: "member", label: "Member" },
-    { value: "spender", label: "Spender" },
-    ...useSubjects(wholeAccount).map((g) => (isTaken(g) ? { ...g, label: `${g.label} tag` } : g)),
-    ...(wholeAccount ? [{ value: "entity_type", label: "Level" }] : []),
-  ];
-  const others = reach === "member" ? [{ value: "subject:session", label: "Session" }] : ofOthers;
+/** The groups that the node offers, and those that can divide one. A link may have chosen a group that is no longer in use. */
+export function useGroups(whose: { entity?: string; member?: string }, asked = "model") {
+  const types = useTypes();
+  const offered = useGroupings(whose).map((g) => g.entity_type ?? g.by);
+  const levels = [...types.map((t) => t.id), "key"].filter((id) => offered.includes(id));
+  const mayLackSums = whose.member ? !ofSubject(asked) : !!whose.entity && asked === "entity_type";
+  const chosen = offered.includes(asked) || !mayLackSums ? asked : "model";
+  function labelOf(by: string): string {
+    if (!ofSubject(by)) return labels[by] ?? (types.find((t) => t.id === by)?.name || by);
+    const name = subjectName(by.slice("subject:".length));
+    const isTaken = offered.some((other) => !ofSubject(other) && labelOf(other).toLowerCase() === name.toLowerCase());
+    return isTaken ? `${name} tag` : name;
+  }
+  const values = new Set([...offered.filter(ofModels), ...levels, ...offered, chosen]);
+  const groups = [...values].map((value) => ({ value, label: labelOf(value) }));
   /** The node has sums of each group by model, and of an entity by what hangs below it. */
   function within(by: string): Group[] {
-    const level = levels.findIndex((l) => l.value === by);
     if (by === "provider") return [];
-    return ofModels(by) ? others : [...models, ...(level < 0 ? [] : levels.slice(level + 1))];
+    if (ofModels(by)) return groups.filter((g) => !ofModels(g.value) && g.value !== "provider");
+    const below = levels.includes(by) ? levels.slice(levels.indexOf(by) + 1) : [];
+    return groups.filter((g) => ofModels(g.value) || below.includes(g.value));
   }
-  const providers = reach === "member" ? [] : [{ value: "provider", label: "Provider" }];
-  return { groups: [...models, ...others, ...providers], within };
+  return { by: chosen, groups, within };
 }

@@ -1,4 +1,4 @@
-import { Button, Checkbox, Group, Modal, MultiSelect, Select, Stack, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, Group, Modal, MultiSelect, Select, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../../api/client";
 import { useHome } from "../../api/home";
@@ -10,9 +10,8 @@ import { EntityField } from "../../parts/EntityField";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { usePolicies } from "../policies/rules";
+import { useKeyLife } from "./useKeyLife";
 import { Secret } from "./Secret";
-
-const lives = [{ value: "", label: "Never" }, { value: "24", label: "In 1 day" }, { value: "168", label: "In 1 week" }, { value: "720", label: "In 30 days" }, { value: "2160", label: "In 90 days" }, { value: "8760", label: "In 1 year" }];
 
 /** own: the key is the member's own, as every key is that is made without key:write. close gets the id of the new key. */
 export function NewKey({ entity: given, own: fixed, close }: { entity?: string; own?: boolean; close: (id?: string) => void }) {
@@ -26,9 +25,9 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   const [text, setText] = useState(given ?? (me.holds("key:write") ? "" : (me.places("key:write")[0] ?? "")));
   const [picked, setPicked] = useState<string | null>(null);
   const entity = own ? (picked ?? places[0]?.id ?? "") : text;
-  const [hours, setHours] = useState("");
   const [opened] = useState(Date.now);
   const [policies, setPolicies] = useState<string[]>([]);
+  const { hours, setHours, lives } = useKeyLife(entity, own, policies);
   const bindable = usePolicies(chooses && me.can("policy:write")).data?.items.filter((p) => !p.default && !(p.read_only && p.allow_unpriced)) ?? [];
   const list = useBudgetList([], { note: "Optional limits for this key alone. Budgets above it still apply." });
   const body = (from: number) => ({ name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: hours ? new Date(from + Number(hours) * 3_600_000).toISOString() : null });
@@ -42,7 +41,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
     );
   }
   return (
-    <Modal opened onClose={() => close()} title="New key" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={() => close()} title={chooses || fixed ? "New key" : "New personal key"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
         <Stack gap="sm">
           <Group grow align="start">
@@ -70,6 +69,11 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
             onChange={setPolicies}
             data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))}
           />}
+          {!chooses && !fixed && (
+            <Alert variant="light" p="xs">
+              This key stops at your own limit, whatever its budget. A service needs a key from an owner or the team’s admin.
+            </Alert>
+          )}
           {list.fields}
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name || !entity || !list.valid}>Create</Button></Group>

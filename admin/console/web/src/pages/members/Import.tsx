@@ -114,7 +114,7 @@ function Form({ done, close }: { done: (result: Result) => void; close: () => vo
         </Button>
         <Button
           color={removed ? "red" : undefined}
-          disabled={!changes.length}
+          disabled={!changes.length && !preview.data?.cost_centers}
           loading={save.isPending}
           onClick={() => save.mutate()}
         >
@@ -150,6 +150,7 @@ function Changes({ of }: { of: Result }) {
   const lists = {
     "Account-wide roles": of.account_roles ?? [],
     "New teams": of.new_teams,
+    "Cost centers": of.cost_centers ?? [],
     Columns: of.columns ?? [],
     "Ignored columns": of.ignored_columns,
     Note: of.notes,

@@ -1,6 +1,7 @@
 // Moves a member to another team or project.
 import { Button, Modal, Select, SimpleGrid, Stack, Text } from "@mantine/core";
 import { useState } from "react";
+import { useRoleChoices } from "../../api/choices";
 import type { Schemas } from "../../api/client";
 import { longPicker } from "../../api/lists";
 import { useChain, useMe } from "../../api/me";
@@ -19,8 +20,9 @@ type Props = { member: Schemas["Member"]; from?: string };
 export function MoveButton({ member, from, compact }: Props & { compact?: boolean }) {
   const me = useMe();
   const [open, setOpen] = useState(false);
-  const managed = me.places("member:write"), teams = me.roles.filter((r) => r.role === "team_lead").map((r) => r.entity);
-  const hasTwoPlaces = managed.length > 1 || managed.some((place) => !teams.includes(place));
+  const managed = me.places("member:write");
+  const places = useRoleChoices().find((c) => c.role === "member");
+  const hasTwoPlaces = !!places && (managed.length > 1 || places.types.length > 1 || places.entity !== managed[0]);
   const homes = homesOf(member).filter((place) => !from || place === from);
   if (!hasTwoPlaces || !homes.length) return null;
   return (

@@ -15,6 +15,7 @@ import { Amount } from "../../parts/Amount";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { Card, Head } from "../../parts/Card";
 import { ChangeLimitButton } from "../../parts/ChangeLimit";
+import { CostCenterButton } from "../../parts/CostCenter";
 import { EntityMenu } from "../../parts/EntityMenu";
 import { Ranking } from "../../parts/Ranking";
 import { Failure, Waiting } from "../../parts/Say";
@@ -47,6 +48,7 @@ export function Team({ id }: { id: string }) {
         {team && <ChangeLimitButton of={{ entity: id, name }} eachMember={(close) => <MemberLimit chain={chain.data!.items} close={close} />} />}
         {team && mayAdd && <Button onClick={() => setAdding(true)}>Add members</Button>}
         {team && mayChange && <EntityMenu of={team} />}
+        {team && !mayChange && <CostCenterButton of={team} />}
       </Head>
       <KnownBills />
       <Failure error={chain.error ?? members.error} />
@@ -77,7 +79,7 @@ export function Team({ id }: { id: string }) {
   );
 }
 
-const isLead = (m: TeamMember, team: string) => !!m.member.roles?.some((r) => r.role === "team_lead" && r.entity === team);
+const isLead = (m: TeamMember, team: string) => !!m.member.roles?.some((r) => ["team_lead", "project_admin"].includes(r.role) && r.entity === team);
 
 /** Whose budget it is, unless it is the team's own, and when it resets. */
 function noteOn(budget: Schemas["Balance"], holder: Kin, team: Kin) {
