@@ -41,6 +41,7 @@ type creditStep struct {
 	Grant      *CreditTerms    `msgpack:"g,omitempty"`
 	Debit      *DebitTerms     `msgpack:"d,omitempty"`
 	Total      *PutPeriodTotal `msgpack:"s,omitempty"`
+	Edits      editedTerms     `msgpack:"a,omitempty"`
 	Void       string          `msgpack:"v,omitempty"` // a grant's id
 	End        string          `msgpack:"e,omitempty"` // likewise
 }

@@ -276,3 +276,23 @@ func TestATotalStandsWhateverIsDebited(t *testing.T) {
 		sound(t, s.m)
 	}
 }
+
+func TestAReplayRenewsWithTheTermsOfThatTime(t *testing.T) {
+	s := payingSubscriber(t, LatestVersion)
+	s.now += minute
+	pack := GrantCredits{Account: "acme", Assignment: s.a.ID, Terms: CreditTerms{ID: "pack", Amount: 50, Priority: 50}, AsOf: s.now}
+	s.now = s.at(s.now).Credits.Plan.Period.End - minute
+	s.restoreInPlace()
+	for _, amount := range []int64{2000, 3000} {
+		s.offer("pro", amount, 400)
+		s.must(ApplyDefaults{Account: "acme", Spenders: []Spender{{Entity: "alice"}}})
+		s.now += 2 * minute
+		s.must(Tick{})
+	}
+	before := s.at(s.now).Limit
+	s.must(pack)
+	if got := s.at(s.now).Limit; got != before+50 {
+		t.Errorf("a pack of 50 takes the limit from %d to %d", before, got)
+	}
+	sound(t, s.m)
+}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/plan"
 )
 
 // creditReplay takes a budget's credits back to their checkpoint, and makes the journal's steps in the order of their times.
@@ -150,6 +152,9 @@ func (p *creditReplay) apply(s *creditStep) {
 	case s.Plan != nil:
 		p.t.preparePlan(p.r, x, s.Plan, p.now, s.Plan.WrittenAt+1)
 		x.followStep(x.Plan.Set(s.Plan.Put.Request, x.zones, p.now))
+	case s.Edits != nil:
+		x.editPlan().FollowEdits(s.Edits.of, Forever)
+		x.followStep(plan.Step{})
 	case s.Opening != nil:
 		x.beginOpening(p.r, s.Opening.Used)
 		x.spendOpening(s.Opening.Uncounted, p.line)

@@ -96,7 +96,7 @@ func (t *txn) followPlan(tn *tenant, sp Spender) {
 	b := t.materialized(r, 0)
 	x := t.beginCredits(r, b)
 	p := x.editPlan()
-	p.FollowEdits(x.termsOf, Forever)
+	t.followEdits(r, x)
 	x.followStep(plan.Step{})
 	bound, followed := p.Bound, p.Followed
 	p.Bound, p.Followed = p.Choice.Plan, p.Cadence
@@ -108,6 +108,33 @@ func (t *txn) followPlan(tn *tenant, sp Spender) {
 	if followed.Anchored && !sharesAnchor(followed, p.Cadence) {
 		t.moveAnchor(tn, r.of, followed, p.Cadence)
 	}
+}
+
+// followEdits gives a plan its policies' present terms. A journal keeps them, because a policy forgets them at its next edit.
+func (t *txn) followEdits(r *record, x *creditChange) {
+	var taken editedTerms
+	take := func(policy string) *plan.Allowance {
+		terms := x.termsOf(policy)
+		if terms != nil {
+			taken = append(taken, plan.Choice{Plan: policy, Terms: *terms})
+		}
+		return terms
+	}
+	if x.Plan.FollowEdits(take, Forever) {
+		t.journalWrite(r, x, creditStep{Edits: taken})
+	}
+}
+
+// editedTerms has the allowances of some plans.
+type editedTerms []plan.Choice
+
+func (all editedTerms) of(policy string) *plan.Allowance {
+	for i := range all {
+		if all[i].Plan == policy {
+			return &all[i].Terms
+		}
+	}
+	return nil
 }
 
 // swapBinding replaces one of an entity's policies by p.Bound. Either may be empty.

@@ -1038,6 +1038,14 @@ var coreBugs = []bug{
 		test:   "TestNoSequenceOfTeamAdminsGivesATeamMoreThanItsOwnerAllowed",
 	},
 	{
+		name:   "billing: a replay forgets an edit of the plan",
+		breaks: "after a restore, a period is renewed with an earlier allowance",
+		file:   "fsm/credit_replay.go",
+		old:    "FollowEdits(s.Edits.of, Forever)",
+		new:    "FollowEdits(s.Edits.of, 0)",
+		test:   "TestAReplayRenewsWithTheTermsOfThatTime",
+	},
+	{
 		name:   "edits: a stale revision is taken",
 		breaks: "an edit undoes a write that came between its read and its command",
 		file:   "fsm/command_revision.go",
