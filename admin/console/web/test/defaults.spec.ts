@@ -13,7 +13,7 @@ test("a default gives each end user a budget for some models; one gets an except
   await dialog.getByRole("combobox", { name: "Models" }).fill("gpt-4*");
   await dialog.getByLabel("Maximum count").fill("500");
   await dialog.getByText("CLI equivalent").click();
-  await expect(dialog.getByText(`bursar default set ${account} each-end-user --subject end_user --budget 'usd=2/year@gpt-4*' --max 500`)).toBeVisible();
+  await expect(dialog.getByText(`bursar default set ${account} each-end-user --subject end_user --budget 'usd=2/year@gpt-4*' --alert-thresholds 50,80,100 --max 500`)).toBeVisible();
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(details).toContainText("$2.00/year on gpt-4*");
   expect(await ask(`${path}/defaults/each-end-user`)).toMatchObject({ subject: "end_user", max: 500, budgets: [{ limit: dollars(2), models: ["gpt-4*"] }] });

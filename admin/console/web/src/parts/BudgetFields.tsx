@@ -6,6 +6,7 @@ import type { Schemas } from "../api/client";
 import { useAccount, useCapabilities, useMainCapability } from "../api/queries";
 import { periodOf, periodParts } from "../api/time";
 import { periods } from "../api/words";
+import { usualThresholds } from "../api/thresholds";
 
 type Budget = Schemas["Budget"];
 type Period = string; // as periodOf writes it
@@ -13,7 +14,14 @@ type Period = string; // as periodOf writes it
 /** A budget as it is being typed. was keeps what the form has no field for. */
 export type Draft = { capability: string; text: string; every: Period; models: string[]; soft: boolean; alerts: string; was?: Budget };
 
-export const blank = (every: Period = "month"): Draft => ({ capability: "usd", text: "", every, models: [], soft: false, alerts: "" });
+export const blank = (every: Period = "month"): Draft => ({
+  capability: "usd",
+  text: "",
+  every,
+  models: [],
+  soft: false,
+  alerts: usualThresholds.join(", "),
+});
 
 const draftOf = (b: Budget): Draft => ({
   capability: b.capability, text: b.limit == null ? "" : typed(b.capability, b.limit), every: periodOf(b.cadence), models: b.models ?? [], soft: b.enforcement === "soft",
@@ -49,6 +57,14 @@ export function budgetFlags(all: Budget[]): string[] | undefined {
   const zoned = (c: Budget["cadence"]) => typeof c !== "string" && ((c.timezone ?? "UTC") !== "UTC" || !!c.anchor);
   if (all.some((b) => b.enforcement === "soft" || b.alert_thresholds?.length || b.low_balance || b.carry_over || zoned(b.cadence))) return undefined;
   return all.map((b) => `${b.capability}=${b.limit == null ? "unlimited" : typed(b.capability, b.limit)}/${periodOf(b.cadence)}${b.models?.length ? `@${b.models.join(",")}` : ""}`);
+}
+
+/** --budget with --alert-thresholds, which is one flag for all budgets. Undefined if the two cannot say all of it. */
+export function budgetOptions(all: Budget[]) {
+  const thresholds = [...new Set(all.map((b) => b.alert_thresholds?.join() ?? ""))];
+  const budget = budgetFlags(all.map((b) => ({ ...b, alert_thresholds: undefined })));
+  if (!budget || thresholds.length > 1) return undefined;
+  return { budget, "alert-thresholds": thresholds[0] };
 }
 
 const several = { minute: "Every N minutes", hour: "Every N hours", day: "Every N days", week: "Every N weeks", month: "Every N months" };

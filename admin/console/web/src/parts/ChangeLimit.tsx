@@ -15,6 +15,7 @@ import { perPeriod } from "../tasks/steps";
 import { SaveButtons, useCheckedSave } from "./CheckedSave";
 import { WritePreview } from "./Preview";
 import { Failure, Waiting } from "./Say";
+import { usualThresholds } from "../api/thresholds";
 
 /** `eachMember` is a team's form for what each of its members gets. */
 type Subject = { of: Holder; eachMember?: (close: () => void) => ReactNode };
@@ -77,7 +78,14 @@ function Form({ own, others, place, usual, close }: Props) {
   const targets = amount ? alike.filter((l) => (l === main ? present(l) !== amount : present(l) < amount)) : [];
   const cadence = main?.cadence ?? cadenceIn(zone, period as "day" | "month");
 
-  const fresh = { ...place!, capability: "usd", limit: dollars.amount!, cadence, alert_thresholds: [80, 100], backfill: !place?.subject };
+  const fresh = {
+    ...place!,
+    capability: "usd",
+    limit: dollars.amount!,
+    cadence,
+    alert_thresholds: usualThresholds,
+    backfill: !place?.subject,
+  };
   const path = ["accounts", id, "assignments"];
   const write: Write = main
     ? { ...put(path, { assignments: targets.map((l) => ({ entity: l.entity, subject: l.subject, capability: "usd", cadence: l.cadence, limit: amount, alert_thresholds: l.thresholds })) }), only: ["limit"] }

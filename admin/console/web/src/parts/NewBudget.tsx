@@ -27,7 +27,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const main = useMainCapability();
   const first = usePools(place.root).own.find((b) => b.unallocated != null);
   const [typedIn, setDraft] = useState<Draft>();
-  const draft = typedIn ?? { ...blank(first && periodOf(first.cadence)), capability: first?.capability ?? main, alerts: "50, 80, 100" };
+  const draft = typedIn ?? { ...blank(first && periodOf(first.cadence)), capability: first?.capability ?? main };
   const [wanted, setBackfill] = useState(true);
   const limit = parseAmount(draft.capability, draft.text);
   const { pools, own } = usePools(entity);

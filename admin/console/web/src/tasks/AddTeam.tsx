@@ -16,12 +16,13 @@ import { EachMember, SharedLimits } from "./limits";
 import { defaultStep, entityStep, pathOf, put, type Step } from "./steps";
 import { TaskForm } from "./TaskForm";
 import { useTeamLimit } from "./teamLimit";
+import { usualThresholds } from "../api/thresholds";
 
 const teamType = put("entity-type set team --name Team", "/v1/entity-types", { entity_types: [{ id: "team", name: "Team" }] });
 
 function budgetStep(account: string, zone: string, entity: string, limit: number): Step {
-  const budget: Schemas["Assignment"] = { entity, capability: "usd", limit, cadence: cadenceIn(zone, "month"), alert_thresholds: [50, 80, 100] };
-  return put(`budget set ${quote(account)} ${quote(entity)} usd ${typed("usd", limit)} --every month${flags({ timezone: zone !== "UTC" && zone, "alert-thresholds": "50,80,100" })}`,
+  const budget: Schemas["Assignment"] = { entity, capability: "usd", limit, cadence: cadenceIn(zone, "month"), alert_thresholds: usualThresholds };
+  return put(`budget set ${quote(account)} ${quote(entity)} usd ${typed("usd", limit)} --every month${flags({ timezone: zone !== "UTC" && zone, "alert-thresholds": usualThresholds.join() })}`,
     pathOf(account, "assignments"), { assignments: [budget] });
 }
 

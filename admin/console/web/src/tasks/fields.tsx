@@ -11,6 +11,7 @@ import { useFirstOfType } from "../parts/EntityField";
 import { useTypes } from "../parts/useTypes";
 import { addresses, maxInvited } from "../pages/members/InviteMany";
 import { defaultStep, perPeriod } from "./steps";
+import { usualThresholds } from "../api/thresholds";
 
 /** An amount of dollars above 0, which follows `initial` until somebody types. blank: it begins empty, which is no error yet. */
 export function useDollars(initial: string, { optional = false, first = false, blank = false } = {}) {
@@ -64,9 +65,10 @@ export function useEverybody(more: Partial<Default> = {}) {
   const dollars = useDollars(budget?.limit != null ? typed("usd", budget.limit) : "20");
   const cadence = budget?.cadence ?? cadenceIn(zone, "day");
   const id = everybody?.id ?? freeID("everybody");
+  const fresh = { capability: "usd", limit: dollars.amount ?? 0, cadence, alert_thresholds: usualThresholds };
   const body: Default = {
     subject: "member", ...everybody, ...more,
-    budgets: everybody?.budgets.map((b) => (b === budget ? { ...b, limit: dollars.amount ?? 0 } : b)) ?? [{ capability: "usd", limit: dollars.amount ?? 0, cadence }],
+    budgets: everybody?.budgets.map((b) => (b === budget ? { ...b, limit: dollars.amount ?? 0 } : b)) ?? [fresh],
   };
   const lowered = !!budget && !!dollars.amount && dollars.amount < (budget.limit ?? Infinity);
   return {

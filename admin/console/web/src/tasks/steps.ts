@@ -4,7 +4,7 @@ import type { Schemas } from "../api/client";
 import { send, type Write } from "../api/edit";
 import type { Held } from "../api/roles";
 import { periodOf } from "../api/time";
-import { budgetFlags } from "../parts/BudgetFields";
+import { budgetOptions } from "../parts/BudgetFields";
 import type { Call } from "../api/edit";
 import { flags, quote } from "../parts/Same";
 
@@ -35,9 +35,9 @@ const writable = ({ under, subject, budgets, approval_limits, max, idle_days }: 
 /** Creates a default, or changes it from what it `was`. */
 export function defaultStep(account: string, id: string, to: Schemas["Default"], was?: Schemas["Default"]): Step {
   const { under, subject, max, idle_days: idle } = to;
-  const budget = budgetFlags(to.budgets);
+  const budget = budgetOptions(to.budgets);
   const approvals = Object.entries(to.approval_limits ?? {}).map(([capability, n]) => `${capability}=${typed(capability, n)}`);
-  return put(budget && `default set ${quote(account)} ${quote(id)}${flags({ subject, under: under !== account && under, budget, "approval-limit": approvals, max, "idle-days": idle })}`,
+  return put(budget && `default set ${quote(account)} ${quote(id)}${flags({ subject, under: under !== account && under, ...budget, "approval-limit": approvals, max, "idle-days": idle })}`,
     pathOf(account, "defaults", id), writable(to), was && writable(was));
 }
 

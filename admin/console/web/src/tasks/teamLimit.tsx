@@ -7,6 +7,7 @@ import { periodOf } from "../api/time";
 import { quote } from "../parts/Same";
 import { cadenceIn, useDollars, useMemberDefaults } from "./fields";
 import { defaultStep, pathOf, perPeriod, put, type Step } from "./steps";
+import { usualThresholds } from "../api/thresholds";
 
 /** `above` has the ids from the account down to the team's parent. `suggested` is for where nobody has a limit yet. */
 export function useTeamLimit(team: string, above: string[], suggested = "") {
@@ -14,7 +15,12 @@ export function useTeamLimit(team: string, above: string[], suggested = "") {
   const { known, along, freeID } = useMemberDefaults();
   const outermost = along([...above, team]).at(-1);
   // Where nobody has a limit yet, everybody gets a budget without one, which counts their usage for a later move.
-  const budget = outermost?.budget ?? { capability: "usd", limit: null, cadence: cadenceIn(zone, "day") };
+  const budget = outermost?.budget ?? {
+    capability: "usd",
+    limit: null,
+    cadence: cadenceIn(zone, "day"),
+    alert_thresholds: usualThresholds,
+  };
   const everybody: Default = outermost?.of ?? { id: freeID("everybody"), subject: "member", budgets: [budget] };
   const isTeamsDefault = everybody.under === team;
   const stored = limitOfTeam(everybody, budget, [team]);

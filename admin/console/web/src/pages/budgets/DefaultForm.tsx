@@ -8,7 +8,7 @@ import { useAccount } from "../../api/queries";
 import { stoppedByDefault } from "../../api/stops";
 import { periodOf } from "../../api/time";
 import { limitText, slug } from "../../api/words";
-import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
+import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
 import { DefaultReplay } from "../../parts/DefaultReplay";
 import { EntityField } from "../../parts/EntityField";
@@ -72,7 +72,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const tooHigh = !!project && !kind.startsWith("type:") && under === project && me.places("assignment:write").length === 1;
   // The command has one --timezone for all budgets.
   const zones = [...new Set(budgets.filter((b) => periodOf(b.cadence) !== "never").map((b) => (typeof b.cadence === "string" ? "UTC" : (b.cadence.timezone ?? "UTC"))))];
-  const budget = zones.length > 1 ? undefined : budgetFlags(budgets.map((b) => (typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } })));
+  const budget = zones.length > 1 ? undefined : budgetOptions(budgets.map((b) => (typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } })));
   return (
     <Modal opened onClose={() => close()} title={was ? `Edit “${place.root ? `Each ${each(was)}` : was.id}”` : "New default budget"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.submit(); }}>
@@ -104,7 +104,7 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {!was && !place.root && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
           {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)} close={() => close()} />
-          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
+          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, ...budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], "customer-managed": was?.customer_managed, max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
             call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, from: form.from, body }} />}
         </Stack>
       </form>

@@ -7,6 +7,7 @@ import { useAccount, useChange } from "../../api/queries";
 import { Failure } from "../../parts/Say";
 import { makeStrict, StrictBox } from "../../parts/Strict";
 import { StepForm } from "./Frame";
+import { usualThresholds } from "../../api/thresholds";
 
 export function BudgetStep({ next }: { next: () => void }) {
   const [amount, setAmount] = useState("20");
@@ -15,13 +16,15 @@ export function BudgetStep({ next }: { next: () => void }) {
   const limit = parseAmount("usd", amount);
   const [strict, setStrict] = useState(false);
   const save = useChange(async (_: void, account) => {
+    const budget = { capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone } };
     await take(api.PUT("/v1/accounts/{account}/defaults/{id}", {
-      params: { path: { account, id: "everybody" } }, body: { subject: "member", budgets: [{ capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone }, alert_thresholds: [80] }] },
+      params: { path: { account, id: "everybody" } },
+      body: { subject: "member", budgets: [{ ...budget, alert_thresholds: usualThresholds }] },
     }));
     if (strict) await makeStrict(account, account);
   }, next);
   return (
-    <StepForm title="Set a budget" about="Each member gets this budget across all of their own keys, including people who join later. They are warned at 80%, and calls beyond it are refused until it resets." submit={() => { if (limit) save.mutate(); }}
+    <StepForm title="Set a budget" about="Each member gets this budget across all of their own keys, including people who join later. They are warned as it runs low, and calls beyond it are refused until it resets." submit={() => { if (limit) save.mutate(); }}
       actions={<>
         <Button type="submit" size="sm" loading={save.isPending} disabled={!limit}>{limit ? `Everybody gets $${exact("usd", limit)} a ${every}` : "Save"}</Button>
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
