@@ -41,7 +41,7 @@ test("a default gives each end user a budget for some models; one gets an except
   await expect(page.getByText("No default budgets yet")).toBeVisible();
 });
 
-test("the tree says which budgets come from a default, and a default policy's budget warns that it is shared", async ({ open }) => {
+test("the tree says which budgets come from a default, and a policy's budget for everybody warns that it is shared", async ({ open }) => {
   const account = await emptyAccount("pot"), path = `/v1/accounts/${account}`;
   await ask(`${path}/defaults/orgs`, "PUT", { type: "org", budgets: [{ capability: "usd", limit: dollars(5), cadence: "month" }] });
   const page = await open(`/${account}/budgets`);
@@ -56,11 +56,12 @@ test("the tree says which budgets come from a default, and a default policy's bu
   await dialog.getByText("Limits", { exact: true }).click();
   await dialog.getByRole("button", { name: "Add budget" }).click();
   await dialog.getByLabel("Limit", { exact: true }).fill("20");
-  await dialog.getByLabel("Default policy").check();
+  await dialog.getByLabel("Everybody").check();
   await expect(dialog.getByRole("status").filter({ hasText: "The whole account shares" }).getByRole("link")).toHaveText("default budget");
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(page.getByRole("complementary")).toContainText("Account-wide budget: $20.00/month");
-  expect(await ask(`${path}/policies/daily`)).toMatchObject({ default: true, members: { deny: ["bad@acme.test"] }, ips: { block: ["10.0.0.7"] }, budgets: [{ limit: dollars(20) }] });
+  expect(await ask(`${path}/policies/daily/bindings`)).toMatchObject({ entities: [account] });
+  expect(await ask(`${path}/policies/daily`)).toMatchObject({ default: false, members: { deny: ["bad@acme.test"] }, ips: { block: ["10.0.0.7"] }, budgets: [{ limit: dollars(20) }] });
 });
 
 test("a default's form says what members usually spend, and whom a limit would have stopped", async ({ open }) => {

@@ -182,7 +182,7 @@ test("a company's first month", async ({ page, install, playwright }) => {
     await dialog.getByRole("textbox", { name: "Name" }).fill("No house model");
     await dialog.getByLabel("Blocked models").first().fill("house-7b");
     await page.keyboard.press("Enter");
-    await dialog.getByRole("checkbox", { name: "Default policy" }).check();
+    await dialog.getByRole("radio", { name: "Everybody" }).check();
     await dialog.getByRole("button", { name: "Create", exact: true }).click();
     await save("Save anyway"); // it says whom it stops
     expect(await call("ed")).toBe(403);

@@ -29,13 +29,18 @@ import { usePaged } from "../parts/usePaged";
 import { Guardrails } from "./policies/Guardrails";
 import { NamesWarning } from "./policies/NamesWarning";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
-import { rules, usePolicies, type Policy } from "./policies/rules";
+import { bindingOf, isFromSetup, noBindings, rules, usePolicies, type Policy } from "./policies/rules";
 
 export function Policies() {
   const { query, set } = useAddress();
   const me = useMe(), writes = me.can("policy:write");
   const { data, error } = usePolicies(me.can("policy:read"));
   const open = data?.items.find((p) => p.id === query.policy);
+  const listed = data?.items.filter((p) => query.show === "all" || p === open || !isFromSetup(p));
+  const unlisted = (data?.items.length ?? 0) - (listed?.length ?? 0);
+  const setupLink = unlisted > 0 && (
+    <To page="policies" q={{ ...query, show: "all" }}>Show {unlisted} from the setup</To>
+  );
   const views = me.holds("content:read") && me.can("policy:read") && (
     <SegmentedControl size="xs" aria-label="View" value={query.view ?? "policies"} onChange={(v) => set({ view: v === "policies" ? undefined : v, policy: undefined })} data={[{ value: "policies", label: "Policies" }, { value: "guardrails", label: "Guardrails" }]} />
   );
@@ -49,7 +54,7 @@ export function Policies() {
   }
   return (
     <div className="page fill">
-      <Head title="Policies">
+      <Head title="Policies" note={setupLink}>
         <EntityFilter />
         {views}
         {writes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "policy" })}>New policy</Button>}
@@ -57,11 +62,11 @@ export function Policies() {
       {me.holds("policy:read") && <NamesWarning />}
       {query.entity && <EffectiveFor id={query.entity} />}
       <div className={open ? "split open" : "split"}>
-        <Grid label="Policies" rows={data?.items} error={error} columns={columns} id={(p) => p.id!} selected={(p) => p.id === query.policy} onSelect={(p) => set({ policy: p?.id }, { replace: !!query.policy })}
+        <Grid label="Policies" rows={listed} error={error} columns={columns} id={(p) => p.id!} selected={(p) => p.id === query.policy} onSelect={(p) => set({ policy: p?.id }, { replace: !!query.policy })}
           empty={(
             <div className="empty">
-              <b>No policies yet</b>
-              <span>A policy limits models, IP addresses, members, rates and concurrency. It applies to the keys, teams and projects that you choose, and to everything below them.</span>
+              <b>{unlisted ? "No policies of your own yet" : "No policies yet"}</b>
+              <span>A policy limits models, IP addresses, members, rates and concurrency. It applies to everybody, or to the keys, teams and projects that you choose.</span>
               {writes && <><Button onClick={() => set({ new: "policy" })}>New policy</Button><FirstStep to="policy" /></>}
             </div>
           )} />
@@ -78,9 +83,6 @@ const columns: Column<Policy>[] = [
   { name: "Name", width: "minmax(9rem, 1fr)", cell: (p) => <><b className="who">{p.name || p.id}</b><Mode of={p} /></> },
   { name: "Rules", width: "minmax(8rem, 3fr)", cell: (p) => <span className="dim">{rules(p).join(" · ") || "No rules"}</span> },
 ];
-
-const noBindings = { keys: [], entities: [] };
-const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
 
 /** A policy's bindings. Those of a large plan are not polled. */
 function useBindings(id: string) {
@@ -113,12 +115,14 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
     },
     save: async () => setWarnings(((await rebind(noBindings, bindingOf(who))) as Schemas["Bindings"]).warnings),
   });
+  const isAccountWide = p.default || entities.includes(account);
+  const says = rules({ ...p, default: isAccountWide });
   const edits = me.can("policy:write") && !p.read_only;
   const binds = edits || (me.can("policy:write") && !p.default && !p.allow_unpriced);
   return (
     <Beside title={<>{p.name || p.id}<Mode of={p} /></>} sub={<code>{p.id}</code>} close={close}>
-      <ul className="says">{rules(p).map((s) => <li key={s}>{s}</li>)}{!rules(p).length && <li className="dim">No rules.</li>}</ul>
-      {p.default && !!p.budgets?.length && <OnePot />}
+      <ul className="says">{says.map((s) => <li key={s}>{s}</li>)}{!says.length && <li className="dim">No rules.</li>}</ul>
+      {isAccountWide && !!p.budgets?.length && <OnePot />}
       {p.warnings?.map((w) => <Alert key={w} color="orange" variant="light" p="xs">{w}</Alert>)}
       <div className="section"><h3>Applies to</h3></div>
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
@@ -152,11 +156,11 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
         </Group>
       )}
       {me.can("policy:write") && p.read_only && <Text size="sm" c="dimmed">This policy belongs to another part of the account, so you cannot edit it.</Text>}
-      {doing === "edit" && <PolicyForm of={p} bindings={bound.data} close={() => setDoing(undefined)} />}
+      {doing === "edit" && bound.data && <PolicyForm of={p} bindings={bound.data} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `policy delete ${quote(account)} ${lastArgument(p.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
           <ul className="says">
-            <li>{p.default ? "Its rules stop applying to the whole account." : all.length ? <>Its rules stop applying to <b>{count(keys.length, "key")}</b> and <b>{count(entities.length, "entity", "entities")}</b>, with everything below them.</> : "It is not bound to anything."}</li>
+            <li>{isAccountWide ? "Its rules stop applying to the whole account." : all.length ? <>Its rules stop applying to <b>{count(keys.length, "key")}</b> and <b>{count(entities.length, "entity", "entities")}</b>, with everything below them.</> : "It is not bound to anything."}</li>
             {!!p.budgets?.length && <li>The budgets that it created are deleted too.</li>}
           </ul>
         </Confirm>
@@ -168,9 +172,10 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
 
 function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: () => void }) {
   const name = useName(id), may = useMay("policy:write", id);
+  const reach = useAccount().id === id ? "everybody" : "and below";
   return (
     <div>
-      <dt>{isKey ? <To page="keys" q={{ key: id }} size="sm">{name}</To> : <To page="budgets" q={{ entity: id }} size="sm">{name}</To>} <small>{isKey ? "key" : "and below"}</small></dt>
+      <dt>{isKey ? <To page="keys" q={{ key: id }} size="sm">{name}</To> : <To page="budgets" q={{ entity: id }} size="sm">{name}</To>} <small>{isKey ? "key" : reach}</small></dt>
       <dd>{unbind && may && <Button size="compact-xs" variant="subtle" color="gray" aria-label={`Unbind ${name}`} onClick={unbind}>Unbind</Button>}</dd>
     </div>
   );

@@ -22,6 +22,7 @@ import { Failure } from "../../parts/Say";
 import { place } from "../../place";
 import { Allowances } from "../home/Allowances";
 import { DelegateRotation, EditKey, GiveKeyMore, MoveKey, PauseKey, useLeadsKey } from "./KeyActions";
+import { KeyRules } from "./KeyRules";
 import { Secret } from "./Secret";
 
 export type Key = Schemas["Key"];
@@ -83,6 +84,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
           </div>
         )}
       </dl>
+      {!ended && !k.parent && !place.root && <KeyRules of={k} />}
       {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3></div>}
       {balances ? balances.map((b) => <Fragment key={b.assignment}><BudgetCard budget={b} />{!ended && <GiveKeyMore of={k} budget={b} />}</Fragment>) : allowances && <Allowances all={allowances} />}
       {(balances ?? allowances)?.length === 0 && <Text size="sm" c="dimmed">None. The budgets above it apply. {budgets && !ended && !k.parent && <To page="budgets" q={{ entity: k.id, new: "budget" }} size="sm">Add a budget</To>}</Text>}

@@ -1,10 +1,9 @@
 // Everything that `bursar policy set` takes.
-import { Alert, Button, Checkbox, Group, Modal, MultiSelect, NumberInput, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Alert, Checkbox, Modal, MultiSelect, NumberInput, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { To, useAddress } from "../../address";
-import { parseAmount, typed } from "../../api/amount";
 import type { Schemas } from "../../api/client";
-import { useEdit } from "../../api/edit";
+import { put, send, useEdit } from "../../api/edit";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount } from "../../api/queries";
@@ -12,32 +11,43 @@ import { testGuardrail } from "../../api/services";
 import { stoppedByPolicy } from "../../api/stops";
 import { usePlacesOfType } from "../../api/teams";
 import { slug } from "../../api/words";
-import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
+import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
 import { Replay } from "../../parts/Replay";
-import { flags, quote, Same } from "../../parts/Same";
+import { flags, quote } from "../../parts/Same";
 import { complete, Fallbacks } from "./Fallbacks";
 import { GuardrailField, useGuardrails } from "./Guardrails";
 import { RuleGroup } from "./RuleGroup";
 import { ToolChoices } from "./ToolChoices";
 import { STRICT } from "../../parts/Strict";
 import { allowanceFlags, useAllowance } from "./useAllowance";
-import type { Policy, Rate } from "./rules";
+import type { Policy } from "./rules";
+import { useAppliesTo } from "./useAppliesTo";
+import { rateFlags, useRates } from "./useRates";
+import { useOfferedPlans } from "../../api/plans";
+import { previewOf } from "../../parts/Preview";
+import { writeOf } from "../../tasks/steps";
+import { SameSteps } from "../../tasks/TaskForm";
 
 export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
   const { id: account } = useAccount();
-  const { set } = useAddress();
+  const { query, set } = useAddress();
   const me = useMe(), whole = me.holds("policy:write");
   // What the form has no field for stays as it was.
   const [p, setPolicy] = useState<Policy>({ ...was, id: undefined, read_only: undefined, unbound: undefined, warnings: undefined, created_at: undefined, updated_at: undefined });
   const change = (to: Policy) => setPolicy({ ...p, ...to });
   const places = [usePlacesOfType("team"), usePlacesOfType("project")].flatMap((q) => q.data ?? []);
   const teams = places.map((e) => ({ value: e.id, label: e.name || e.id }));
-  const rates = useRates(was?.rate_limits);
-  const list = useBudgetList(was?.budgets, { note: p.default ? undefined : "Each key or entity that the policy is bound to gets its own." });
+  const id = was?.id ?? slug(p.name ?? "");
   const plan = useAllowance(was?.allowance);
-  const id = was?.id ?? slug(p.name ?? ""), valid = plan.valid && rates.valid && list.valid && complete(p.fallbacks);
+  const showsPlan = useOfferedPlans(true).length > 0 || query.group === "plan";
+  const applies = useAppliesTo(id || "ID", { ...p, allowance: plan.allowance }, bindings);
+  const isAccountWide = p.default || applies.everybody;
+  const rates = useRates(was?.rate_limits, applies.sharing);
+  const note = isAccountWide ? undefined : "Each chosen team, project or key gets one, which all its calls share.";
+  const list = useBudgetList(was?.budgets, { note });
+  const valid = plan.valid && rates.valid && list.valid && complete(p.fallbacks);
   const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets, allowance: plan.allowance };
   const incomplete = rates.valid && list.valid ? "When a budget is exceeded" : "Limits";
   const guardrails = useGuardrails().data?.items, mayTest = me.holds("content:write");
@@ -47,12 +57,26 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
       const failed = objectionOf(await testGuardrail(a, g.id!));
       if (failed) return { title: `The guardrail “${g.id}” does not work, so this policy would refuse every gateway call`, says: failed.says };
     }
-    return me.holds("ledger:read") ? stoppedByPolicy(a, id, { policy: body, bindings }, was && { policy: was, bindings }) : undefined;
+    if (!me.holds("ledger:read")) return undefined;
+    return stoppedByPolicy(a, id, { policy: body, bindings: applies.bindings }, was && { policy: was, bindings });
   };
   const form = useEdit(!!was, body);
+  const path = ["accounts", account, "policies", id || "ID"];
+  async function write() {
+    const binding = applies.step && writeOf(applies.step);
+    if (binding && !was) await previewOf({ ...binding, after: [put(path, body)] }); // a mistyped team leaves no policy
+    await form.save(path);
+    if (binding) await send(binding);
+  }
+  const steps = [
+    { cli: command(account, id || "ID", body), call: { ...put(path, body), from: form.from } },
+    ...(applies.step ? [applies.step] : []),
+  ];
   const save = useCheckedSave({
-    of: [id, body], check, then: () => { set({ new: undefined, group: undefined, policy: id }, { replace: true }); close(); },
-    save: (a) => form.save(["accounts", a, "policies", id]),
+    of: [id, body, applies.step],
+    check,
+    then: () => { set({ new: undefined, group: undefined, policy: id }, { replace: true }); close(); },
+    save: write,
   });
   const tags = (label: string, example: string, value: string[] | undefined, to: (all: string[]) => Policy) => (
     <TagsInput label={label} placeholder={value?.length ? "" : example} value={value ?? []} onChange={(all) => change(to(all))} />
@@ -68,7 +92,13 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             <TextInput label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} required={!was} data-autofocus />
             <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Enforce" }, { value: "observe", label: "Observe: only list what it would refuse" }]} />
           </SimpleGrid>
-          {whole && box("Default policy", "Applies to every call in the account, after all other policies. Otherwise you choose its keys, teams and projects.", p.default, (on) => ({ default: on }))}
+          {was?.default && box(
+            "Default policy",
+            "Applies to every call in the account, after all other policies.",
+            p.default,
+            (on) => ({ default: on }),
+          )}
+          {applies.fields}
           <div className="rule-groups">
             <RuleGroup id="models" title="Models" hint="All models"
               of={{ models: p.models, models_except: p.models_except, providers: p.providers, forbid_premium_tiers: p.forbid_premium_tiers }}>
@@ -116,10 +146,20 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
               />
             </RuleGroup>
             <RuleGroup id="limits" title="Limits" hint="No budget, rate limit or concurrency limit"
-              of={{ default: p.default, budgets: body.budgets, rate_limits: body.rate_limits, concurrent: p.concurrent, strict: p.strict, holds: p.holds }}>
+              of={{ default: isAccountWide, budgets: body.budgets, rate_limits: body.rate_limits, concurrent: p.concurrent, strict: p.strict, holds: p.holds }}>
               {list.fields}
               {rates.fields}
-              <Pair><NumberInput label="Concurrency" placeholder="Unlimited" min={1} allowDecimal={false} value={p.concurrent ?? ""} onChange={(v) => change({ concurrent: Number(v) || null })} /></Pair>
+              <Pair>
+                <NumberInput
+                  label="Concurrency"
+                  description={applies.everybody && "Calls in progress, in the whole account together."}
+                  placeholder="Unlimited"
+                  min={1}
+                  allowDecimal={false}
+                  value={p.concurrent ?? ""}
+                  onChange={(v) => change({ concurrent: Number(v) || null })}
+                />
+              </Pair>
               <Pair>
                 {box("Strict limits", STRICT, p.strict, (on) => ({ strict: on || undefined }))}
                 {box("Reserve the maximum cost", "Calls reserve their whole output limit, not their usual cost.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
@@ -143,15 +183,17 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
               {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
               {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
             </RuleGroup>
-            <RuleGroup id="plan" title="Plan" hint="No allowance of credits for customers" of={{ allowance: plan.allowance }}>
-              {plan.fields}
-            </RuleGroup>
+            {showsPlan && (
+              <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
+                {plan.fields}
+              </RuleGroup>
+            )}
           </div>
-          {p.default && list.budgets.length > 0 && <OnePot />}
+          {isAccountWide && list.budgets.length > 0 && <OnePot />}
           {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
-          {valid && <Replay id={id || "new"} policy={body} bindings={bindings} />}
+          {valid && <Replay id={id || "new"} policy={body} bindings={applies.bindings} />}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
-          {valid && <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, from: form.from, body }} />}
+          {valid && <SameSteps steps={steps} />}
         </Stack>
       </form>
     </Modal>
@@ -172,45 +214,23 @@ function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange:
   );
 }
 
-/** A default policy's budget is easily taken for one each. */
+/** The budget of a policy for everybody is easily taken for one each. */
 export function OnePot() {
   return (
     <Alert role="status" color="orange" variant="light" p="xs" flex="none">
-      <Text size="sm"><b>The whole account shares a default policy’s budget.</b> To give each member or key its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</Text>
+      <Text size="sm"><b>The whole account shares this policy’s budget.</b> To give each member or key its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</Text>
     </Alert>
   );
 }
 
-function useRates(initial: Rate[] = []) {
-  // The usual burst is the limit, and follows it.
-  const [rates, setRates] = useState(initial.map((r) => ({ ...r, text: typed(r.capability, r.limit), peak: r.burst && r.burst !== r.limit ? typed(r.capability, r.burst) : "" })));
-  const change = (i: number, to: Partial<(typeof rates)[number]>) => setRates(rates.map((r, at) => (at === i ? { ...r, ...to } : r)));
-  const wrong = (r: Rate, text: string) => parseAmount(r.capability, text) === undefined;
-  const fields = (
-    <div>
-      <Group justify="space-between"><Text size="sm" fw={500}>Rate limits</Text><Button variant="light" size="compact-xs" onClick={() => setRates([...rates, { capability: "requests", limit: 60, every: "minute", text: "60", peak: "" }])}>Add rate limit</Button></Group>
-      {rates.map((r, i) => (
-        <Group key={i} gap={8} mt={6}>
-          <TextInput size="xs" aria-label="Rate" value={r.text} onChange={(e) => change(i, { text: e.currentTarget.value })} error={wrong(r, r.text)} flex={1} miw={70} />
-          <Select size="xs" aria-label="Rate metric" w={110} value={r.capability} allowDeselect={false} onChange={(v) => change(i, { capability: v as Rate["capability"], peak: "" })} data={[{ value: "requests", label: "requests" }, { value: "tokens", label: "tokens" }, { value: "usd", label: "dollars" }]} />
-          <Select size="xs" aria-label="Rate period" w={120} value={r.every} allowDeselect={false} onChange={(v) => change(i, { every: v as Rate["every"] })} data={["second", "minute", "hour", "day"].map((value) => ({ value, label: `per ${value}` }))} />
-          <TextInput size="xs" aria-label="Burst" placeholder="Burst (optional)" w={130} value={r.peak} onChange={(e) => change(i, { peak: e.currentTarget.value })} error={!!r.peak && wrong(r, r.peak)} />
-          <Button variant="subtle" color="gray" size="compact-xs" aria-label="Remove this rate limit" onClick={() => setRates(rates.toSpliced(i, 1))}>×</Button>
-        </Group>
-      ))}
-    </div>
-  );
-  const limits = rates.map(({ text, peak, ...r }): Rate => ({ ...r, limit: (parseAmount(r.capability, text) ?? 0n) as unknown as number, burst: parseAmount(r.capability, peak) as number | undefined }));
-  return { fields, limits, valid: rates.every((r) => !wrong(r, r.text) && !(r.peak && wrong(r, r.peak))) };
-}
-
 /** The command that sets a policy. It is left out where flags might not say all of it. */
 function command(account: string, id: string, p: Policy): string | undefined {
-  const budget = budgetFlags(p.budgets ?? []);
-  if (!budget || p.rate_limits?.some((r) => r.per)) return undefined;
+  const budget = budgetOptions(p.budgets ?? []);
+  const rate = rateFlags(p.rate_limits);
+  if (!budget || !rate) return undefined;
   return `policy set ${quote(account)} ${quote(id)}${flags({
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-provider": p.providers?.allow, "block-provider": p.providers?.block, "allow-tool": p.tools?.allow, "block-tool": p.tools?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
-    rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
+    rate, ...budget,
     ...(p.allowance && allowanceFlags(p.allowance)),
     concurrent: p.concurrent, observe: p.mode === "observe", strict: p.strict, "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects, "named-entities": p.named_entities,
     "forbid-premium-tiers": p.forbid_premium_tiers,

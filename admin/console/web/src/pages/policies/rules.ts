@@ -9,7 +9,27 @@ export type Rate = Schemas["RateLimit"];
 
 export const usePolicies = (enabled = true) => useAsk(["policies"], (account) => take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query: { limit: 1000 } } })), { enabled });
 
+export const noBindings = { keys: [] as string[], entities: [] as string[] };
+export const bindingOf = (id: string) => ({ ...noBindings, [id.startsWith("key_") ? "keys" : "entities"]: [id] });
+
+/** The policies that a new account gets, each with its one rule. */
+const setupRules = new Map<string | undefined, keyof Policy>([
+  ["priced-models", "refuse_unpriced"],
+  ["own-entities", "named_entities"],
+  ["private-objects", "confine_objects"],
+]);
+
+/** Whether a policy is one of the setup's, and does just what it did then. */
+export function isFromSetup(p: Policy): boolean {
+  const rule = setupRules.get(p.id);
+  const hasOnlyThatRule = !!rule && !!p[rule] && rules(p).length === 1;
+  return hasOnlyThatRule && !p.unbound && p.mode !== "observe";
+}
+
 const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${items.join(", ")}` : "");
+
+const sharers = { key: " per key", member: " per member", binding: ", shared" };
+export const rateText = (r: Rate) => limitText({ ...r, cadence: r.every }) + (r.per ? sharers[r.per] : "");
 
 /** A policy, rule by rule. */
 export const rules = (p: Policy): string[] => [
@@ -21,7 +41,7 @@ export const rules = (p: Policy): string[] => [
   list("Allowed IPs", p.ips?.allow), list("Blocked IPs", p.ips?.block),
   list("Allowed members", p.members?.allow), list("Blocked members", p.members?.deny),
   list("Guardrails", p.guardrails ?? []),
-  ...(p.rate_limits ?? []).map((r) => `Rate limit: ${limitText({ ...r, cadence: r.every })}${r.per ? ` per ${r.per}` : ""}`),
+  ...(p.rate_limits ?? []).map((r) => `Rate limit: ${rateText(r)}`),
   p.concurrent ? `Concurrency: ${p.concurrent}` : "",
   ...(p.budgets ?? []).map((b) => `${p.default ? "Account-wide budget" : "Budget"}: ${limitText(b)}`),
   p.strict ? "Strict limits" : "", p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "", p.confine_objects ? "Stored objects are private to their project" : "",

@@ -1,0 +1,143 @@
+// The rate limits of a form. One that does not say who shares it is shared by all calls below each binding. So in a
+// policy for everybody, 60 requests a minute would be the whole company's, unless the form says "for each key".
+import { Button, Group, Select, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { parseAmount, typed } from "../../api/amount";
+import type { Rate } from "./rules";
+
+type Per = Rate["per"];
+
+/** What holds for a rate limit until the user chooses who shares it. */
+export type Sharing = {
+  /** What the node takes a missing `per` for. */
+  implied: Per;
+  /** What the form writes into the limits that are added. */
+  ofNew?: Per;
+  /** What it writes into stored limits without a `per`. */
+  ofStored?: Per;
+};
+
+type Draft = Pick<Rate, "capability" | "every" | "per"> & { limit: string; burst: string; isNew?: boolean };
+
+const fresh: Draft = { capability: "requests", every: "minute", limit: "60", burst: "", isNew: true };
+const metrics = [
+  { value: "requests", label: "requests" },
+  { value: "tokens", label: "tokens" },
+  { value: "usd", label: "dollars" },
+];
+const periods = ["second", "minute", "hour", "day"].map((value) => ({ value, label: `per ${value}` }));
+const sharers = [
+  { value: "key", label: "for each key" },
+  { value: "member", label: "for each member" },
+  { value: "binding", label: "shared" },
+];
+
+function draftOf(r: Rate): Draft {
+  const hasOwnBurst = !!r.burst && r.burst !== r.limit; // the usual burst is the limit, and follows it
+  return { ...r, limit: typed(r.capability, r.limit), burst: hasOwnBurst ? typed(r.capability, r.burst!) : "" };
+}
+
+const amountOf = (d: Draft, field: "limit" | "burst") => parseAmount(d.capability, d[field]) as number | undefined;
+const hasWrongLimit = (d: Draft) => amountOf(d, "limit") === undefined;
+const hasWrongBurst = (d: Draft) => d.burst !== "" && amountOf(d, "burst") === undefined;
+
+/** Without `sharing`, the limits are one key's, and the form does not ask who shares them. */
+export function useRates(initial: Rate[] = [], sharing?: Sharing) {
+  const [drafts, setDrafts] = useState(initial.map(draftOf));
+  const perOf = (d: Draft) => d.per ?? (d.isNew ? sharing?.ofNew : sharing?.ofStored);
+  const fields = (
+    <div>
+      <Group justify="space-between">
+        <Text size="sm" fw={500}>
+          Rate limits
+        </Text>
+        <Button variant="light" size="compact-xs" onClick={() => setDrafts([...drafts, fresh])}>
+          Add rate limit
+        </Button>
+      </Group>
+      {drafts.map((d, i) => (
+        <Row
+          key={i}
+          of={d}
+          per={sharing && (perOf(d) ?? sharing.implied)}
+          change={(to) => setDrafts(drafts.with(i, { ...d, ...to }))}
+          remove={() => setDrafts(drafts.toSpliced(i, 1))}
+        />
+      ))}
+    </div>
+  );
+  const limits = drafts.map((d): Rate => ({
+    capability: d.capability,
+    limit: amountOf(d, "limit") ?? 0,
+    every: d.every,
+    burst: amountOf(d, "burst"),
+    per: perOf(d),
+  }));
+  return { fields, limits, valid: !drafts.some(hasWrongLimit) && !drafts.some(hasWrongBurst) };
+}
+
+type RowProps = { of: Draft; per: Per; change: (to: Partial<Draft>) => void; remove: () => void };
+
+function Row({ of: d, per, change, remove }: RowProps) {
+  const choice = { size: "xs", allowDeselect: false };
+  return (
+    <Group gap={8} mt={6}>
+      <TextInput
+        size="xs"
+        aria-label="Rate"
+        value={d.limit}
+        onChange={(e) => change({ limit: e.currentTarget.value })}
+        error={hasWrongLimit(d)}
+        flex={1}
+        miw={70}
+      />
+      <Select
+        {...choice}
+        aria-label="Rate metric"
+        w={110}
+        value={d.capability}
+        onChange={(v) => change({ capability: v as Rate["capability"], burst: "" })}
+        data={metrics}
+      />
+      <Select
+        {...choice}
+        aria-label="Rate period"
+        w={120}
+        value={d.every}
+        onChange={(v) => change({ every: v as Rate["every"] })}
+        data={periods}
+      />
+      {per && (
+        <Select
+          {...choice}
+          aria-label="Sharing"
+          w={150}
+          value={per}
+          onChange={(v) => change({ per: v as Per })}
+          data={sharers}
+        />
+      )}
+      <TextInput
+        size="xs"
+        aria-label="Burst"
+        placeholder="Burst (optional)"
+        w={130}
+        value={d.burst}
+        onChange={(e) => change({ burst: e.currentTarget.value })}
+        error={hasWrongBurst(d)}
+      />
+      <Button variant="subtle" color="gray" size="compact-xs" aria-label="Remove this rate limit" onClick={remove}>
+        ×
+      </Button>
+    </Group>
+  );
+}
+
+/** The values of --rate, or undefined if the flag cannot say all of it. */
+export function rateFlags(all: Rate[] = []): string[] | undefined {
+  if (all.some((r) => r.per)) return undefined;
+  return all.map((r) => {
+    const burst = r.burst ? `,${typed(r.capability, r.burst)}` : "";
+    return `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${burst}`;
+  });
+}
