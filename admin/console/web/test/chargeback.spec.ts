@@ -1,7 +1,7 @@
 // Closing a month, as the least privileged person who may.
 import { readFileSync } from "node:fs";
 import { emptyAccount, join, unique } from "./company";
-import { ask, barriers, expect, ingest, test, url, watch } from "./console";
+import { ask, barriers, chooseExport, expect, ingest, test, url, watch } from "./console";
 
 test("finance closes a month by cost center with a markup, and its cost is the ledger's", async ({ page }, info) => {
   const faults = await watch(page), account = await emptyAccount("close"), base = `/v1/accounts/${account}`;
@@ -21,7 +21,7 @@ test("finance closes a month by cost center with a markup, and its cost is the l
   await join(page, account, `${unique("finance")}@acme.test`, { role: "finance", entity: account });
   await page.goto(`${url}/console/#/${account}/statements?month=${month}`);
   const dialog = page.getByRole("dialog");
-  await page.getByRole("button", { name: "Invoice settings" }).click();
+  await chooseExport(page, "Invoice settings");
   await dialog.getByRole("button", { name: "Add markup" }).click();
   await dialog.getByLabel("Percent").fill("15");
   await dialog.getByLabel("Tax rate").fill("19");
@@ -47,7 +47,7 @@ test("finance closes a month by cost center with a markup, and its cost is the l
   await expect.poll(() => barriers(page)).toEqual([]);
   for (const [button, file, text] of [["PDF", "invoice.pdf", "%PDF"], ["FOCUS", "focus.csv", "4200 Engineering"]] as const) {
     const saved = page.waitForEvent("download");
-    await page.getByRole("button", { name: button, exact: true }).click();
+    await chooseExport(page, button);
     await (await saved).saveAs(info.outputPath(file));
     expect(readFileSync(info.outputPath(file), "latin1")).toContain(text);
   }
@@ -66,7 +66,7 @@ test("finance bills in Australian dollars, and is warned until there is a rate",
   await expect(warning).toBeVisible();
 
   const dialog = page.getByRole("dialog");
-  await page.getByRole("button", { name: "Invoice settings" }).click();
+  await chooseExport(page, "Invoice settings");
   await dialog.getByLabel("Exchange rate (AUD for 1 USD)").fill("1.52");
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(warning).toHaveCount(0);
@@ -76,7 +76,7 @@ test("finance bills in Australian dollars, and is warned until there is a rate",
   await expect(page.getByRole("row", { name: /^Amount due/ })).toContainText("15,385.06");
   await expect(page.getByText("AUD 15,385.06")).toBeVisible();
 
-  await page.getByRole("button", { name: "Invoice settings" }).click();
+  await chooseExport(page, "Invoice settings");
   await dialog.getByLabel("Currency").fill("eur"); // the rate of AUD must not stay
   await dialog.getByRole("button", { name: "Save" }).click();
   await expect(dialog.getByText("EUR has no exchange rate").first()).toBeVisible();

@@ -66,6 +66,12 @@ export async function openPage(page: Page, name: string) {
   }).toPass({ timeout: 45_000 });
 }
 
+/** Chooses an item of the menu on Statements. */
+export async function chooseExport(page: Page, name: string) {
+  await page.getByRole("button", { name: "Export", exact: true }).click();
+  await page.getByRole("menuitem", { name, exact: true }).click();
+}
+
 /** The integer of the API that an amount on the page stands for. */
 export const amountIn = (page: Page, name: string) => page.getByRole("region", { name, exact: true }).locator("data").first();
 

@@ -85,8 +85,8 @@ test("a cloud's preset asks for its own fields, and a provider that fails shows 
 });
 
 test("a cost report runs when it is saved, and its results say why it failed", async ({ open }) => {
-  const page = await open("/acme/providers");
-  await page.getByRole("button", { name: "New cost report" }).click();
+  const page = await open("/acme/statements");
+  await page.getByRole("button", { name: "Reconcile daily" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("textbox", { name: "Name" }).fill("bill");
   await dialog.getByLabel("Admin key", { exact: true }).fill("sk-admin-secret");

@@ -36,7 +36,7 @@ const press = (buttons: Locator, name: string) => buttons.evaluateAll((all, name
 }, name);
 
 /** Buttons that change nothing. */
-const reads = /^(Time:|Export|PDF|CSV|FOCUS|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
+const reads = /^(Time:|Export|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
 
 const addTeam = (account: string) => ask(`/v1/accounts/${account}/entities`, "PUT", { entities: [{ id: "crawl", type: "team", parent: "search" }] });
 

@@ -1,7 +1,7 @@
 // A team's lead, a member and an org's admin: each sees the money that is theirs to know, also on a phone.
 import type { Page } from "@playwright/test";
 import { as, dollars, emptyAccount, invite, join, unique } from "./company";
-import { ask, check, expect, ingest, test, url, watch } from "./console";
+import { ask, check, chooseExport, expect, ingest, test, url, watch } from "./console";
 
 const phone = { width: 390, height: 760 };
 
@@ -53,7 +53,7 @@ test("an org's admin addresses its invoice, and its closed month stays as it is"
   await ingest({ id: "call", account, entities: ["search"], at, model: "gpt-4o", usage: { usd: dollars(100) } });
   await join(page, account, `${unique("org")}@acme.test`, { role: "org_admin", entity: "eng" });
   await page.goto(`${url}/console/#/${account}/statements?month=${month}`);
-  await page.getByRole("button", { name: "Invoice details" }).click();
+  await chooseExport(page, "Invoice details");
   await page.getByRole("dialog").getByLabel("Name").fill("Initech Engineering LLC");
   await page.getByRole("button", { name: "Save" }).click();
   const sheet = page.locator(".sheet > header");
@@ -62,7 +62,7 @@ test("an org's admin addresses its invoice, and its closed month stays as it is"
   await markUp("30");
   await page.reload();
   await expect(sheet).toContainText(/final since.*Initech Engineering LLC.*\$115\.00/);
-  const [pdf] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "PDF" }).click()]);
+  const [pdf] = await Promise.all([page.waitForEvent("download"), chooseExport(page, "PDF")]);
   expect(pdf.suggestedFilename()).toBe(`eng-${month}.pdf`);
   expect(faults).toEqual([]);
 });

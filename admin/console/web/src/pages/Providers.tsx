@@ -1,4 +1,4 @@
-// What the gateway reaches: the providers and their health, the routing of a model, MCP servers, reconciliation and log export.
+// What the gateway reaches: the providers and their health, the routing of a model, MCP servers and log export.
 import { Badge, Button, Group, Text, TextInput } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useState } from "react";
@@ -34,6 +34,7 @@ export function Providers() {
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   const add = me.can("provider:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "provider" })}>New provider</Button>;
   const unlisted = items ? health.filter((h) => !h.own && !items.some((p) => isOf(p, h))) : [];
+  const seesBills = me.holds("statement:read") && me.holds("ledger:read"); // Statements has the cost reports then
   const rows = (items?.length ?? 0) + unlisted.length;
   return (
     <div className="page">
@@ -86,7 +87,7 @@ export function Providers() {
           {!!items?.length && <Which all={items} mayBeMore={mayBeMore} />}
         </Card>
         <MCPServers />
-        <CostReports />
+        {!seesBills && <CostReports />}
         {me.holds("content:read") && <Sinks />}
         <Card title="Call through the gateway" note="a client needs the gateway’s URL and a Bursar key"><ClientSetup /></Card>
       </div>

@@ -1,6 +1,6 @@
 // What a month came to: a preview that becomes final, as a page, a PDF or a table.
-import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
-import { IconFileTypePdf, IconLock, IconTable } from "@tabler/icons-react";
+import { Badge, Button, Group, Menu, Modal, Select, Stack, Text } from "@mantine/core";
+import { IconLock } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { placesFor } from "../api/amount";
@@ -8,7 +8,6 @@ import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMay, useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
-import { withVendors } from "../api/top";
 import { Amount, Precision } from "../parts/Amount";
 import { Bill } from "../parts/Bill";
 import { Billed, exchangeRate, InvoiceWarnings } from "../parts/Billed";
@@ -18,14 +17,18 @@ import { EntityFilter } from "../parts/EntityFilter";
 import { PlacePicker } from "../parts/PlacePicker";
 import { Failure, Waiting } from "../parts/Say";
 import { flags, quote, Same } from "../parts/Same";
-import { GroupPicker, groupName, Subtotals } from "../parts/StatementGroups";
+import { groupName } from "../parts/StatementGroups";
 import { usePaged } from "../parts/usePaged";
-import { useTypes } from "../parts/useTypes";
 import { WrittenOff } from "../parts/WrittenOff";
 import { Invoice } from "./settings/Invoice";
 import { Booked } from "./statements/Booked";
 import { BuyerForm } from "./statements/BuyerForm";
 import { KnownBills } from "../parts/KnownBills";
+import { CostReports } from "../parts/CostReports";
+import { ExportMenu } from "./statements/ExportMenu";
+import { Grouping } from "./statements/Grouping";
+import { Subtotals } from "./statements/Subtotals";
+import { detailsOf } from "./statements/tables";
 
 type Statement = Schemas["Statement"];
 
@@ -33,7 +36,6 @@ export function Statements() {
   const { query, set } = useAddress();
   const { id: account, zone } = useAccount();
   const me = useMe();
-  const types = useTypes();
   const now = isoDay(new Date(), zone).slice(0, 7);
   const month = query.month ?? now;
   const scope = useScope("statement:read"), entity = scope === account ? undefined : scope;
@@ -47,9 +49,17 @@ export function Statements() {
   const layout = rows || groups !== undefined
     ? { entity_type: rows ?? usual?.entity_type, depth: rows || usual?.entity_type ? undefined : usual?.depth ?? 1, merge_models: usual?.merge_models || undefined, group_by: (groups ?? usual?.group_by) || undefined }
     : {};
-  const preview = async (a: string, shape: typeof layout) => (await take(api.GET("/v1/accounts/{account}/statements/preview", { params: { path: { account: a }, query: { month, format: "json", vendors: true, ...shape, entity } } }))) as Statement;
+  const asJSON = { format: "json", vendors: true } as const;
+  async function preview(a: string, shape: typeof layout) {
+    const params = { path: { account: a }, query: { month, ...asJSON, ...shape, entity } };
+    return (await take(api.GET("/v1/accounts/{account}/statements/preview", { params }))) as Statement;
+  }
+  async function finalized(a: string) {
+    const params = { path: { account: a, id: month }, query: asJSON };
+    return (await take(api.GET("/v1/accounts/{account}/statements/{id}", { params }))) as Statement;
+  }
   const { data, error, isPlaceholderData } = useAsk(["statement", month, listed, layout, entity], async (a) => {
-    if (listed) return (await take(api.GET("/v1/accounts/{account}/statements/{id}", { params: { path: { account: a, id: month }, query: { format: "json", vendors: true } } }))) as Statement;
+    if (listed) return finalized(a);
     // Asked without a layout, the part of a closed month is the final one.
     const part = entity && month < now ? await preview(a, {}) : undefined;
     return part && (part.final || !Object.keys(layout).length) ? part : preview(a, layout);
@@ -60,32 +70,39 @@ export function Statements() {
   const [problem, setProblem] = useState<Problem>();
   const [closing, setClosing] = useState(false);
   const [editing, setEditing] = useState(false);
+  const [choosesPart, setChoosesPart] = useState(false);
+  const readsAll = me.holds("statement:read");
+  const showsFilter = choosesPart || !!entity;
+  const setsInvoice = me.holds("statement:write") && !entity;
+  const showsBills = me.holds("ledger:read") && !entity;
+  const fileName = `${entity ?? account}-${month}`;
   const base = `/v1/accounts/${encodeURIComponent(account)}/statements/${final ? month : "preview"}`;
   const save = (format: string, type: string) => {
     const asked = Object.entries({ format, entity, ...(final ? {} : { month, ...layout }) }).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
-    void download(`${base}?${new URLSearchParams(asked)}`, type, `${entity ?? account}-${month}.${format === "focus" ? "focus.csv" : format}`).then(() => setProblem(undefined), setProblem);
+    void download(`${base}?${new URLSearchParams(asked)}`, type, `${fileName}.${format === "focus" ? "focus.csv" : format}`).then(() => setProblem(undefined), setProblem);
   };
   return (
     <div className="page">
       <Head title="Statements">
-        {me.holds("statement:read") ? <EntityFilter /> : <PlacePicker permission="statement:read" />}
+        {readsAll ? showsFilter && <EntityFilter /> : <PlacePicker permission="statement:read" />}
         <Select size="xs" w={170} aria-label="Month" value={month} allowDeselect={false} onChange={(v) => set({ month: v === now ? undefined : v! })}
           data={monthsUntil(now).map((m) => ({ value: m, label: `${monthName(m)}${finals.data?.items.some((s) => s.id === m) ? " · final" : ""}` }))} />
-        {!final && <Select size="xs" w={170} aria-label="Rows" value={rows ?? ""} allowDeselect={false} onChange={(v) => set({ rows: v || undefined })} data={[{ value: "", label: "Default rows" }, ...types.map((t) => ({ value: t.id, label: `Rows by ${(t.name || t.id).toLowerCase()}` }))]} />}
-        {!final && <GroupPicker value={groups ?? usual?.group_by ?? data?.layout.group_by} change={(to) => set({ groups: to || "none" })} />}
-        {me.holds("statement:write") && !entity && <Button variant="default" onClick={() => setEditing(true)}>Invoice settings</Button>}
-        {addresses && <Button variant="default" onClick={() => setEditing(true)}>Invoice details</Button>}
-        <Button variant="default" leftSection={<IconFileTypePdf size={15} />} onClick={() => save("pdf", "application/pdf")}>PDF</Button>
-        <Button variant="default" leftSection={<IconTable size={15} />} onClick={() => save("csv", "text/csv")}>CSV</Button>
-        <Button variant="default" onClick={() => save("focus", "text/csv")}>FOCUS</Button>
+        {!final && <Grouping groupBy={groups ?? usual?.group_by ?? data?.layout.group_by} />}
+        <ExportMenu of={isPlaceholderData ? undefined : data} fileName={fileName} download={save}>
+          {(!entity || addresses) && <Menu.Divider />}
+          {!entity && <Menu.Item onClick={() => setChoosesPart(true)}>Only one team or project</Menu.Item>}
+          {setsInvoice && <Menu.Item onClick={() => setEditing(true)}>Invoice settings</Menu.Item>}
+          {addresses && <Menu.Item onClick={() => setEditing(true)}>Invoice details</Menu.Item>}
+        </ExportMenu>
         {me.holds("statement:finalize") && !entity && !final && month < now && <Button leftSection={<IconLock size={15} />} disabled={!data || isPlaceholderData} onClick={() => setClosing(true)}>Finalize</Button>}
       </Head>
       <KnownBills />
       <Failure error={error ?? finals.error ?? problem} />
       {!final && <InvoiceWarnings of={settings.data} />}
       {!entity && <CreditStatements month={month} />}
-      {me.holds("ledger:read") && !entity && <Bill />}
-      {me.holds("ledger:read") && !entity && <Booked month={month} />}
+      {showsBills && <Bill />}
+      {showsBills && me.holds("provider:read") && <CostReports besideBills />}
+      {showsBills && <Booked month={month} />}
       {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
       {data && <Sheet of={data} month={month} />}
       {editing && entity && <BuyerForm entity={entity} close={() => setEditing(false)} />}
@@ -100,11 +117,9 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
   const money = s.invoice.capability;
   const total = s.totals.find((t) => t.capability === money);
   const range = `${isoDay(s.from, zone)}..${isoDay(new Date(new Date(s.to).getTime() - 1), zone)}`;
-  const usage = [...s.usage].sort((a, b) => (a.group ?? "").localeCompare(b.group ?? "") || Number(b.usage[money] ?? 0) - Number(a.usage[money] ?? 0));
+  const { usage, adjustments: allAdjustments } = detailsOf(s);
   const pagedUsage = usePaged("rows", usage);
-  const adjustments = usePaged("adjustments", s.adjustments);
-  const within = (r: { group?: string | null }) => (s.layout.group_by ? `${r.group ?? "Unassigned"} · ` : "");
-  const rate = (r: { charge?: Schemas["RowCharge"] }) => (r.charge && r.charge.percent !== "0" ? ` (${r.charge.percent.startsWith("-") ? "" : "+"}${r.charge.percent}%)` : "");
+  const adjustments = usePaged("adjustments", allAdjustments);
   return (
     <section className="card sheet" aria-label={monthName(month)}><Precision value={placesFor(usage.map((r) => r.usage.usd))}>
       <header>
@@ -123,8 +138,8 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
           <tbody>
             {pagedUsage.rows.map((r, i) => (
               <tr key={i}>
-                <th scope="row">{within(r)}{r.name || r.entity || "Unattributed"}</th>
-                <td className="text">{withVendors(r.model, r, s.layout.merge_models ? "all" : "no model")}{rate(r)}</td>
+                <th scope="row">{r.who}</th>
+                <td className="text">{r.what}</td>
                 <td className="roomy"><Amount capability="requests" value={r.events} /></td>
                 <td className="roomy"><Amount capability="tokens" value={r.usage.tokens ?? 0} /></td>
                 <td><To plain page="ledger" q={{ range, entity: r.entity ?? undefined, model: r.model ?? undefined, flag: r.entity ? undefined : "unattributed" }}><Amount capability={money} value={r.usage[money] ?? 0} /></To></td>
@@ -136,7 +151,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
             <tbody>
               <tr><th scope="rowgroup" colSpan={5} className="group">Adjustments</th></tr>
               {adjustments.rows.map((a, i) => (
-                <tr key={i}><th scope="row">{within(a)}{a.name || a.entity || "–"}</th><td className="text">{a.kind}{a.reason ? `: ${a.reason}` : ""}{rate(a)}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
+                <tr key={i}><th scope="row">{a.who}</th><td className="text">{a.what}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
               ))}
             </tbody>
           )}

@@ -8,12 +8,14 @@ import { api, take, type Schemas } from "../api/client";
 import { base64, dateFormats } from "../api/csv";
 import { exactPlacesFor } from "../api/decimal";
 import { useAccount, useAsk } from "../api/queries";
-import { useSpentProviders } from "../api/spentProviders";
+import { billedIn, useSpentProviders } from "../api/spentProviders";
 import { between } from "../api/time";
 import { noun } from "../api/words";
 import { Card } from "./Card";
 import { Copyable, flags, quote, Same } from "./Same";
 import { Failure, Waiting } from "./Say";
+import { useMe } from "../api/me";
+import { NewCostReport } from "./CostReports";
 
 const maxBillBytes = 3_000_000; // in base64 it must fit into a request of 4 MiB
 const delimiters = { comma: ",", semicolon: ";", tab: "\t" } as const;
@@ -25,6 +27,7 @@ type Dropped = { name: string; at: number; bytes?: Uint8Array }; // without byte
 export function Bill() {
   const { id: account } = useAccount();
   const [file, setFile] = useState<Dropped>();
+  const addsReports = useMe().holds("provider:write");
   const [over, setOver] = useState(false);
   const read = async (f?: File | null) => { if (f) setFile({ name: f.name, at: Date.now(), bytes: f.size > maxBillBytes ? undefined : new Uint8Array(await f.arrayBuffer()) }); };
   return (
@@ -32,6 +35,7 @@ export function Bill() {
       onDrop={(e) => { e.preventDefault(); setOver(false); void read(e.dataTransfer.files[0]); }}>
       <Card title="The provider’s bill" note={file?.name ?? "Drop its CSV or .xlsx export here to see where it differs from the ledger."}
         tools={<>
+          {!file && addsReports && <NewCostReport />}
           {file && <Button variant="subtle" mr={8} onClick={() => setFile(undefined)}>Close</Button>}
           <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void read(f)}>{(props) => <Button {...props} variant="default" leftSection={<IconFileUpload size={15} />}>Choose a file</Button>}</FileButton>
         </>}>
@@ -65,8 +69,10 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const [dates, setDates] = useState<string | null>(null);
   const [timezone, setTimezone] = useState("UTC");
   const [aliases, setAliases] = useState<string[]>([]);
-  const [providers, setProviders] = useState<string[]>([]);
+  const [chosenProviders, setProviders] = useState<string[]>();
+  const [format, setFormat] = useState("");
   const spentAt = useSpentProviders();
+  const providers = chosenProviders ?? billedIn(format, spentAt);
   const [only, setOnly] = useState<string[]>([]);
   const [typed, setTyped] = useState("0.01");
   const [tolerance] = useDebouncedValue(typed, 400);
@@ -78,6 +84,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const ready = known || !!(map.date && map.cost);
   const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
+  if (data?.format && !format) setFormat(data.format);
   if (known && columns.length > 1 && error?.errors?.some((e) => e.message.includes("no known format"))) {
     setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null])));
   }

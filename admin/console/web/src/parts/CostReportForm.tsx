@@ -1,5 +1,5 @@
 // Creates or changes a cost report. Saving starts a run.
-import { Button, Checkbox, Group, Modal, PasswordInput, SegmentedControl, Stack, TagsInput, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, Modal, PasswordInput, SegmentedControl, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
@@ -31,6 +31,10 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
     <Modal opened onClose={close} title={r ? `Edit “${r.id}”` : "New cost report"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
+          <Text size="sm">
+            Bursar compares the provider’s cost report with the ledger every day, and alerts you to spend that bypassed
+            it.
+          </Text>
           {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
           {!r && <TextInput label="Name" placeholder={kind} value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
           <PasswordInput label="Admin key" description="The organization’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />

@@ -1,6 +1,7 @@
 // Daily reconciliation with providers' cost reports: the reports, their status, and their runs.
 import { Badge, Button, Group, Modal, NativeSelect, Stack, Text } from "@mantine/core";
 import { Fragment, useState } from "react";
+import { useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { accountFlag, pathOf, useCostReports, type CostReport } from "../api/costReports";
 import { useMe } from "../api/me";
@@ -15,19 +16,25 @@ import { Failure, Waiting } from "./Say";
 const colors: Record<string, string> = { matches: "teal", differs: "red", failed: "red" };
 const Status = ({ of = "pending" }: { of?: string }) => <Badge size="sm" variant="light" color={colors[of] ?? "gray"}>{of}</Badge>;
 
-export function CostReports() {
+/** Beside the bills, whose card offers the first report, it shows nothing until there is one. */
+export function CostReports({ besideBills }: { besideBills?: boolean }) {
+  const { query, set } = useAddress();
   const me = useMe();
   const { id: account, zone } = useAccount();
   const { items, error } = useCostReports();
-  const [editing, setEditing] = useState<CostReport | "new">();
+  const [editing, setEditing] = useState<CostReport>();
   const [deleting, setDeleting] = useState<CostReport>();
   const [shown, setShown] = useState<CostReport>();
   const run = useChange(({ own, id = "" }: CostReport, a) => take(own ? api.POST("/v1/accounts/{account}/cost-reports/{id}/runs", { params: { path: { account: a, id } } }) : api.POST("/v1/cost-reports/{id}/runs", { params: { path: { id } } })));
-  return (
-    <Card title="Daily reconciliation" tools={me.can("provider:write") && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New cost report</Button>}>
+  const isAdding = query.new === "cost-report" && me.can("provider:write");
+  const form = isAdding && <CostReportForm close={() => set({ new: undefined }, { replace: true })} />;
+  const isShown = !besideBills || !!items?.length || !!error;
+  const add = !besideBills && me.can("provider:write") && <NewCostReport />;
+  const card = (
+    <Card title="Daily reconciliation" tools={add}>
       <Failure error={error ?? run.error} />
       {!items && !error && <Waiting rows={2} />}
-      {items?.length === 0 && <Text size="sm" c="dimmed">None. With an OpenAI or Anthropic admin key, Bursar compares the provider’s cost report with the ledger every day, and alerts you to spend that bypassed it.</Text>}
+      {items?.length === 0 && <Text size="sm" c="dimmed">None.</Text>}
       {!!items?.length && (
         <div className="table-scroll" tabIndex={0}><table aria-label="Cost reports">
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Bills</th><th scope="col" className="text">Status</th><th scope="col" className="text">Last run</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
@@ -49,11 +56,22 @@ export function CostReports() {
           ))}</tbody>
         </table></div>
       )}
-      {editing && <CostReportForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
+      {editing && <CostReportForm of={editing} close={() => setEditing(undefined)} />}
       {shown && <Results of={shown} close={() => setShown(undefined)} />}
       {deleting && <Delete of={deleting} account={account} close={() => setDeleting(undefined)} />}
     </Card>
   );
+  return (
+    <>
+      {isShown && <div className={besideBills ? "sheet bill" : undefined}>{card}</div>}
+      {form}
+    </>
+  );
+}
+
+export function NewCostReport() {
+  const { set } = useAddress();
+  return <Button variant="subtle" mr={8} onClick={() => set({ new: "cost-report" })}>Reconcile daily</Button>;
 }
 
 function Delete({ of: { own, id = "" }, account, close }: { of: CostReport; account: string; close: () => void }) {
