@@ -15,6 +15,7 @@ import { count } from "../api/words";
 import { Head } from "../parts/Card";
 import { Grid, type Column } from "../parts/Grid";
 import { Failure } from "../parts/Say";
+import { DiscountForm } from "./prices/DiscountForm";
 import { Import } from "./prices/Import";
 import { PriceForm } from "./prices/PriceForm";
 import { PricePanel, SourceBadge } from "./prices/PricePanel";
@@ -30,10 +31,12 @@ export function Prices() {
   const { rows: all, error, more } = useModelPrices(search, source);
   const rows = search || source ? all : all?.filter((m) => m.inUse || !/\d-x-\d+\//.test(m.model)); // an image model's sizes would come first
   const close = () => set({ new: undefined, edit: undefined }, { replace: true });
+  const setsDiscounts = me.holds("provider:write");
   const empty = search || source ? <>No model matches. <To page="prices">Show all</To></> : `No model has a price yet. ${me.operates ? "Set one, or import a price file." : "A cluster admin can add prices."}`;
   return (
     <div className="page fill prices">
       <Head title="Prices" note="USD per million tokens, the same for all accounts">
+        {setsDiscounts && <Button variant="default" onClick={() => set({ new: "discount" })}>Discounts</Button>}
         {me.operates && <Button variant="default" leftSection={<IconUpload size={15} />} onClick={() => set({ new: "import" })}>Import</Button>}
         {me.operates && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "price" })}>Set a price</Button>}
       </Head>
@@ -53,6 +56,7 @@ export function Prices() {
         {query.model && <PricePanel key={query.model} model={query.model} close={() => set({ model: undefined })} />}
       </div>
       {me.operates && (query.edit || query.new === "price") && <PriceForm key={query.edit} of={query.edit} close={close} />}
+      {setsDiscounts && query.new === "discount" && <DiscountForm close={close} />}
       {me.operates && query.new === "import" && <Import close={close} />}
     </div>
   );

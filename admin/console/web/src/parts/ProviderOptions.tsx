@@ -43,7 +43,17 @@ export function useProviderOptions(p?: Provider, usualPrefix?: string) {
       <Stack gap="sm" mt={6}>
         <Group grow align="start">
           <TextInput label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={(e) => setPrefix(e.currentTarget.value)} />
-          <TextInput label="Price factor" description="0.85 is a discount of 15%" placeholder="1" inputMode="decimal" value={factor} onChange={(e) => setFactor(e.currentTarget.value)} error={errors.factor} />
+          {p?.price_factor && (
+            <TextInput
+              label="Price factor"
+              description="0.85 is 15% off under Prices → Discounts"
+              placeholder="1"
+              inputMode="decimal"
+              value={factor}
+              onChange={(e) => setFactor(e.currentTarget.value)}
+              error={errors.factor}
+            />
+          )}
         </Group>
         <TagsInput label="Price models as" description="For models that have another name in the price book" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
         <TagsInput label="Headers" placeholder={headers.length ? "" : "OpenAI-Project: proj_…"} splitChars={[]} value={headers} onChange={setHeaders} error={errors.headers}
