@@ -34,6 +34,19 @@ const others: Record<string, string> = {
   "reconciliation.differs": "has a provider’s bill that differs from the ledger", "reconciliation.failed": "cannot read a provider’s cost report",
 };
 
+/** These record what went as intended. */
+const routine = [
+  "key.created",
+  "key.revoked",
+  "member.invited",
+  "request.approved",
+  "request.denied",
+  "statement.finalized",
+  "summary.weekly",
+];
+
+export const needsAttention = (a: Alert) => !routine.includes(a.event);
+
 /** An event's name. */
 export const nameOfEvent = (id: string) => (id === "channel.test" ? "A test" : events[id] ?? id);
 

@@ -12,10 +12,15 @@ export const learnUnits = (all: { id: string; decimals?: number; unit: string }[
   all.forEach((c) => units.set(c.id, { decimals: c.decimals ?? 0, unit: c.unit }));
 export const decimalsOf = (capability: string) => units.get(capability)?.decimals ?? 0;
 
+const builtinNames: Record<string, string> = {
+  usd: "Dollars",
+  booked_usd: "Booked dollars",
+  booked_exempt_usd: "Exempt booked dollars",
+};
+
 /** What a person calls a capability. */
 export const nameOf = (capability: string) =>
-  ({ usd: "Dollars", booked_usd: "Booked dollars", booked_exempt_usd: "Exempt booked dollars", input_tokens: "Input tokens", output_tokens: "Output tokens", cached_tokens: "Cached tokens", tokens: "Tokens", requests: "Requests" })[capability]
-  ?? capability.charAt(0).toUpperCase() + capability.slice(1).replaceAll("_", " ");
+  builtinNames[capability] ?? capability.charAt(0).toUpperCase() + capability.slice(1).replaceAll("_", " ");
 
 /** Every digit: 1500000000 usd → "1.5". */
 export function exact(capability: string, amount: Amount): string {

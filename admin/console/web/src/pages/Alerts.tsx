@@ -2,9 +2,11 @@
 import { Button, SegmentedControl, Select, Text } from "@mantine/core";
 import { IconBell, IconPlus } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
+import { useEffect } from "react";
 import { To, useAddress } from "../address";
-import { events, says, placeOfSpike, spikeOf, toneOf, type Alert } from "../api/alerts";
+import { events, needsAttention, says, placeOfSpike, spikeOf, toneOf, type Alert } from "../api/alerts";
 import { api, take, type Problem, type Schemas } from "../api/client";
+import { mostDrawn } from "../api/lists";
 import { useChain, useMe } from "../api/me";
 import { live, useAccount } from "../api/queries";
 import { fromNow, moment } from "../api/time";
@@ -19,32 +21,43 @@ import { RefreshPrices } from "../parts/RefreshPrices";
 import { Failure, Waiting } from "../parts/Say";
 import { place } from "../place";
 
+const everyEvent = "all";
+const choices = { [everyEvent]: "All events", ...events };
+
 export function Alerts() {
   const { query, set, account } = useAddress();
   const { zone } = useAccount();
   const me = useMe();
   const channels = query.view === "channels";
-  const filter = { entity: query.entity, event: query.event };
+  const filter = { entity: query.entity, event: query.event === everyEvent ? undefined : query.event };
   const list = useInfiniteQuery<Schemas["ListAlert"], Problem, Alert[], unknown[], string | undefined>({
     queryKey: [account, "alerts", filter], initialPageParam: undefined, getNextPageParam: (p) => p.next ?? undefined, enabled: !channels,
-    queryFn: ({ pageParam }) => take(api.GET("/v1/accounts/{account}/alerts", { params: { path: { account }, query: { ...filter, after: pageParam as never, limit: 200 } } })),
-    select: (d) => d.pages.flatMap((p) => p.items), refetchInterval: live,
+    queryFn: ({ pageParam }) => take(api.GET("/v1/accounts/{account}/alerts", { params: { path: { account }, query: { ...filter, after: pageParam as never, limit: pageParam ? 1000 : 200 } } })),
+    select: (d) => d.pages.flatMap((p) => p.items),
+    refetchInterval: (q) => live * (q.state.data?.pages.length ?? 1),
   });
   const open = list.data?.find((a) => String(a.seq) === query.alert);
+  const rows = query.event ? list.data : list.data?.filter((a) => needsAttention(a) || a === open);
+  // The invitations of one import can fill whole pages.
+  const { hasNextPage, isFetching, isError, fetchNextPage } = list;
+  const looksFurther = !!rows && rows.length < mostDrawn && hasNextPage && !isError;
+  useEffect(() => {
+    if (looksFurther && !isFetching) void fetchNextPage();
+  }, [looksFurther, isFetching, fetchNextPage, list.data]);
   return (
     <div className="page fill">
       <Head title="Alerts">
         {!channels && !place.root && <EntityFilter />}
-        {!channels && <Select size="xs" w={190} aria-label="Event" placeholder="All events" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(events).filter(([id]) => !place.root || /^(budget|credit)\./.test(id)).map(([value, label]) => ({ value, label }))} />}
+        {!channels && <Select size="xs" w={190} aria-label="Event" placeholder="Needs attention" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(choices).filter(([id]) => !place.root || /^(all$|budget\.|credit\.)/.test(id)).map(([value, label]) => ({ value, label }))} />}
         {!place.root && <SegmentedControl size="xs" aria-label="View" value={query.view ?? "alerts"} onChange={(v) => set({ view: v === "alerts" ? undefined : v, alert: undefined, channel: undefined })} data={[{ value: "alerts", label: "Events" }, { value: "channels", label: "Channels" }]} />}
         {me.can("alert:write") && !place.root && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ view: "channels", new: "channel" })}>New channel</Button>}
       </Head>
       {channels ? <Channels /> : (
         <div className={open ? "split open" : "split"}>
-          <Grid label="Alerts" rows={list.data} error={list.error} columns={columnsOf(zone)} id={(a) => String(a.seq)} more={() => { if (list.hasNextPage && !list.isFetching) void list.fetchNextPage(); }}
+          <Grid label="Alerts" rows={looksFurther && !rows.length ? undefined : rows} error={list.error} columns={columnsOf(zone)} id={(a) => String(a.seq)} more={() => { if (list.hasNextPage && !list.isFetching) void list.fetchNextPage(); }}
             phone={{ second: (a) => moment(a.at, zone), height: 78 }}
             selected={(a) => a === open} onSelect={(a) => set({ alert: a ? String(a.seq) : undefined }, { replace: !!query.alert })}
-            empty={<div className="empty"><IconBell size={30} stroke={1.4} /><b>{query.entity || query.event ? "No alerts match" : "No alerts yet"}</b><span>An alert is raised when a budget reaches a threshold, runs out or is on pace to{place.root ? "." : ", and when a member requests more. Channels deliver alerts by email, Slack or webhook."}</span></div>} />
+            empty={<div className="empty"><IconBell size={30} stroke={1.4} /><b>{query.entity || query.event ? "No alerts match" : "Nothing needs attention"}</b><span>An alert is raised when a budget reaches a threshold, runs out or is on pace to{place.root ? "." : ", and when a member requests more. Channels deliver alerts by email, Slack or webhook."}</span></div>} />
           {open && <AlertPanel key={String(open.seq)} of={open} close={() => set({ alert: undefined })} />}
         </div>
       )}

@@ -4,6 +4,7 @@ import { Navigate } from "@tanstack/react-router";
 import type { ComponentType } from "react";
 import { useAddress } from "../address";
 import { useMe } from "../api/me";
+import { useCapabilities } from "../api/queries";
 import { Head } from "../parts/Card";
 import { Sinks } from "../parts/Sinks";
 import { Account } from "./settings/Account";
@@ -25,7 +26,12 @@ const all: [string, string, ComponentType, string][] = [
 export function Settings() {
   const { account, query, set } = useAddress();
   const me = useMe();
-  const parts = all.filter(([id, , , needs]) => id === "account" || (me.holds(needs) && (id !== "credits" || me.operator)));
+  const hasOwnMetric = useCapabilities().some((c) => !c.builtin);
+  const usesCredits = hasOwnMetric || query.show === "credits"; // the search leads there
+  const parts = all.filter(([id, , , needs]) => {
+    if (id === "credits") return usesCredits && me.operator && me.holds(needs);
+    return id === "account" || me.holds(needs);
+  });
   if (query.show === "prices") return <Navigate to="/$account/$page" params={{ account, page: "prices" }} search={{}} replace />; // where older links lead
   return (
     <div className="page">

@@ -31,17 +31,22 @@ export function Effects({ of }: { of: Preview }) {
     return worded.map((c) => ({ ...c.words!, of: r.title ?? r.name }));
   });
   const [unexpected, expected] = [surprises(of), of.warnings.filter((w) => w.expected)];
+  const headings = of.move ? ["They have", "Before", "After"] : ["Changes", "From", "To"];
   if (!changes.length && !of.warnings.length) return null;
   return (
     <Stack gap="xs" aria-label="What this changes" role="group">
       {unexpected.length > 0 && <Alert role="note" aria-live="polite" color="orange" variant="light" p="sm" icon={<IconAlertTriangle size={18} />}><Details of={unexpected} /></Alert>}
       {changes.length > 0 && (
         <Table fz="sm" verticalSpacing={2} layout="fixed" style={{ overflowWrap: "anywhere" }}>
-          <Table.Thead><Table.Tr><Table.Th>{of.move ? "They have" : "Changes"}</Table.Th><Table.Th>{of.move ? "Before" : "From"}</Table.Th><Table.Th>{of.move ? "After" : "To"}</Table.Th></Table.Tr></Table.Thead>
+          <Table.Thead>
+            <Table.Tr>{headings.map((name) => <Table.Th key={name}>{name}</Table.Th>)}</Table.Tr>
+          </Table.Thead>
           <Table.Tbody>
             {changes.slice(0, shownChanges).map((c) => (
               <Table.Tr key={`${c.of} ${c.setting}`}>
-                <Table.Td>{c.setting}{of.resources.length > 1 && c.of && ` of ${c.of}`}</Table.Td><Table.Td>{c.from || "none"}</Table.Td><Table.Td>{c.to || "none"}</Table.Td>
+                <Table.Td>{c.setting}{of.resources.length > 1 && c.of && ` of ${c.of}`}</Table.Td>
+                <Table.Td>{c.from || "none"}</Table.Td>
+                <Table.Td>{c.to || "none"}</Table.Td>
               </Table.Tr>
             ))}
           </Table.Tbody>

@@ -1,11 +1,19 @@
 import { To } from "../../address";
 import { placesFor } from "../../api/amount";
 import type { Schemas } from "../../api/client";
-import { fromNow } from "../../api/time";
+import { useAccount } from "../../api/queries";
+import { date, fromNow } from "../../api/time";
 import { count } from "../../api/words";
 import { Amount, Precision } from "../../parts/Amount";
 import { usePaged } from "../../parts/usePaged";
 import { Status } from "../keys/KeyPanel";
+
+function Expiry({ of: k }: { of: Schemas["Key"] }) {
+  const { zone } = useAccount();
+  const hasEnded = k.status === "expired" || k.status === "revoked";
+  if (!k.expires_at || hasEnded) return null;
+  return <> · expires {date(k.expires_at, zone)}</>;
+}
 
 export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"][] }) {
   const { rows, pager } = usePaged("keys", all);
@@ -14,7 +22,7 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
       <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{rows.map(({ key: k, place, spend, children }) => (
         <tr key={k.id}>
-          <th scope="row"><To page="keys" q={{ key: k.id }}>{k.name}</To> {k.status !== "active" && <Status of={k.status} />} <small>{place.name || place.id}{children > 0 && ` · ${count(children, "child key")}`}</small></th>
+          <th scope="row"><To page="keys" q={{ key: k.id }}>{k.name}</To> {k.status !== "active" && <Status of={k.status} />} <small>{place.name || place.id}{children > 0 && ` · ${count(children, "child key")}`}<Expiry of={k} /></small></th>
           <td className="text dim roomy">{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</td>
           <td><Amount capability="usd" value={spend.today.usd ?? 0} /></td>
           <td><Amount capability="usd" value={spend.month.usd ?? 0} /></td>

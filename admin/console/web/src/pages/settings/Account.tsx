@@ -7,12 +7,13 @@ import { useAccount, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
 import { Confirm, WhatStops } from "../../parts/Confirm";
 import { Failure } from "../../parts/Say";
-import { quote, Same } from "../../parts/Same";
+import { quote } from "../../parts/Same";
 import { AlignBudgets } from "./AlignBudgets";
 import { CloseAccount, usePurgeAt } from "./CloseAccount";
 import { DetectSubjects } from "./DetectSubjects";
 import { HelpForm } from "./HelpForm";
 import { Pseudonyms } from "./Pseudonyms";
+import { SameAccount } from "./SameAccount";
 
 export function Account() {
   const { id, name, zone, frozen } = useAccount();
@@ -30,13 +31,13 @@ export function Account() {
           <TextInput label="Time zone" description="Usage is summed by its days and months. It is fixed once there are calls." value={zone} readOnly />
           <Failure error={save.error} />
           {me.can("account:write") && <Group><Button type="submit" loading={save.isPending} disabled={!text || text === name}>Save</Button></Group>}
-          <Same cli={`account rename ${quote(id)} ${quote(text || "NAME")}`} call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { name: text } }} />
         </Stack>
       </form>
       {me.can("account:read") && <HelpForm />}
       {me.can("account:read") && <AlignBudgets />}
       {me.can("account:read") && <DetectSubjects />}
       {me.can("account:read") && <Pseudonyms />}
+      {me.can("account:read") && <SameAccount />}
       {me.can("account:write") && (
         <div className="danger">
           <h3>{frozen ? "The account is frozen" : "Freeze the account"}</h3>

@@ -3,7 +3,6 @@ import { Stack, Switch } from "@mantine/core";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
-import { quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 
 export function AlignBudgets() {
@@ -25,10 +24,6 @@ export function AlignBudgets() {
         onChange={() => save.mutate()}
       />
       <Failure error={error ?? save.error} />
-      <Same
-        cli={`account set ${quote(id)} --${on ? "no-" : ""}align-budgets`}
-        call={{ method: "PUT", path: `/v1/accounts/${id}`, body }}
-      />
     </Stack>
   );
 }

@@ -2,12 +2,10 @@
 import { Stack, Switch } from "@mantine/core";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
-import { useAccount, useAsk, useChange } from "../../api/queries";
-import { quote, Same } from "../../parts/Same";
+import { useAsk, useChange } from "../../api/queries";
 import { Failure } from "../../parts/Say";
 
 export function DetectSubjects() {
-  const { id } = useAccount();
   const me = useMe();
   const { data, error } = useAsk(["account"], (account) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), { refetchInterval: false });
   const save = useChange((on: boolean, account) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account } }, body: { detect_subjects: on } })));
@@ -17,7 +15,6 @@ export function DetectSubjects() {
       <Switch label="Detect end users and sessions" checked={on} disabled={!data || save.isPending || !me.can("account:write")} onChange={(e) => save.mutate(e.currentTarget.checked)}
         description="The gateway records a request's safety_identifier or user as end_user, and a coding agent's session header as session. The Bursar-Subjects header always works." />
       <Failure error={error ?? save.error} />
-      <Same cli={`account set ${quote(id)} --${on ? "no-" : ""}detect-subjects`} call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { detect_subjects: !on } }} />
     </Stack>
   );
 }

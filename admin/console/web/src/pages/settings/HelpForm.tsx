@@ -4,11 +4,10 @@ import { useState } from "react";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
-import { quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 
 export function HelpForm() {
-  const { id, help } = useAccount();
+  const { help } = useAccount();
   const writes = useMe().can("account:write");
   const [edited, setEdited] = useState<{ help_text?: string; help_url?: string }>({}); // what is left out stays
   const save = useChange((_: void, account) =>
@@ -48,10 +47,6 @@ export function HelpForm() {
             </Button>
           </Group>
         )}
-        <Same
-          cli={`account set ${quote(id)} --help-text=${quote(text)} --help-url=${quote(url)}`}
-          call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { help_text: text, help_url: url } }}
-        />
       </Stack>
     </form>
   );

@@ -4,13 +4,11 @@ import { api, take } from "../../api/client";
 import { edit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { people } from "../../api/pseudonyms";
-import { useAccount, useAsk, useChange } from "../../api/queries";
+import { useAsk, useChange } from "../../api/queries";
 import { EraseButton } from "../../parts/Erase";
-import { quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 
 export function Pseudonyms() {
-  const { id } = useAccount();
   const me = useMe();
   const { data, error } = useAsk(["account"], (account) => take(api.GET("/v1/accounts/{account}", { params: { path: { account } } })), { refetchInterval: false });
   const present = data?.pseudonymize ?? [], on = people.every((subject) => present.includes(subject));
@@ -22,7 +20,6 @@ export function Pseudonyms() {
       <Switch label="Use pseudonyms for members and end users" checked={on} disabled={!data || save.isPending || !me.can("account:write")} onChange={() => save.mutate()}
         description={`New ledger lines and audit entries store a number such as ~17, so that a person can be erased later. The console and reports still show names; the archive has only numbers.${besides.length ? ` ${on ? "Also on" : "On only"} for ${besides.join(", ")}.` : ""}`} />
       <Failure error={error ?? save.error} />
-      <Same cli={`account set ${quote(id)} --pseudonymize ${next.join(",") || "none"}`} call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { pseudonymize: next } }} />
       <Group><EraseButton kind="end_user" /></Group>
     </Stack>
   );
