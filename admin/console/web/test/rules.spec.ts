@@ -77,6 +77,8 @@ test("a project's admin applies a policy to their project, and a mistyped one sa
   await expect(page.getByRole("dialog").getByRole("alert")).toBeVisible();
   await expect(ask(`/v1/accounts/${account}/policies/careful`)).rejects.toThrow("404");
   await page.getByRole("combobox", { name: "Applies to" }).fill("search");
+  await addModel(page, "Blocked models", "gtp-4o");
+  await expect(page.getByRole("dialog").getByRole("note").filter({ hasText: "gtp-4o" })).toBeInViewport();
   await submit(page, "Create");
   expect(await verdict(await newKey(account, "search"), "o3")).toBe("model_blocked");
   expect(await verdict(await newKey(account, "eng"), "o3")).toBe("allowed");
@@ -96,7 +98,7 @@ test("a project's admin sets and clears a key's rules, but not those set from ab
   await addModel(page, "Allowed models", "gpt-4*");
   await expect.poll(() => barriers(page)).toEqual([]);
   await submit(page, "Save");
-  expect(await verdict(key, "o3")).toBe("model_not_allowed");
+  expect(await verdict(key, "o3")).toBe("model_blocked");
   expect(await verdict(await newKey(account, "search"), "o3")).toBe("allowed");
 
   const above = await browser.newPage();

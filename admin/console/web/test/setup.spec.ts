@@ -80,6 +80,8 @@ test("two commands and at most 12 clicks lead from an empty directory to a gover
 
   await page.goto(page.url().replace(/#.*/, "#/initech/budgets?view=defaults&default=everybody"));
   await button(page, "Edit").click();
+  await page.getByRole("dialog").getByText("CLI equivalent").click();
+  await page.getByRole("dialog").getByText("curl", { exact: true }).click();
   await expect(page.getByRole("dialog")).toContainText('"alert_thresholds":[50,80,100],"capability":"usd","limit":20000000000,"cadence":{"every":"day","timezone":"Asia/Tokyo"}');
   await page.goto(page.url().replace(/#.*/, "#/initech/members"));
   await button(page, "Invite").click();

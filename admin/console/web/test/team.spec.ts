@@ -37,7 +37,7 @@ test("a team's lead sorts the members by spend, and reads the tables on a phone"
 
   await page.setViewportSize(phone);
   for (const [name, text] of [["members", "$20.00/day"], ["ledger", "$19.50"], ["alerts", "new key"], ["refusals", "Ada Lovelace (cli)"]] as const) {
-    await page.goto(`${url}/console/#/${account}/${name}`);
+    await page.goto(`${url}/console/#/${account}/${name}${name === "alerts" ? "?event=all" : ""}`);
     await expect(page.locator("#main h1")).toHaveText(name, { ignoreCase: true });
     await expect(page.locator("#main .row.stacked", { hasText: text }).first()).toBeVisible();
     await expect.poll(() => cutOff(page), name).toEqual([]);

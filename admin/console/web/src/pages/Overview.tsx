@@ -33,7 +33,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Ranking } from "../parts/Ranking";
 import { Empty, Failure, Waiting } from "../parts/Say";
-import { useTypes } from "../parts/useTypes";
+import { useTypesInUse } from "../parts/useTypes";
 import { Tasks } from "../tasks";
 import { grouping, only } from "./explore/groups";
 import { useUndecided } from "./Requests";
@@ -132,7 +132,7 @@ function Cached({ usage }: { usage?: Record<string, number> }) {
 function Spenders({ span }: { span: Span }) {
   const { query, set } = useAddress();
   const entity = useScope("ledger:read");
-  const types = useTypes().map((t) => ({ value: t.id, label: t.name || t.id })).reverse();
+  const types = useTypesInUse(query.who).map((t) => ({ value: t.id, label: t.name || t.id })).reverse();
   const users = types.filter((t) => t.value === "user");
   const levels = [{ value: "spender", label: "Member or key" }, ...users, { value: "member", label: "Member" }, { value: "key", label: "Key" }, ...types.filter((t) => t.value !== "user")];
   const tried = levels.map((l) => l.value).filter((l, _, all) => l === query.who || !all.includes(query.who ?? ""));

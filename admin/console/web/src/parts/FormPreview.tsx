@@ -8,6 +8,10 @@ import { WritePreview } from "./Preview";
 const actions = /\/(move|archive|unarchive|enable|disable|freeze|unfreeze)$/;
 const settings = /^\/v1\/(accounts|capabilities|entity-types|providers|mcp-servers|cost-reports|prices)\b/;
 const wholeAccount = /^\/v1\/accounts\/[^/]+$/;
+const onePolicy = /\/policies\/[^/]+$/;
+
+/** Of several writes, the node gives these warnings only for the last. A policy comes before its binding. */
+const ofLastWrite = ["matches_nothing", "cleared", "small_amount", "advice"];
 
 function hasPreview({ method, path }: Call): boolean {
   const contactsIssuer = path.includes("/identity-providers/"); // which may be half typed
@@ -35,6 +39,7 @@ export function FormPreview({ calls, footer }: { calls: Call[]; footer: HTMLElem
   const saysItsPurpose = last.method !== "PUT" || calls.length > 1; // a dialog's or a task's own text does
   return createPortal(
     <div className="form-preview" tabIndex={0}>
+      <WritePreview write={writes.find((w) => onePolicy.test(w.path))} only={ofLastWrite} />
       <WritePreview write={{ ...last, with: writes.length ? writes : undefined }} surprisesOnly={saysItsPurpose} />
     </div>,
     buttons,

@@ -59,19 +59,23 @@ export function Effects({ of }: { of: Preview }) {
   );
 }
 
-type Props = { write: Write | false | undefined; without?: string[]; surprisesOnly?: boolean };
+type Props = { write: Write | false | undefined; without?: string[]; only?: string[]; surprisesOnly?: boolean };
 
 /**
  * Shows what a write would do while its form is filled in. Without a write, or if the write would fail, it shows nothing:
- * saving says what is wrong. `without` hides warnings that the form makes needless.
+ * saving says what is wrong. `without` hides warnings that the form makes needless, and `only` all else.
  */
-export function WritePreview({ write, without = [], surprisesOnly }: Props) {
+export function WritePreview({ write, without = [], only, surprisesOnly }: Props) {
   const text = write ? toJSON(write) : "";
   const [settled] = useDebouncedValue(text, typingMS);
   const { data } = useQuery<Preview, Problem>({
     queryKey: ["preview", settled], queryFn: () => previewOf(parseExact(settled) as Write), enabled: settled !== "", retry: false, refetchInterval: false, gcTime: 0,
   });
   if (!data || settled !== text) return null;
+  if (only) {
+    const warnings = data.warnings.filter((w) => only.includes(w.code));
+    return <Effects of={{ ...data, changes: [], sample: false, warnings }} />;
+  }
   if (surprisesOnly) return <Effects of={{ ...data, changes: [], warnings: surprises(data) }} />;
   return <Effects of={{ ...data, warnings: data.warnings.filter((w) => !without.includes(w.code)) }} />;
 }

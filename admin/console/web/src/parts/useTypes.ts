@@ -33,3 +33,19 @@ export function useTypesInView() {
   const counted = useTypes().map((t) => ({ ...t, count: found.filter((id) => id === t.id).length }));
   return counted.filter((t) => t.count > 0).sort((a, b) => b.count - a.count || b.depth - a.depth);
 }
+
+async function hasEntityOf(account: string, type: string): Promise<boolean> {
+  const params = { path: { account }, query: { type, limit: 1 } };
+  const page = await take(api.GET("/v1/accounts/{account}/entities", { params }));
+  return page.items.length > 0 || !!page.next;
+}
+
+/** The types of which the caller sees an entity, and one that is chosen already. */
+export function useTypesInUse(chosen?: string) {
+  const types = useTypes();
+  const ids = types.map((t) => t.id);
+  const read = (account: string) => Promise.all(ids.map((id) => hasEntityOf(account, id)));
+  const options = { enabled: useMe().can("entity:read"), refetchInterval: 60_000, placeholderData: undefined };
+  const isUsed = useAsk(["types in use", ids], read, options).data;
+  return types.filter((t, i) => isUsed?.[i] || t.id === chosen);
+}

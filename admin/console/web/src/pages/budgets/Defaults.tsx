@@ -86,7 +86,7 @@ function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
       {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
         <Confirm title={place.root ? "Delete this default?" : `Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
-          The budgets that it gave are deleted. Exceptions and the ledger stay.
+          Exceptions and the ledger stay.
         </Confirm>
       )}
     </Beside>

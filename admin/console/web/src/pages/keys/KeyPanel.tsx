@@ -23,6 +23,7 @@ import { place } from "../../place";
 import { Allowances } from "../home/Allowances";
 import { DelegateRotation, EditKey, GiveKeyMore, MoveKey, PauseKey, useLeadsKey } from "./KeyActions";
 import { KeyRules } from "./KeyRules";
+import { ownPolicyPrefix } from "./KeyRulesForm";
 import { Secret } from "./Secret";
 
 export type Key = Schemas["Key"];
@@ -47,6 +48,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
   const manages = writes || ownsSecret;
   const isDelegated = useLeadsKey(k) && k.leads_may_rotate;
   const hasOldSecret = !!(k.old_secrets_until || k.old_secrets_used_at);
+  const nameOfPolicy = (id: string) => (id.startsWith(ownPolicyPrefix(k.id!)) ? "Its own rules" : id);
   const rotates = manages || isDelegated;
   const ended = k.status === "revoked", calls = { key: k.id, entity: k.parent ? undefined : k.id, range: "month" };
   return (
@@ -72,7 +74,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
         {k.parent
           ? <div><dt>Parent key</dt><dd><To page="keys" q={{ key: k.parent }}><Name id={k.parent} /></To></dd></div>
           : <div><dt>Charged to</dt><dd><To page="budgets" q={{ entity: k.entity }}><Name id={k.entity} /></To></dd></div>}
-        {!!k.policies?.length && <div><dt>Policies</dt><dd>{k.policies.map((p, i) => <span key={p}>{i > 0 && ", "}<To page="policies" q={{ policy: p }}>{p}</To></span>)}</dd></div>}
+        {!!k.policies?.length && <div><dt>Policies</dt><dd>{k.policies.map((p, i) => <span key={p}>{i > 0 && ", "}<To page="policies" q={{ policy: p }}>{nameOfPolicy(p)}</To></span>)}</dd></div>}
         <div><dt>Key</dt><dd><code>{k.hint}</code></dd></div>
         <div><dt>Created</dt><dd>{k.created_at ? date(k.created_at, zone) : "–"}</dd></div>
         <div><dt>Expires</dt><dd>{k.expires_at ? `${date(k.expires_at, zone)}, ${fromNow(k.expires_at)}` : "Never"}</dd></div>

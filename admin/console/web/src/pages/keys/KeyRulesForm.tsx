@@ -17,9 +17,11 @@ import { rateFlags, useRates } from "../policies/useRates";
 type Props = { of: Schemas["Key"]; close: () => void };
 type OwnPolicy = { id: string; stored?: Policy };
 
+export const ownPolicyPrefix = (key: string) => `rules-${key}`;
+
 /** The key's own policy that the caller may change, or else a free id for it. */
 async function findOwnPolicy(account: string, key: string): Promise<OwnPolicy> {
-  const prefix = `rules-${key}`;
+  const prefix = ownPolicyPrefix(key);
   const query = { limit: 1000 };
   const { items } = await take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query } }));
   const named = items.filter((p) => p.id!.startsWith(prefix));

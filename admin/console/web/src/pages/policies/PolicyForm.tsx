@@ -22,7 +22,7 @@ import { RuleGroup } from "./RuleGroup";
 import { ToolChoices } from "./ToolChoices";
 import { STRICT } from "../../parts/Strict";
 import { allowanceFlags, useAllowance } from "./useAllowance";
-import type { Policy } from "./rules";
+import { rules, type Policy } from "./rules";
 import { useAppliesTo } from "./useAppliesTo";
 import { rateFlags, useRates } from "./useRates";
 import { useOfferedPlans } from "../../api/plans";
@@ -64,7 +64,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   const path = ["accounts", account, "policies", id || "ID"];
   async function write() {
     const binding = applies.step && writeOf(applies.step);
-    if (binding && !was) await previewOf({ ...binding, after: [put(path, body)] }); // a mistyped team leaves no policy
+    if (binding && !was) await previewOf({ ...binding, with: [put(path, body)] }); // a mistyped team leaves no policy
     await form.save(path);
     if (binding) await send(binding);
   }
@@ -147,6 +147,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             </RuleGroup>
             <RuleGroup id="limits" title="Limits" hint="No budget, rate limit or concurrency limit"
               of={{ default: isAccountWide, budgets: body.budgets, rate_limits: body.rate_limits, concurrent: p.concurrent, strict: p.strict, holds: p.holds }}>
+              {isAccountWide && list.budgets.length > 0 && <OnePot />}
               {list.fields}
               {rates.fields}
               <Pair>
@@ -189,9 +190,8 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
               </RuleGroup>
             )}
           </div>
-          {isAccountWide && list.budgets.length > 0 && <OnePot />}
           {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
-          {valid && <Replay id={id || "new"} policy={body} bindings={applies.bindings} />}
+          {valid && rules(body).length > 0 && <Replay id={id || "new"} policy={body} bindings={applies.bindings} />}
           <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
           {valid && <SameSteps steps={steps} />}
         </Stack>
