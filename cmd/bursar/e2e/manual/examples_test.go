@@ -192,7 +192,7 @@ func TestTheManualsGoIsTheApplications(t *testing.T) {
 		}
 	}
 	for _, e := range shown {
-		if !strings.Contains(source, e.code) {
+		if e.page != readme && !strings.Contains(source, e.code) { // that one runs by itself
 			t.Errorf("%s shows code that is not in client/example:\n%s", e.page, e.code)
 		}
 	}
