@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"time"
+	"unicode/utf8"
 )
 
 // The hazard: opencode turns on each provider whose key is in the environment, at the vendor's own address, and chooses
@@ -43,7 +44,7 @@ var (
 	notForAgents = regexp.MustCompile(`embed|rerank|moderation|whisper|tts|transcribe|audio|realtime|-live|image|computer-use|` +
 		`search-(api|preview)|deep-research|turbo-instruct|^(dall-e|sora|veo|lyria|aqa|babbage|davinci)`)
 	// plainModel leaves out a name such as {file:…}, which opencode would replace in its settings.
-	plainModel = regexp.MustCompile(`^[\pL\pN_ .:/@+~-]{1,256}$`)
+	plainModel = regexp.MustCompile(`^[\pL\pN_ .:/@+~-]+$`)
 )
 
 // opencodeModels returns the models that a run's key may use, by provider. It returns nil if the gateway does not say.
@@ -74,7 +75,9 @@ func opencodeModels(ctx context.Context, to runTarget, warnings io.Writer) map[s
 
 // opencodeProviderOf returns the provider under which opencode gets a model that some APIs serve, or "".
 func opencodeProviderOf(model string, apis []string) (id string) {
-	if notForAgents.MatchString(model) || !plainModel.MatchString(model) {
+	const maxLength = 256 // as a count in the pattern, this would take 10 MB at every start
+	isPlain := plainModel.MatchString(model) && utf8.RuneCountInString(model) <= maxLength
+	if notForAgents.MatchString(model) || !isPlain {
 		return ""
 	}
 	for _, p := range opencodeProviders {
