@@ -2,8 +2,10 @@ package upgrade
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,9 +36,6 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 			list["items"], changed = items, true
 		}
 	case auditPath, accountAuditPath:
-		for _, entry := range items {
-			delete(entry.(map[string]any), "sentence") // it is not stored, and is worded from what exists when it is read
-		}
 		for _, key := range r.endedChildKeys(t, now) {
 			for _, entry := range items {
 				changed = showKeyByID(entry.(map[string]any), key) || changed
@@ -75,6 +74,9 @@ func (r recording) endedChildKeys(t *testing.T, now time.Time) (ended []client.K
 
 // showKeyByID replaces the name of a key that is gone in the words of an audit entry, which are made when it is read.
 func showKeyByID(entry map[string]any, key client.Key) (changed bool) {
+	if sentence, ok := entry["sentence"].(string); ok && strings.Contains(fmt.Sprint(entry), key.ID) && strings.Contains(sentence, key.Name) {
+		delete(entry, "sentence") // it is worded from what exists when it is read
+	}
 	changes, _ := entry["changes"].([]any)
 	for _, change := range changes {
 		if words := change.(map[string]any); words["setting"] == "key" && words["to"] == key.Name {
