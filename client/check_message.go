@@ -127,14 +127,22 @@ func explainBudget(why *CheckResponse) string {
 	return s
 }
 
-// needs says how much the request needs. A call of unknown cost asks for the smallest unit, which is no amount to show.
-func (r *CheckResponse) needs(amount func(int64) string) string {
+// DeniedUnknownAmount reports whether a budget has refused a call of unknown cost. Such a call asks for the smallest
+// unit, so DeniedBy.Requested is no amount to show.
+func (r *CheckResponse) DeniedUnknownAmount() bool {
 	d := r.DeniedBy
-	mayBeUnknown := r.followsCost(d.Capability) || strings.HasSuffix(d.Capability, "tokens")
-	if mayBeUnknown && d.Requested == 1 {
+	if d == nil || d.Requested != 1 {
+		return false
+	}
+	return r.followsCost(d.Capability) || strings.HasSuffix(d.Capability, "tokens")
+}
+
+// needs says how much the request needs.
+func (r *CheckResponse) needs(amount func(int64) string) string {
+	if r.DeniedUnknownAmount() {
 		return ""
 	}
-	return ". This request needs " + amount(d.Requested)
+	return ". This request needs " + amount(r.DeniedBy.Requested)
 }
 
 // spender names whose budget it is, as "key laptop" or "end user u-17".

@@ -1,6 +1,7 @@
 package bill
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -97,9 +98,12 @@ func detect(h *header) (*Mapping, error) {
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })
-	return nil, fmt.Errorf("the columns %s match no known format (%s): export by day and model, or name them with --map date=…,model=…,cost=…",
-		listed(h.names), strings.Join(names, ", "))
+	return nil, fmt.Errorf("the columns %s match %w (%s): export by day and model, or name them with --map date=…,model=…,cost=…",
+		listed(h.names), ErrUnknownFormat, strings.Join(names, ", "))
 }
+
+// ErrUnknownFormat says that a bill can be read only with a Mapping.
+var ErrUnknownFormat = errors.New("no known format")
 
 // in returns a known format with the names that its columns have in a header.
 func (m Mapping) in(h *header) *Mapping {

@@ -81,7 +81,11 @@ type FormatError struct {
 	Line   int    // from 1; 0: the file as a whole
 	Column string // the column's name; empty: the line as a whole
 	Why    string
+
+	cause error // may be nil
 }
+
+func (e *FormatError) Unwrap() error { return e.cause }
 
 func (e *FormatError) Error() string {
 	switch {

@@ -107,9 +107,18 @@ func (s *sellerCache) ask(c *client.Client, account string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// A node that is behind may not know the account yet, and says so with the same code.
-	isOlderNode := errors.Is(err, client.ErrNotFound) && !strings.Contains(err.Error(), "no such account")
+	isOlderNode := errors.Is(err, client.ErrNotFound) && !lacksAccount(err)
 	s.answered = s.answered || err == nil || isOlderNode
 	s.asked, s.failure = time.Now(), err
 	close(s.asking)
 	s.asking = nil
+}
+
+// lacksAccount reports whether a node does not know the account. A node of 0.8.0 gives no reason, and its words are final.
+func lacksAccount(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	if ok && p.Reason != "" {
+		return p.Reason == "account_unknown"
+	}
+	return strings.Contains(err.Error(), "no such account")
 }

@@ -821,7 +821,7 @@ components:
         status: {type: integer, description: The HTTP status.}
         code: {$ref: '#/components/schemas/ErrorCode'}
         detail: {type: string, description: 'What is wrong, for people.'}
-        reason: {type: string, description: 'With some `unavailable`: `no_leader` if the node hears no leader, `stale` if it has heard none for 10 s, `timeout` if the cluster did not decide within `wait_ms`, or `lease_unreachable` if the rest of a budget is with a node that is down. More may be added.'}
+        reason: {type: string, description: 'With some `unavailable`: `no_leader` if the node hears no leader, `stale` if it has heard none for 10 s, `timeout` if the cluster did not decide within `wait_ms`, or `lease_unreachable` if the rest of a budget is with a node that is down. With `not_found`: `account_unknown`. More may be added.'}
         errors: {type: array, maxItems: ${problems}, items: {$ref: '#/components/schemas/FieldError'}, description: 'With `invalid_request`, the wrong fields.'}
 
     FieldError:

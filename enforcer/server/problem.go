@@ -17,7 +17,7 @@ type problem struct {
 	status int
 	code   string
 	detail string
-	reason string // of codeUnavailable; see enforcer.UnavailableReason
+	reason string // tells problems of one code apart; see enforcer.UnavailableReason
 	fields []fsm.FieldError
 }
 
@@ -92,7 +92,7 @@ func problemOf(err error, field string) *problem {
 	case errors.As(err, &bad):
 		return invalidFields([]fsm.FieldError{{Field: field + bad.Field, Message: bad.Message}})
 	case errors.Is(err, enforcer.ErrAccountNotFound):
-		return newProblem(codeNotFound, "there is no such account")
+		return noSuchAccount()
 	case errors.Is(err, enforcer.ErrOverloaded):
 		return newProblem(codeOverloaded, "this node is overloaded: retry, or use another node")
 	case errors.Is(err, enforcer.ErrUnavailable):
@@ -139,4 +139,11 @@ func (p *problem) write(ctx *fasthttp.RequestCtx) {
 	}
 	w.end(true)
 	ctx.Response.SetBody(w.b)
+}
+
+// noSuchAccount is also the problem of an account that the token does not cover.
+func noSuchAccount() *problem {
+	p := newProblem(codeNotFound, "there is no such account")
+	p.reason = "account_unknown"
+	return p
 }

@@ -66,7 +66,11 @@ func (h *Handlers) reconcile(ctx context.Context, in *reconcileInput) (*api.Resp
 		return nil, ctx.Err()
 	}
 	if err != nil {
-		return nil, api.InvalidField(field, "cannot be read: %v", err)
+		unreadable := api.InvalidField(field, "cannot be read: %v", err)
+		if errors.Is(err, bill.ErrUnknownFormat) {
+			unreadable.Reason = "format_unknown"
+		}
+		return nil, unreadable
 	}
 	if _, _, hasRows := c.Sheet.Span(); !hasRows {
 		return nil, api.InvalidField("csv", "has no rows")

@@ -59,3 +59,14 @@ func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 		}
 	}
 }
+
+func TestABillOfAnUnknownFormatHasThatReason(t *testing.T) {
+	p := admintest.NewPlane(t)
+	p.Company()
+	for csv, want := range map[string]any{`a,b\n1,2`: "format_unknown", `date,model,cost\nnever,m,1`: nil} {
+		r := p.Call(p.Root, "POST", "/v1/accounts/acme/reconciliations", `{"csv":"`+csv+`"}`)
+		if r.Status != 400 || r.JSON["reason"] != want {
+			t.Errorf("%s: %d %s, want the reason %v", csv, r.Status, r.Body, want)
+		}
+	}
+}

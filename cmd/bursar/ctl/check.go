@@ -108,8 +108,7 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	}
 	fmt.Fprintf(s.Out, "%s: %s\n", verdict, d.Code)
 	if n := d.DeniedBy; n != nil {
-		costUnknown := n.Requested == 1 && !strings.Contains(d.Message, "This request needs") // it has asked for the smallest unit
-		if !costUnknown {
+		if !d.DeniedUnknownAmount() {
 			writeDenial(ctx, s, n)
 		}
 		fmt.Fprintf(s.Out, "message: %s\n", visible(d.Message))
