@@ -1,10 +1,12 @@
-import { emptyAccount } from "./company";
-import { ask, expect, test } from "./console";
+import { emptyAccount, join, unique } from "./company";
+import { ask, expect, test, url, watch } from "./console";
 
-test("a bill and a refund are booked, and the refund is reversed", async ({ open }) => {
+test("a bill and a refund are booked, and the refund is reversed", async ({ page }) => {
   const account = await emptyAccount("bills");
   await ask(`/v1/accounts/${account}/entities`, "PUT", { entities: [{ id: "web", type: "team" }] });
-  const page = await open(`/${account}/statements`);
+  await join(page, account, `${unique("fin")}@acme.test`, { role: "bookkeeper", entity: account });
+  const faults = await watch(page);
+  await page.goto(`${url}/console/#/${account}/statements`);
   const form = page.getByRole("dialog");
   const total = page.getByRole("row", { name: "Total cost" });
   const book = () => form.getByRole("button", { name: "Book", exact: true }).click();
@@ -30,4 +32,5 @@ test("a bill and a refund are booked, and the refund is reversed", async ({ open
   await page.getByRole("button", { name: "Reverse" }).click();
   await form.getByRole("button", { name: "Reverse" }).click();
   await expect(total).toContainText("$60.00");
+  expect(faults).toEqual([]);
 });

@@ -20,7 +20,7 @@ export function AliasSpares({ providers }: { providers: Provider[] }) {
       {aliases.map((a) => (
         <Text key={a.detail} size="sm" mb="xs">
           <Badge component="span" size="xs" variant="light" color="yellow">
-            No spare
+            No failover
           </Badge>{" "}
           {a.detail}{" "}
           {mayAdd(a) && (

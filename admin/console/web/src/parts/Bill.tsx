@@ -85,7 +85,7 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
   if (data?.format && !format) setFormat(data.format);
-  if (known && columns.length > 1 && error?.errors?.some((e) => e.message.includes("no known format"))) {
+  if (known && columns.length > 1 && error?.reason === "format_unknown") {
     setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null])));
   }
   return (

@@ -20,7 +20,7 @@ type Entry = Schemas["ManualEntry"];
 const newestEntries = 1000;
 
 export function Booked({ month }: { month: string }) {
-  const books = useMe().holds("ledger:correct");
+  const books = useMe().holds("ledger:book");
   const [form, setForm] = useState<"bill" | "entry">();
   const [reversing, setReversing] = useState<Entry>();
   const query = { limit: newestEntries };
@@ -46,7 +46,7 @@ export function Booked({ month }: { month: string }) {
   );
   const note = books
     ? "ChatGPT, Claude, Cursor and Copilot by person; refunds, fees and moves."
-    : "To book bills and refunds, you need the permission ledger:correct.";
+    : "To book bills and refunds, ask an owner for the role Finance with bookkeeping.";
   return (
     <div className="sheet" style={{ marginBottom: 16 }}>
       <Card title="Other spend" note={note} tools={tools}>
