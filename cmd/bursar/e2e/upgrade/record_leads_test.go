@@ -27,6 +27,10 @@ func (r *recorder) fillLeads() {
 		r.fillKeyLife(key.ID)
 		r.fillBookings()
 	}
+	if r.has("cluster", "resume-periods") {
+		r.run("role", "set", "north", "books", "--tier", "account", "--allow", "ledger:book")
+		r.run("member", "invite", "north", "tam@north.test", "--role", "project_admin=led", "--role", "bookkeeper")
+	}
 	_, notPaused := lead.DisableKey(ctx, "north", key.ID)
 	_, notRaised := lead.Raise(ctx, "north", key.Budgets[0].Assignment, client.Raise{Amount: 1, Until: new(key.CreatedAt.AddDate(70, 0, 0))})
 	if err := errors.Join(notPaused, notRaised, lead.RemoveMember(ctx, "north", leaver)); err != nil {

@@ -434,7 +434,7 @@ func lostValue(was, is any, grows bool) string {
 // withoutPartPermissions takes from the built-in roles of a list the newer permissions that are a part of one that the
 // role has. They add no right.
 func withoutPartPermissions(response any) any {
-	partOf := map[any]any{"usage:read": "ledger:read", "credit:grant": "assignment:write"}
+	partOf := map[any]any{"usage:read": "ledger:read", "credit:grant": "assignment:write", "ledger:book": "ledger:correct"}
 	page, _ := response.(map[string]any)
 	items, _ := page["items"].([]any)
 	for _, item := range items {
