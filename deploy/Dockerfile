@@ -6,13 +6,15 @@ RUN go mod download
 COPY . .
 ARG VERSION
 RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/bursar/release.pgo -ldflags="-s -w -X main.version=$VERSION" -o /out/bursar ./cmd/bursar \
- && install -d -m 0700 /out/data
+ && install -d /out/data \
+ && install -d -m 0700 /out/lib/bursar
 
 # The binary is static and carries its own time zones. The CA roots here are as recent as the build.
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/bursar /bursar
-COPY --from=build --chown=65532:65532 /out/data /var/lib/bursar
+# COPY keeps the mode of a directory's contents, but not of the directory itself.
+COPY --from=build --chown=65532:65532 /out/lib /var/lib
 COPY --from=build --chown=65532:65532 /out/data /certs
 COPY --from=build --chown=65532:65532 /out/data /archive
 USER 65532:65532

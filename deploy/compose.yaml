@@ -4,7 +4,7 @@
 #   docker compose -f deploy/compose.yaml up --build
 #
 # Open the setup link that a node prints. The console is on localhost:7080, the gateway on localhost:7060,
-# and the data plane on localhost:7000.
+# and the data plane on localhost:7000. The console is node1's, so it is away while node1 is stopped.
 
 x-node: &node
   image: bursar
@@ -37,13 +37,13 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
 
 services:
-  # Makes a CA and a certificate for each node, once.
+  # Makes a CA and a certificate for each node, once. They last ten years.
   certs:
     image: bursar
     build:
       context: ..
       dockerfile: deploy/Dockerfile
-    command: [certs, make, --dir, /certs, --skip-existing, node1, node2, node3]
+    command: [certs, make, --dir, /certs, --days, "3653", --skip-existing, node1, node2, node3]
     volumes: ["certs:/certs"]
 
   master-key:
@@ -71,11 +71,11 @@ services:
     environment: { <<: *env, BURSAR_NODE_ID: node3, BURSAR_PEER_ADDR: "node3:7090", BURSAR_GOSSIP_ADDR: "node3:7091", BURSAR_TLS_CERT: /certs/node3.pem, BURSAR_TLS_KEY: /certs/node3-key.pem }
     volumes: ["certs:/certs:ro", "node3:/var/lib/bursar", "archive:/archive"]
 
-  # HAProxy resolves the nodes' names only at its start. If their addresses change: docker compose restart lb gateway
+  # Docker's DNS has no name for a stopped node, and the node may return at another address. So both balancers follow DNS.
   lb:
     image: haproxy:2.8
     depends_on: [node1, node2, node3]
-    environment: { BURSAR_LB: ":7000", BURSAR_1: "node1:7070", BURSAR_2: "node2:7070", BURSAR_3: "node3:7070" }
+    environment: { BURSAR_FOLLOW_DNS: "true", BURSAR_LB: ":7000", BURSAR_1: "node1:7070", BURSAR_2: "node2:7070", BURSAR_3: "node3:7070" }
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     ports: ["127.0.0.1:7000:7000"]
     restart: unless-stopped
@@ -83,7 +83,7 @@ services:
   gateway:
     image: haproxy:2.8
     depends_on: [node1, node2, node3]
-    environment: { BURSAR_LB: ":7060", BURSAR_1: "node1:7060", BURSAR_2: "node2:7060", BURSAR_3: "node3:7060" }
+    environment: { BURSAR_FOLLOW_DNS: "true", BURSAR_LB: ":7060", BURSAR_1: "node1:7060", BURSAR_2: "node2:7060", BURSAR_3: "node3:7060" }
     volumes: ["./haproxy-gateway.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     ports: ["127.0.0.1:7060:7060"]
     restart: unless-stopped

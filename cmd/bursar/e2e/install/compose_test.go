@@ -83,6 +83,24 @@ func TestTheComposeFileGovernsCalls(t *testing.T) {
 	s.expect(http.StatusOK, "GET", published["7000"]+"/readyz", "", "")
 }
 
+// Docker's DNS has no name for a stopped node. HAProxy's check fails on a name that it must resolve at its start.
+func TestComposesBalancersNeedNoNodeToStart(t *testing.T) {
+	t.Parallel()
+	haproxy, s := tool(t, "haproxy"), newSite(t)
+	var file struct{ Services map[string]service }
+	if err := yaml.Unmarshal(must(os.ReadFile(deploy+"compose.yaml")), &file); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"lb", "gateway"} {
+		var env []string
+		for variable, value := range file.Services[name].Environment {
+			env = append(env, variable+"="+value)
+		}
+		config, _, _ := strings.Cut(file.Services[name].Volumes[0], ":")
+		s.finish(s.launch(name, haproxy, env, "-c", "-f", deploy+config))
+	}
+}
+
 // imageCommand returns the Dockerfile's CMD.
 func imageCommand() (args []string) {
 	_, command, _ := strings.Cut(string(must(os.ReadFile(deploy+"Dockerfile"))), "\nCMD ")

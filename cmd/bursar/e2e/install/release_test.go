@@ -61,7 +61,8 @@ func TestTheImageGovernsCallsAsItsUser(t *testing.T) {
 	if err := os.Chmod(roots, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	s.run("install", "-d", "-m", "0700", stage+"/out/data")
+	s.run("install", "-d", stage+"/out/data")
+	s.run("install", "-d", "-m", "0700", stage+"/out/lib/bursar")
 	s.run("tar", "-xf", archive, "-C", stage+"/out", "bursar")
 	_, last, _ := strings.Cut(string(must(os.ReadFile(deploy+"Dockerfile"))), "\nFROM scratch")
 	s.write(dir+"/context/Dockerfile", []byte("FROM scratch"+last))
