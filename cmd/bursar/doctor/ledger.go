@@ -18,7 +18,7 @@ func (n *nodeState) checkLedger(r *Report) {
 	is := func(metric string) float64 { v, _ := n.gauge("bursar_ledger_" + metric); return v }
 	switch c := r.Check("ledger", n.name()); {
 	case is("archive_failing") > 0:
-		c.Fail("the archive cannot be written, so sealing waits", "check --archive, its credentials, and that it is this cluster's own; the node's log has the error")
+		c.Fail("the archive cannot be written, so sealing waits", "check --archive, its credentials, and that it is this cluster's own; under systemd, a directory needs ReadWritePaths; the node's log has the error")
 	case is("sealing_failing") > 0:
 		c.Fail("lines are not being sealed", "the node's log says why; most often a majority of the nodes lacks disk space, or a segment is lost")
 	case math.IsNaN(segments):
