@@ -48,11 +48,11 @@ type Provider struct {
 // AliasWithoutSpare is an alias that only one provider has, while another serves its model.
 type AliasWithoutSpare struct {
 	Alias    string `json:"alias"`
-	Model    string `json:"model" doc:"as the spare names it"`
-	Spare    string `json:"spare,omitempty" doc:"id of the provider that would become its spare by getting the same alias; absent: one that only operators see"`
-	SpareOwn bool   `json:"spare_own,omitempty" doc:"the spare is the account's own provider"`
+	Model    string `json:"model" doc:"as the failover provider names it"`
+	Spare    string `json:"spare,omitempty" doc:"id of the provider that would take over its calls by getting the same alias; absent: one that only operators see"`
+	SpareOwn bool   `json:"spare_own,omitempty" doc:"that provider is the account's own"`
 	Detail   string `json:"detail"`
-	Command  string `json:"command,omitempty" doc:"the command that gives the spare the alias"`
+	Command  string `json:"command,omitempty" doc:"the command that gives that provider the alias"`
 }
 
 // Sink gets a copy of an account's calls. Headers are only ever sent: answers have their names.

@@ -13,12 +13,12 @@ const (
 	Version2          // parts of a call, layers of prices, providers' price settings
 	Version3          // default budgets, subjects, budgets for some models, child keys, cloud providers
 	Version4          // reservations as rows of the state, tight budgets, batches, imported keys
-	Version5          // rows that any node can manage; docs/upgrading.md lists the rest
-	Version6          // segments that are written off, strict policies; docs/upgrading.md lists the rest
-	Version7          // members that move, who has set a binding; docs/upgrading.md lists the rest
-	Version8          // presets, stand-in prices, small slices, nodes that are replaced; docs/upgrading.md lists the rest
-	Version9          // the time zones of 2026f; docs/upgrading.md lists the rest
-	Version10         // prices with dates, credits that follow an estimate; docs/upgrading.md lists the rest
+	Version5          // rows that any node can manage, and more
+	Version6          // segments that are written off, strict policies, and more
+	Version7          // members that move, who has set a binding, and more
+	Version8          // presets, stand-in prices, small slices, nodes that are replaced, and more
+	Version9          // the time zones of 2026f, and more
+	Version10         // prices with dates, credits that follow an estimate, and more
 
 	LatestVersion = Version10
 )

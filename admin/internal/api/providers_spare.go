@@ -77,7 +77,7 @@ func (s *SpareSearch) understands(to client.Route, name string) bool {
 }
 
 func (s *SpareSearch) describe(p *gateway.Provider, alias string, spare client.Route) client.AliasWithoutSpare {
-	const detail = "The alias %s has no spare: its calls fail while %s is down, although %s also serves %s."
+	const detail = "The alias %s cannot fail over: its calls fail while %s is down, although %s also serves %s."
 	model := p.Aliases[alias]
 	if isHidden := p.Own && !spare.Own && !s.Operates; isHidden {
 		return client.AliasWithoutSpare{Alias: alias, Model: model, Detail: fmt.Sprintf(detail, alias, p.ID, "the cluster", model)}

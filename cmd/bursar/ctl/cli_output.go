@@ -31,7 +31,8 @@ type column[T any] struct {
 	cell   func(T) string
 	number bool // aligned right
 
-	optional bool // left out if all its cells are empty
+	optional   bool           // left out if all its cells are empty
+	atTerminal func(T) string // replaces cell, which scripts may read; may be nil
 }
 
 // writeTable writes rows under their titles, aligned with spaces. It escapes control characters, so

@@ -14,6 +14,9 @@ var manualsWords = map[string]string{
 // forPeople returns a table's columns as a terminal shows them: without the empty ones, and in the manual's words.
 func forPeople[T any](columns []column[T], rows []T) (shown []column[T]) {
 	for _, c := range columns {
+		if c.atTerminal != nil {
+			c.cell = c.atTerminal
+		}
 		isFilled := func(row T) bool { return visible(c.cell(row)) != visible("") }
 		if len(rows) > 0 && !slices.ContainsFunc(rows, isFilled) {
 			continue

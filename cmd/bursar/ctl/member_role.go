@@ -7,6 +7,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 type roleCmd struct {
@@ -18,7 +20,7 @@ type roleCmd struct {
 var roleColumns = []column[client.Role]{
 	{title: "ROLE", cell: func(r client.Role) string { return r.ID }},
 	{title: "NAME", cell: func(r client.Role) string { return r.Name }},
-	{title: "HELD AT", cell: func(r client.Role) string { return r.Tier }},
+	{title: "HELD AT", cell: func(r client.Role) string { return r.Tier }, atTerminal: heldAt},
 	{title: "BUILT IN", cell: func(r client.Role) string { return yes(r.Builtin) }},
 	{title: "ALLOWS", cell: func(r client.Role) string { return allows(r.Permissions) }},
 }
@@ -73,4 +75,13 @@ type roleDeleteCmd struct {
 
 func (c *roleDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error { return s.DeleteRole(ctx, c.Account, c.ID) })
+}
+
+// heldAt names every entity type at which a role can be held.
+func heldAt(r client.Role) string {
+	role := people.Role{ID: r.ID}
+	if r.Builtin && role.HeldAt(fsm.LatestVersion, people.TypeTeam) {
+		return r.Tier + " or " + people.TypeTeam
+	}
+	return r.Tier
 }

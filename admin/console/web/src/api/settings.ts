@@ -41,7 +41,7 @@ export const settings: Setting[] = [
     words: "manual entry move spend seats cursor copilot chatgpt claude",
     page: "statements",
     q: {},
-    needs: "ledger:correct",
+    needs: "ledger:book",
   },
   {
     name: "Discounts",
