@@ -84,41 +84,44 @@ test("a project's admin applies a policy to their project, and a mistyped one sa
   expect(await verdict(await newKey(account, "eng"), "o3")).toBe("allowed");
 });
 
-test("a project's admin sets and clears a key's rules, but not those set from above", async ({ page, browser }) => {
-  const faults = await watch(page);
-  const account = await emptyAccount("rules");
-  const key = await newKey(account, "search");
-  const address = `/${account}/keys?key=${key.id}`;
-  const shown = page.getByRole("region", { name: "Models and rate limit" }).getByRole("listitem");
-  const edit = (tab: Page) => tab.getByRole("button", { name: "Set rules" }).click();
-  await join(page, account, `${unique("admin")}@acme.test`, { role: "project_admin", entity: "search" });
-  await page.goto(`${url}/console/#${address}`);
-  await expect(shown).toHaveText(["All models", "No rate limit"]);
-  await edit(page);
-  await addModel(page, "Allowed models", "gpt-4*");
-  await expect.poll(() => barriers(page)).toEqual([]);
-  await submit(page, "Save");
-  expect(await verdict(key, "o3")).toBe("model_blocked");
-  expect(await verdict(await newKey(account, "search"), "o3")).toBe("allowed");
+for (const type of ["project", "team"]) {
+  test(`a ${type}'s admin sets and clears a key's rules, but not those set from above`, async ({ page, browser }) => {
+    const faults = await watch(page);
+    const account = await emptyAccount("rules");
+    await ask(`/v1/accounts/${account}/entities`, "PUT", { entities: [{ id: "web", type, parent: "eng" }] });
+    const key = await newKey(account, "web");
+    const address = `/${account}/keys?key=${key.id}`;
+    const shown = page.getByRole("region", { name: "Models and rate limit" }).getByRole("listitem");
+    const edit = (tab: Page) => tab.getByRole("button", { name: "Set rules" }).click();
+    await join(page, account, `${unique("admin")}@acme.test`, { role: "project_admin", entity: "web" });
+    await page.goto(`${url}/console/#${address}`);
+    await expect(shown).toHaveText(["All models", "No rate limit"]);
+    await edit(page);
+    await addModel(page, "Allowed models", "gpt-4*");
+    await expect.poll(() => barriers(page)).toEqual([]);
+    await submit(page, "Save");
+    expect(await verdict(key, "o3")).toBe("model_blocked");
+    expect(await verdict(await newKey(account, "web"), "o3")).toBe("allowed");
 
-  const above = await browser.newPage();
-  await signIn(above, address);
-  await edit(above);
-  await addModel(above, "Blocked models", "gpt-4.1");
-  await submit(above, "Save");
-  await above.close();
+    const above = await browser.newPage();
+    await signIn(above, address);
+    await edit(above);
+    await addModel(above, "Blocked models", "gpt-4.1");
+    await submit(above, "Save");
+    await above.close();
 
-  await edit(page);
-  await addOneCallADay(page);
-  await expect(page.getByRole("dialog")).not.toContainText("gpt-4.1");
-  await submit(page, "Save");
-  await expect(shown).toHaveText(["Allowed models: gpt-4* · Blocked models: gpt-4.1", "Rate limit: 1 requests/day"]);
-  await expectOneCallEach([key]);
+    await edit(page);
+    await addOneCallADay(page);
+    await expect(page.getByRole("dialog")).not.toContainText("gpt-4.1");
+    await submit(page, "Save");
+    await expect(shown).toHaveText(["Allowed models: gpt-4* · Blocked models: gpt-4.1", "Rate limit: 1 requests/day"]);
+    await expectOneCallEach([key]);
 
-  await edit(page);
-  await page.getByRole("button", { name: "Remove this rate limit" }).click();
-  await submit(page, "Save");
-  expect([await verdict(key), await verdict(key, "gpt-4.1")]).toEqual(["allowed", "model_blocked"]);
-  expect(await ask(`/v1/accounts/${account}/keys/${key.id}`)).toHaveProperty("policies.length", 1);
-  expect(faults).toEqual([]);
-});
+    await edit(page);
+    await page.getByRole("button", { name: "Remove this rate limit" }).click();
+    await submit(page, "Save");
+    expect([await verdict(key), await verdict(key, "gpt-4.1")]).toEqual(["allowed", "model_blocked"]);
+    expect(await ask(`/v1/accounts/${account}/keys/${key.id}`)).toHaveProperty("policies.length", 1);
+    expect(faults).toEqual([]);
+  });
+}

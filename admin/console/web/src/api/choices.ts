@@ -12,10 +12,10 @@ export function useRoleChoices(): Schemas["RoleChoice"][] {
   return useAsk(["choices", "roles"], read, { ...seldom, enabled: useMe().can("member:write") }).data?.roles ?? [];
 }
 
-export function useGroupings(query: { entity?: string; member?: string }): Schemas["Grouping"][] {
+export function useGroupings(query: { entity?: string; member?: string }, enabled = true): Schemas["Grouping"][] {
   const read = (account: string) =>
     take(api.GET("/v1/accounts/{account}/choices/groupings", { params: { path: { account }, query } }));
-  return useAsk(["choices", "groupings", query], read, seldom).data?.groupings ?? [];
+  return useAsk(["choices", "groupings", query], read, { ...seldom, enabled }).data?.groupings ?? [];
 }
 
 /** Undefined: a new key may last forever. */

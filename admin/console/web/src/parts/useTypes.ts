@@ -1,6 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
+import { useGroupings } from "../api/choices";
 import { api, take } from "../api/client";
-import { useMe } from "../api/me";
+import { useMe, useScope } from "../api/me";
 import { useAsk } from "../api/queries";
 import { place } from "../place";
 
@@ -34,18 +35,11 @@ export function useTypesInView() {
   return counted.filter((t) => t.count > 0).sort((a, b) => b.count - a.count || b.depth - a.depth);
 }
 
-async function hasEntityOf(account: string, type: string): Promise<boolean> {
-  const params = { path: { account }, query: { type, limit: 1 } };
-  const page = await take(api.GET("/v1/accounts/{account}/entities", { params }));
-  return page.items.length > 0 || !!page.next;
-}
-
-/** The types of which the caller sees an entity, and one that is chosen already. */
+/** The types that have an entity, and the chosen one. Only readers of the ledger can ask; others get all. */
 export function useTypesInUse(chosen?: string) {
   const types = useTypes();
-  const ids = types.map((t) => t.id);
-  const read = (account: string) => Promise.all(ids.map((id) => hasEntityOf(account, id)));
-  const options = { enabled: useMe().can("entity:read"), refetchInterval: 60_000, placeholderData: undefined };
-  const isUsed = useAsk(["types in use", ids], read, options).data;
-  return types.filter((t, i) => isUsed?.[i] || t.id === chosen);
+  const entity = useScope("ledger:read");
+  const mayAsk = useMe().can("ledger:read");
+  const used = useGroupings({ entity }, mayAsk).map((g) => g.entity_type);
+  return mayAsk ? types.filter((t) => used.includes(t.id) || t.id === chosen) : types;
 }
