@@ -19,7 +19,7 @@ import { flags, quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
 import { CacheMisses } from "./explore/CacheMisses";
 import { Drivers } from "./explore/Drivers";
-import { grouping, ofSubject, useGroups } from "./explore/groups";
+import { grouping, useGroups } from "./explore/groups";
 import { GroupTable, labelOf } from "./explore/GroupTable";
 import { Usage } from "./customer/Usage";
 import { KnownBills } from "../parts/KnownBills";
