@@ -74,6 +74,8 @@ type Member struct {
 	SecondFactor string     `json:"second_factor,omitempty" enum:"none,totp,passkey,sso" readOnly:"true" doc:"what they have besides a password; with sso, the identity provider decides"`
 
 	EndsAt *time.Time `json:"ends_at,omitempty" label:"end date" doc:"when the member is suspended; absent: never. An invitation without it leaves it as it is. In an invitation that gives a member a further role, it ends only that role"`
+
+	Warnings []string `json:"warnings,omitempty" readOnly:"true" nullable:"false" doc:"in the response to a write of roles"`
 }
 
 // MemberRoles is the body of PUT …/members/{id}/roles.

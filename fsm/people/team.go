@@ -28,6 +28,12 @@ func (m *Member) Place() string {
 	return m.Team()
 }
 
+// IsOfTeamAdmin reports whether a grant is project_admin at a team.
+func (g Grant) IsOfTeamAdmin(v fsm.ModuleView, account string) bool {
+	e := v.Entity(account, g.Entity)
+	return g.Role == ProjectAdmin && e != nil && e.Type == TypeTeam
+}
+
 // maxFormerTeams bounds a member's history. The oldest team that is kept stands for all time before it.
 const maxFormerTeams = 32
 

@@ -109,7 +109,19 @@ func (h *Handlers) allowEntities(ctx context.Context, put *fsm.PutEntities) erro
 	if err := h.Allow(ctx, put.Account, "entity:write", changed...); err != nil {
 		return err
 	}
-	return h.AllowBelow(ctx, put.Account, "entity:write", parents...)
+	if err := h.AllowBelow(ctx, put.Account, "entity:write", parents...); err != nil || keepsBooks {
+		return err
+	}
+	for _, e := range put.Items {
+		below := cmp.Or(e.Parent, put.Account)
+		for depth := 0; fresh[below] != "" && depth < len(fresh); depth++ { // the command refuses a cycle
+			below = fresh[below]
+		}
+		if err := h.AllowLabels(ctx, e, below); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (h *Handlers) getEntity(_ context.Context, in *api.ObjectInput) (*api.Response[client.Entity], error) {

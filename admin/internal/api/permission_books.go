@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"cmp"
 	"context"
 	"maps"
@@ -31,4 +32,34 @@ func KeepsAllButCostCenter(stored, next fsm.Entity) bool {
 // KeepsBooks reports whether the caller has ledger:book.
 func (a *API) KeepsBooks(ctx context.Context, account string) bool {
 	return a.Allow(ctx, account, people.LedgerBook, account) == nil
+}
+
+// AllowLabels refuses a team's admin a cost center, and any other metadata that would override what their team has from
+// above. Statements go by the nearest entity, so that would bill another team. e may be new, and so may its parent; below
+// is its nearest ancestor that exists.
+func (a *API) AllowLabels(ctx context.Context, e fsm.Entity, below string) error {
+	if a.KeepsBooks(ctx, e.Account) {
+		return nil
+	}
+	rights := *Caller(ctx).In(e.Account)
+	_, err := a.View(func(v *fsm.View) error {
+		stored := cmp.Or(v.Entity(e.Account, e.ID), &fsm.Entity{})
+		below := cmp.Or(stored.Parent, below)
+		team := people.Of(v).JudgeBelow(v, &rights, "entity:write", below).At
+		rights.Grants = slices.DeleteFunc(slices.Clone(rights.Grants), func(g people.Grant) bool { return g.IsOfTeamAdmin(v, e.Account) })
+		if otherwise := people.Of(v).JudgeBelow(v, &rights, "entity:write", below); otherwise.Allowed() {
+			return nil
+		}
+		keys := []string{CostCenterKey}
+		for above := v.Entity(e.Account, team); above != nil; above = v.Entity(e.Account, above.Parent) {
+			keys = slices.AppendSeq(keys, maps.Keys(above.Metadata))
+		}
+		for _, key := range keys {
+			if e.Metadata[key] != stored.Metadata[key] {
+				return Forbidden("metadata %q can decide who is billed, so a team's admin cannot change it; ask an owner", Shown(key))
+			}
+		}
+		return nil
+	})
+	return err
 }

@@ -105,12 +105,17 @@ func (h *Handlers) checkNoOwnRelief(ctx context.Context, account string, all *bu
 	return err
 }
 
-// isOwnOf reports whether a budget is somebody's personal one, or that of a place which they lead or manage.
+// isOwnOf reports whether a budget is somebody's personal one, or that of a place which they lead or manage. For a
+// member without a personal limit, that of their team takes its place.
 func (x *budgetEffect) isOwnOf(v *fsm.View, r *people.Rights) bool {
 	s := people.Of(v)
 	if x.Member != "" {
 		holder := s.MemberByAnyAddress(r.Account, x.Member)
 		return holder != nil && holder.ID == r.ID
+	}
+	isHeldThere := func(g people.Grant) bool { return g.Entity == x.Entity && g.Role == people.Ordinary }
+	if slices.ContainsFunc(r.Grants, isHeldThere) && !hasPersonalLimit(v, r, x.Entity) {
+		return true
 	}
 	for e := v.Entity(r.Account, x.Entity); e != nil && e.ID != r.Account; e = v.Entity(r.Account, e.Parent) {
 		isInCharge := func(g people.Grant) bool { return g.Entity == e.ID && g.Role != people.Ordinary }
@@ -119,4 +124,10 @@ func (x *budgetEffect) isOwnOf(v *fsm.View, r *people.Rights) bool {
 		}
 	}
 	return false
+}
+
+func hasPersonalLimit(v *fsm.View, r *people.Rights, place string) bool {
+	return slices.ContainsFunc(api.HeldAbove(v, r.Account, place, place, r.ID), func(b api.HeldBudget) bool {
+		return b.Whose() == client.OfMember && b.Leased() && b.Capability == fsm.CapUSD && len(b.Models) == 0
+	})
 }

@@ -12,6 +12,7 @@
 //	import*.go          members from a spreadsheet: its rows and teams, the differences, their writes and mail
 //	role.go             roles
 //	role_choices.go     the roles that a caller may give
+//	role_warnings.go    what a new role means for its team
 //	role_explain.go     why a member may or may not do something
 //	token.go            access tokens of the cluster
 //	me.go               what the caller may do

@@ -167,7 +167,9 @@ func (h *Handlers) rehearse(ctx context.Context, p *importPlan) error {
 	if err := p.createTeams(ctx, try); err != nil {
 		return api.InvalidField("team", "names new teams, such as %q, that cannot be created: %s", p.teams.created[0].Name, reasonOf(err))
 	}
+	var given []people.Grant
 	for _, c := range changes {
+		given = append(given, c.add...)
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -180,6 +182,7 @@ func (h *Handlers) rehearse(ctx context.Context, p *importPlan) error {
 			c.Note = strings.TrimSuffix(fmt.Sprintf("from %s to %s; %s", before, after, c.Note), "; ")
 		}
 	}
+	p.sheet.notes = append(p.sheet.notes, roleWarnings(box.Machine, p.account, given)...)
 	return p.problem()
 }
 

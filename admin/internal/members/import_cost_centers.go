@@ -31,7 +31,7 @@ func costCenterIn(cell string) string {
 
 // note takes in a row. team may be nil.
 func (all costCenters) note(team *fsm.Entity, center string) {
-	if team == nil || center == "" || team.Metadata[api.CostCenterKey] != "" {
+	if team == nil || center == "" || team.Metadata[api.CostCenterKey] == center {
 		return
 	}
 	if all[team.ID] == nil {
@@ -53,17 +53,18 @@ func (h *Handlers) settleCostCenters(ctx context.Context, p *importPlan) {
 			}
 		}
 		if len(names) > 0 {
-			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("no cost center is set for %s, because %s", change.Some(names), why))
+			p.sheet.notes = append(p.sheet.notes, fmt.Sprintf("the sheet's cost center is not used for %s, because %s", change.Some(names), why))
 		}
 	}
+	skip("another one is set, which stays", func(x *teamCenter) bool { return x.team.Metadata[api.CostCenterKey] != "" })
 	skip("the rows have different ones", func(x *teamCenter) bool { return x.isMixed })
 	skip("the cell is too long or not plain text", func(x *teamCenter) bool {
 		var faults fsm.Faults
 		faults.Name("cost center", x.center)
 		return faults.Err() != nil
 	})
-	skip("that needs entity:write or ledger:book", func(x *teamCenter) bool {
-		return !h.KeepsBooks(ctx, p.account) && h.AllowBelow(ctx, p.account, "entity:write", x.team.Parent) != nil
+	skip("you may not set one there", func(x *teamCenter) bool {
+		return h.AllowLabels(ctx, api.WithCostCenter(*x.team, x.center), x.team.Parent) != nil
 	})
 }
 

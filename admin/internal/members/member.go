@@ -74,6 +74,9 @@ func (h *Handlers) inviteMember(ctx context.Context, in *inviteMemberInput) (*ap
 		}
 	})
 	out, err := h.readMember(ctx, in.Account, id)
+	if err == nil {
+		out.Body.Warnings = roleWarnings(h.Machine(), in.Account, invite.Grants)
+	}
 	if err == nil && invited {
 		out.Body.Invitation = &client.Invitation{ExpiresAt: api.Moment(invite.Invitation.ExpiresAt)}
 		outcome := awaitMail(func(until time.Time) bool { return h.mailInvitation(ctx, secret, mail.Message{HandBackUntil: until}) })
@@ -195,7 +198,12 @@ type putMemberRolesInput struct {
 
 func (h *Handlers) putMemberRoles(ctx context.Context, in *putMemberRolesInput) (*api.Response[client.Member], error) {
 	who := api.Caller(ctx)
-	return h.changeMember(ctx, in.Account, in.ID, people.SetRoles{By: who.By(in.Account), Account: in.Account, Member: in.ID, Grants: domainGrants(in.Body.Roles)})
+	set := people.SetRoles{By: who.By(in.Account), Account: in.Account, Member: in.ID, Grants: domainGrants(in.Body.Roles)}
+	out, err := h.changeMember(ctx, in.Account, in.ID, set)
+	if err == nil {
+		out.Body.Warnings = roleWarnings(h.Machine(), in.Account, domainGrants(out.Body.Roles))
+	}
+	return out, err
 }
 
 func (h *Handlers) suspendMember(suspended bool) func(context.Context, *api.ObjectInput) (*api.Response[client.Member], error) {

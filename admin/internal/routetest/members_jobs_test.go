@@ -152,3 +152,47 @@ func TestASheetGivesCostCentersAndTeamAdmins(t *testing.T) {
 		t.Errorf("the admins are at %v", at)
 	}
 }
+
+func TestATeamsBudgetIsTheOwnOfABookkeeperWithoutALimit(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	w.wants(200, w.Root, "PUT", "/assignments", `{"assignments":[{"entity":"web","capability":"usd","limit":50,"cadence":"month"}]}`)
+	id := w.NewMember("acme", people.Grant{Role: people.Ordinary, Entity: "web"}, people.Grant{Role: people.Bookkeeper, Entity: "acme"})
+	const refund = `{"id":"r","entity":"web","provider":"x","usd":-1,"reason":"r","dry_run":true}`
+	w.wants(200, w.TokenOf("acme", id), "POST", "/manual-entries", refund)
+	w.Must("DELETE", "/v1/accounts/acme/defaults/each", "")
+	w.wants(403, w.TokenOf("acme", id), "POST", "/manual-entries", refund)
+}
+
+func TestATeamsAdminBillsNoOtherTeam(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	w.wants(200, w.Root, "PUT", "/entities", `{"entities":[{"id":"web","type":"team","parent":"search","metadata":{"division":"a"}}]}`)
+	ofTeam := w.join(people.ProjectAdmin, "web")
+	for key, status := range map[string]int{"cost_center": 403, "division": 403, "colour": 200} {
+		const two = `{"entities":[{"id":"%s-a","type":"team","parent":"web"},{"id":"%[1]s-b","type":"team","parent":"%[1]s-a","metadata":{%[1]q:%q}}]}`
+		w.wants(status, ofTeam.token, "PUT", "/entities", fmt.Sprintf(two, key, "b"))
+		w.wants(200, w.admin.token, "PUT", "/entities", fmt.Sprintf(two, key, "b"))
+		w.wants(200, ofTeam.token, "PUT", "/entities", fmt.Sprintf(two, key, "b"))
+		w.wants(status, ofTeam.token, "PUT", "/entities", fmt.Sprintf(two, key, "c"))
+	}
+}
+
+func TestEveryWayToAppointATeamsAdminAsksForABudget(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	w.wants(200, w.Root, "PUT", "/entities", `{"entities":[{"id":"lab","type":"team"}]}`)
+	const roles = `"roles":[{"role":"project_admin","entity":"lab"}]}`
+	for _, warns := range []bool{true, false} {
+		for _, r := range []admintest.Reply{
+			w.wants(200, w.Root, "POST", "/members", `{"email":"a@acme.test",`+roles),
+			w.wants(200, w.Root, "PUT", "/members/"+w.bo.id+"/roles", "{"+roles),
+			w.wants(200, w.Root, "POST", "/member-imports", `{"dry_run":true,"members":[{"email":"b@acme.test","team":"lab","role":"project_admin"}]}`),
+		} {
+			if strings.Contains(string(r.Body), "Give lab a hard budget") != warns {
+				t.Errorf("want a warning: %t; got %s", warns, r.Body)
+			}
+		}
+		w.wants(200, w.Root, "PUT", "/assignments", `{"assignments":[{"entity":"lab","capability":"usd","limit":50,"cadence":"month"}]}`)
+	}
+}

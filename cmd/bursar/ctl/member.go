@@ -105,6 +105,7 @@ func (c *memberInviteCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		m, err := s.InviteMember(ctx, c.Account, client.Member{Email: c.Email, Name: c.Name, Roles: c.held(c.Account), EndsAt: c.EndsAt.orNil()})
 		s.absolute(m.Invitation)
+		s.printWarnings(m.Warnings...)
 		return table(s, append([]column[client.Member]{invitationColumn}, memberColumns...)).one(m, err)
 	})
 }
@@ -174,7 +175,9 @@ func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{fmt.Errorf("give the member's new roles with --role, or use --none")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
-		return s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
+		m, err := s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
+		s.printWarnings(m.Warnings...)
+		return m, err
 	})
 }
 

@@ -46,7 +46,7 @@ function ChangeLimit({ of, eachMember, close }: Subject & { close: () => void })
       {!found && !error && <Waiting rows={3} />}
       {whose === "shared" && found && (found.own.length || place
         ? <Form {...found} place={place} usual={of.entity && !of.member ? "month" : "day"} close={close} />
-        : <Text size="sm">Their limit is set above your part of the account. Ask an owner to change it.</Text>)}
+        : <Text size="sm">Their limit is set above your part of the account. Ask an owner to change it, or use Give more or Lower limit if their page offers that.</Text>)}
     </Modal>
   );
 }

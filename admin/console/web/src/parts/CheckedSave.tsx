@@ -51,7 +51,7 @@ export function SaveButtons({ save, label, disabled, close }: { save: CheckedSav
   return (
     <>
       {save.objection && <Objected to={save.objection} />}
-      <Failure error={save.error} />
+      {save.error && <div ref={bringIntoSight}><Failure error={save.error} /></div>}
       <Group justify="end" gap="xs" className="form-buttons">
         <Button variant="default" onClick={close}>Cancel</Button>
         {save.objection && <Button variant="default" onClick={save.anyway}>Save anyway</Button>}
@@ -59,4 +59,9 @@ export function SaveButtons({ save, label, disabled, close }: { save: CheckedSav
       </Group>
     </>
   );
+}
+
+/** In a long form the buttons stay in view, and the place of the error does not. */
+function bringIntoSight(element: HTMLElement | null) {
+  element?.scrollIntoView({ block: "center" });
 }

@@ -19,8 +19,14 @@ export function EntityField({ value, type, ...props }: Omit<AutocompleteProps, "
   const first = useFirstOfType(type).items.slice(0, 50).map((e) => ({ id: e.id, name: e.name, type: e.type, path: [] }));
   const found = value === "" ? first : (data?.items.filter((f) => f.kind !== "event" && (!type || [type].flat().includes(f.type))) ?? []);
   const ids = [...new Set(found.map((f) => f.id))];
+  /** A name that was typed in full means its entity, also if nobody has clicked the suggestion. */
+  function takeName() {
+    const named = found.filter((f) => f.name?.toLowerCase() === value.trim().toLowerCase());
+    const isOnlyAName = value.trim() !== "" && !ids.includes(value.trim());
+    if (isOnlyAName && named.length === 1) props.onChange?.(named[0]!.id);
+  }
   return (
-    <Autocomplete {...props} value={value} data={ids.length === 1 && ids[0] === value ? [] : ids} filter={({ options }) => options}
+    <Autocomplete onBlur={takeName} {...props} value={value} data={ids.length === 1 && ids[0] === value ? [] : ids} filter={({ options }) => options}
       renderOption={({ option }) => {
         const f = found.find((x) => x.id === option.value);
         return <span className="action"><span>{f?.name || option.value}</span><small>{[option.value, f?.type, f?.path.slice(1).join(" › ")].filter(Boolean).join(" · ")}</small></span>;

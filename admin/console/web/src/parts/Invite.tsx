@@ -4,18 +4,21 @@ import { useState, type FormEvent } from "react";
 import { useAddress } from "../address";
 import { useRoleChoices } from "../api/choices";
 import { api, node, take, type Problem } from "../api/client";
+import { useChain } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
+import { usePlacesOfType } from "../api/teams";
 import { fromNow, startOfTyped } from "../api/time";
 import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
 import { EntityField } from "./EntityField";
-import { Failure } from "./Say";
+import { Failure, Warnings } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
 /** A role, and the entity of its tier that it is held at. */
 function useGrant() {
   const { id: account } = useAccount();
   const all = useRoles();
+  const teams = usePlacesOfType("team").data ?? [];
   const choices = useRoleChoices();
   const roles = all.filter((r) => choices.some((c) => c.role === r.id));
   const [id, setID] = useState("member");
@@ -32,12 +35,14 @@ function useGrant() {
     const isOnlyOfTeams = choices.find((c) => c.role === roleID)?.types.join() === "team";
     return roleID === "project_admin" && isOnlyOfTeams ? "Team admin" : nameOfRole(roles, roleID);
   }
+  const place = useChain(id === "project_admin" && teams.some((t) => t.id === entity) ? entity : undefined).data?.items.at(-1);
   const fields = (
     <>
       <Group grow align="start">
         <Select label="Role" value={id} allowDeselect={false} onChange={(v) => v && setID(v)} data={roles.map((r) => ({ value: r.id!, label: labelOf(r.id!) }))} />
         {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.join(" or ") ?? "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
+      {place?.budgets.length === 0 && <Warnings of={["Give this team a budget: its admin can create keys that no member’s limit stops."]} />}
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
     </>
   );

@@ -36,7 +36,7 @@ export function useJoining(team: string, hasBudget: boolean) {
     adminField: hasLead && (
       <Checkbox
         label="Make them the team’s admin"
-        description="They also manage its service keys and policies. They cannot raise what the team may spend."
+        description="They also manage its policies and its service keys, which can call in any colleague’s name. They cannot raise what the team may spend."
         error={lacksBudget && "Give the team a budget first, so that its keys have a limit"}
         checked={isAdmin}
         onChange={(e) => setAdmin(e.currentTarget.checked)}

@@ -25,6 +25,8 @@ export function Person({ id }: { id: string }) {
   const { data, error } = useActivity(me.can("ledger:read") && me.can("assignment:read") ? id : undefined);
   const name = member?.name || member?.email || "Member";
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
+  const mayHideLimits = member?.status === "invited" && !budgets.length; // from a lead, whose invitation proves nothing
+  const none = mayHideLimits ? "Any limits show here once they have accepted." : "No budget limits their calls.";
   return (
     <div className="page home">
       <Head title={name} note={<>{member?.name && member.email} {member && member.status !== "active" && <Badge size="sm" variant="light" color="orange">{member.status}</Badge>}</>}>
@@ -41,14 +43,14 @@ export function Person({ id }: { id: string }) {
       {data && (
         <>
           <div className="tiles">
-            <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>
+            {!mayHideLimits && <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>}
             <Spent name="Spent today" usage={data.spend.today} calls={data.spend.events_today} />
             <Spent name="Spent this month" usage={data.spend.month} calls={data.spend.events_month} />
           </div>
           <div className="columns">
             <div className="stack">
               <Card title="Budgets">
-                {budgets.length ? <Allowances all={budgets} others /> : <Text size="sm" c="dimmed">No budget limits their calls.</Text>}
+                {budgets.length ? <Allowances all={budgets} others /> : <Text size="sm" c="dimmed">{none}</Text>}
                 <LeadRaises budgets={data.budgets} />
               </Card>
               {member && <Access of={member} />}

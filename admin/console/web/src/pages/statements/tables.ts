@@ -43,7 +43,7 @@ export function subtotalsOf(s: Statement) {
   const net = { name: "Net", ...split(s, { cost: total, markup: payable.markup, amount: payable.net }) };
   const due = { name: s.entity ? "Total of this part" : "Amount due", amount: payable.due };
   const foot: Subtotal[] = differsFromCost || rule ? [net, ...tax, due] : [{ ...due, name: "Total" }];
-  return { heading: `By ${groupName(s.layout.group_by) || "name"}`, columns, rows, tax, foot };
+  return { heading: `By ${groupName(s.layout.group_by) || s.layout.entity_type || "name"}`, columns, rows, tax, foot };
 }
 
 function rateOf({ charge }: { charge?: Schemas["RowCharge"] }): string {
