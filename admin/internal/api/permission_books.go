@@ -1,10 +1,10 @@
 package api
 
 import (
-	"slices"
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"

@@ -1816,6 +1816,7 @@ export type Member = {
   "status"?: "invited" | "active" | "suspended";
   "team"?: string;
   "updated_at"?: string;
+  "warnings"?: Array<string>;
 };
 
 export type MemberEndDate = {

@@ -21,10 +21,10 @@ test("a statement without a markup has one column of amounts, and is exported as
   await page.getByRole("combobox", { name: "Groups" }).click();
   await page.getByRole("option", { name: "By team" }).click();
   const rows = page.getByRole("table", { name: "Subtotals" }).getByRole("row");
-  await expect(rows).toHaveText(["By nameUSD", "=1+1$1,200.50", "Total$1,200.50"]);
+  await expect(rows).toHaveText(["By teamUSD", "=1+1$1,200.50", "Total$1,200.50"]);
   const saved = page.waitForEvent("download");
   await chooseExport(page, "Table as shown (CSV)");
-  expect(readFileSync(await (await saved).path(), "utf8")).toBe(`"By name","USD"\n"'=1+1",1200.5\n`);
+  expect(readFileSync(await (await saved).path(), "utf8")).toBe(`"By team","USD"\n"'=1+1",1200.5\n`);
 });
 
 test("a task that is done leaves Overview, and the search finds it and plans", async ({ open }) => {

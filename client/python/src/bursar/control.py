@@ -1963,6 +1963,7 @@ Member = TypedDict("Member", {
     "status": NotRequired[Literal["invited", "active", "suspended"]],
     "team": NotRequired[str],
     "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str]],
 })
 
 ListMember = TypedDict("ListMember", {
