@@ -94,7 +94,8 @@ func (x *creditChange) sellUnbacked(money int64) {
 // openSale returns the sale of the period that the plan's grant holds.
 func (x *creditChange) openSale(period *plan.Period) periodSale {
 	p := x.Plan
-	sale := periodSale{Sold: p.Sold, TakenBack: x.TakenBack, Total: p.Total, Shares: evenShares(period.Granted - p.Adopted + p.RolledIn)}
+	shares := evenShares(period.Granted - p.Adopted + p.RolledIn)
+	sale := periodSale{Sold: p.Sold, TakenBack: x.TakenBack, Total: p.Total, Shares: shares}
 	books := cmp.Or(x.planGrant().Books, &grantBooks{})
 	rolledIn := cmp.Or(books.Earlier, &creditRate{}).of(p.RolledIn)
 	if whole := rolledIn + p.Sold - p.Unbacked; whole > 0 {

@@ -196,7 +196,12 @@ func (p *printer) groups() (groups []group) {
 				sum.Add(sum, big.NewInt(n))
 				has = true
 			}
-			g.Rows = append(g.Rows, row{Model: withVendors(p.model(u.Model), u) + rate(u.Charge), Usage: p.rest(u.Usage), Events: amount(big.NewInt(u.Events), 0, 0), Amount: p.charged(u.Usage, u.Charge)})
+			g.Rows = append(g.Rows, row{
+				Model:  withVendors(p.model(u.Model), u) + rate(u.Charge),
+				Usage:  p.rest(u.Usage),
+				Events: amount(big.NewInt(u.Events), 0, 0),
+				Amount: p.charged(u.Usage, u.Charge),
+			})
 		}
 		if has {
 			g.Amount = p.big(p.s.Invoice.Capability, sum)

@@ -34,7 +34,9 @@ const (
 
 // builtInSince has the cluster version of each role that was built in later. An account may have had a custom role
 // of that id before, so such a role yields to a custom one.
-var builtInSince = map[string]fsm.Version{Finance: fsm.Version3, TeamLead: fsm.Version6, Support: fsm.Version9, Bookkeeper: fsm.Version10}
+var builtInSince = map[string]fsm.Version{
+	Finance: fsm.Version3, TeamLead: fsm.Version6, Support: fsm.Version9, Bookkeeper: fsm.Version10,
+}
 
 // The tiers that every account has. Each custom role adds its own.
 const (
@@ -139,13 +141,17 @@ func (r *Role) HeldAt(v fsm.Version, entityType string) bool {
 	if entityType == r.Tier {
 		return true
 	}
-	isAlsoOfTeams := r.ID == Ordinary || r.ID == ProjectAdmin && v >= fsm.Version10
+	managesTeams := r.ID == ProjectAdmin && v >= fsm.Version10
+	isAlsoOfTeams := r.ID == Ordinary || managesTeams
 	return entityType == TypeTeam && r.Account == "" && isAlsoOfTeams
 }
 
 // givenAt reports whether a command may give the role at entities of a type. Old entries gave none at a team.
 func (r *Role) givenAt(v fsm.Version, entityType string) bool {
-	return entityType == r.Tier || v >= fsm.Version5 && r.HeldAt(v, entityType)
+	if v < fsm.Version5 {
+		return entityType == r.Tier
+	}
+	return r.HeldAt(v, entityType)
 }
 
 // everywhere reports whether the role holds at every tier, and not only at its own.

@@ -52,7 +52,8 @@ func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, membe
 		if all.of[id] == nil {
 			budget := v.Budget(p.Assignment, p.Start)
 			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every)}
-			x.Limit, x.Used = budget.Limit, budget.Used
+			x.Limit = budget.Limit
+			x.Used = budget.Used
 			all.of[id] = &budgetEffect{x, x.Used, budget.Unrelieved}
 		}
 		all.of[id].Used = saturate.Add(all.of[id].Used, amountAt(b, p.Num))

@@ -62,7 +62,9 @@ func (x *billImport) readLedger(ctx context.Context) (map[billRow][]*bookedRow, 
 
 // differences returns the lines after which the ledger has what is billed. A row stays in the team that it was first
 // booked to, so a person's move changes nothing.
-func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) (lines []fsm.Booking, effects budgetEffects) {
+func (x *billImport) differences(billed map[billRow]int64, booked map[billRow][]*bookedRow) ([]fsm.Booking, budgetEffects) {
+	var lines []fsm.Booking
+	var effects budgetEffects
 	rows := slices.AppendSeq(slices.Collect(maps.Keys(billed)), maps.Keys(booked))
 	slices.SortFunc(rows, compareBillRows)
 	rows = slices.Compact(rows)

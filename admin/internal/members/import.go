@@ -89,7 +89,8 @@ func (h *Handlers) importMembers(ctx context.Context, in *importInput) (*api.Res
 
 // planImport compares a request's rows with the account.
 func (h *Handlers) planImport(ctx context.Context, in *importInput) (p *importPlan, err error) {
-	p = &importPlan{account: in.Account, asked: &in.Body, listed: map[string]sheetRow{}, wrong: map[int]string{}, centers: costCenters{}}
+	p = &importPlan{account: in.Account, asked: &in.Body, listed: map[string]sheetRow{}, wrong: map[int]string{}}
+	p.centers = costCenters{}
 	if err := h.Barrier(ctx); err != nil {
 		return nil, err
 	}

@@ -46,7 +46,8 @@ func (h *Handlers) whereToGive(rights *people.Rights, role *people.Role, places 
 			continue
 		}
 		before := len(found)
-		h.Machine().EachEntity(fsm.EntityQuery{Account: rights.Account, Part: places, Type: entityType}, func(v *fsm.View, e *fsm.Entity) bool {
+		candidates := fsm.EntityQuery{Account: rights.Account, Part: places, Type: entityType}
+		h.Machine().EachEntity(candidates, func(v *fsm.View, e *fsm.Entity) bool {
 			if !e.Archived && people.Of(v).MayAppoint(v, rights, role, e) {
 				found = append(found, e.ID)
 			}

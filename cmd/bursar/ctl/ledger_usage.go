@@ -50,7 +50,8 @@ func (c *usageCmd) columns() []column[usageRow] {
 		if by == "entity" && c.level != "" {
 			title = c.level
 		}
-		columns = append(columns, column[usageRow]{title: strings.ToUpper(title), cell: func(r usageRow) string { return text(r.Group[string(by)]) }})
+		group := func(r usageRow) string { return text(r.Group[string(by)]) }
+		columns = append(columns, column[usageRow]{title: strings.ToUpper(title), cell: group})
 	}
 	return append(columns,
 		column[usageRow]{title: "EVENTS", number: true, cell: func(r usageRow) string { return strconv.FormatInt(r.Events, 10) }},

@@ -61,7 +61,12 @@ test("the tree says which budgets come from a default, and a policy's budget for
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(page.getByRole("complementary")).toContainText("Account-wide budget: $20.00/month");
   expect(await ask(`${path}/policies/daily/bindings`)).toMatchObject({ entities: [account] });
-  expect(await ask(`${path}/policies/daily`)).toMatchObject({ default: false, members: { deny: ["bad@acme.test"] }, ips: { block: ["10.0.0.7"] }, budgets: [{ limit: dollars(20) }] });
+  expect(await ask(`${path}/policies/daily`)).toMatchObject({
+    default: false,
+    members: { deny: ["bad@acme.test"] },
+    ips: { block: ["10.0.0.7"] },
+    budgets: [{ limit: dollars(20) }],
+  });
 });
 
 test("a default's form says what members usually spend, and whom a limit would have stopped", async ({ open }) => {

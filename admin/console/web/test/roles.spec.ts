@@ -143,7 +143,10 @@ async function submit(form: Locator, place: string) {
     const kind = await field.evaluate((e: HTMLInputElement) => (e.value ? "" : e.getAttribute("role") ?? (e.inputMode || e.labels?.[0]?.textContent)));
     if (kind) await field.fill({ combobox: place, decimal: "2", email: `${unique("new")}@acme.test`, "Address *": `${url}/hook` }[kind] ?? unique("new"));
   }
-  const button = form.locator('button[type="submit"], .mantine-Group-root > button:last-of-type:not([data-variant="default"])').and(form.locator(":enabled")).last();
+  const button = form
+    .locator('button[type="submit"], .mantine-Group-root > button:last-of-type:not([data-variant="default"])')
+    .and(form.locator(":enabled"))
+    .last();
   if (await button.count()) await button.dispatchEvent("click");
 }
 

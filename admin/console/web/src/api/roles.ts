@@ -21,7 +21,8 @@ export const permissions: Record<string, string> = {
 };
 
 /** These concern the whole account, so they allow nothing in a role that is held below it. */
-const ofAccount = /^(provider|content|audit|token|account):|^(role:write|ledger:write|ledger:correct|ledger:book|statement:finalize)$/;
+const ofAccount =
+  /^(provider|content|audit|token|account):|^(role:write|ledger:write|ledger:correct|ledger:book|statement:finalize)$/;
 
 /** The permissions that allow something in a role of a tier. Nothing changes the audit trail. */
 export const permissionsAt = (tier: string) => Object.keys(permissions).filter((p) => p !== "audit:write" && (tier === "account" || !ofAccount.test(p)));

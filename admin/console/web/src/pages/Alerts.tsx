@@ -48,7 +48,20 @@ export function Alerts() {
     <div className="page fill">
       <Head title="Alerts">
         {!channels && !place.root && <EntityFilter />}
-        {!channels && <Select size="xs" w={190} aria-label="Event" placeholder="Needs attention" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(choices).filter(([id]) => !place.root || /^(all$|budget\.|credit\.)/.test(id)).map(([value, label]) => ({ value, label }))} />}
+        {!channels && (
+          <Select
+            size="xs"
+            w={190}
+            aria-label="Event"
+            placeholder="Needs attention"
+            clearable
+            value={query.event ?? null}
+            onChange={(v) => set({ event: v ?? undefined, alert: undefined })}
+            data={Object.entries(choices)
+              .filter(([id]) => !place.root || /^(all$|budget\.|credit\.)/.test(id))
+              .map(([value, label]) => ({ value, label }))}
+          />
+        )}
         {!place.root && <SegmentedControl size="xs" aria-label="View" value={query.view ?? "alerts"} onChange={(v) => set({ view: v === "alerts" ? undefined : v, alert: undefined, channel: undefined })} data={[{ value: "alerts", label: "Events" }, { value: "channels", label: "Channels" }]} />}
         {me.can("alert:write") && !place.root && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ view: "channels", new: "channel" })}>New channel</Button>}
       </Head>

@@ -66,7 +66,10 @@ export function Policies() {
           empty={(
             <div className="empty">
               <b>{unlisted ? "No policies of your own yet" : "No policies yet"}</b>
-              <span>A policy limits models, IP addresses, members, rates and concurrency. It applies to everybody, or to the keys, teams and projects that you choose.</span>
+              <span>
+                A policy limits models, IP addresses, members, rates and concurrency. It applies to everybody, or to
+                the keys, teams and projects that you choose.
+              </span>
               {writes && <><Button onClick={() => set({ new: "policy" })}>New policy</Button><FirstStep to="policy" /></>}
             </div>
           )} />
@@ -160,7 +163,18 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       {doing === "delete" && (
         <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `policy delete ${quote(account)} ${lastArgument(p.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
           <ul className="says">
-            <li>{isAccountWide ? "Its rules stop applying to the whole account." : all.length ? <>Its rules stop applying to <b>{count(keys.length, "key")}</b> and <b>{count(entities.length, "entity", "entities")}</b>, with everything below them.</> : "It is not bound to anything."}</li>
+            <li>
+              {isAccountWide ? (
+                "Its rules stop applying to the whole account."
+              ) : all.length ? (
+                <>
+                  Its rules stop applying to <b>{count(keys.length, "key")}</b> and{" "}
+                  <b>{count(entities.length, "entity", "entities")}</b>, with everything below them.
+                </>
+              ) : (
+                "It is not bound to anything."
+              )}
+            </li>
             {!!p.budgets?.length && <li>The budgets that it created are deleted too.</li>}
           </ul>
         </Confirm>
@@ -175,7 +189,18 @@ function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: (
   const reach = useAccount().id === id ? "everybody" : "and below";
   return (
     <div>
-      <dt>{isKey ? <To page="keys" q={{ key: id }} size="sm">{name}</To> : <To page="budgets" q={{ entity: id }} size="sm">{name}</To>} <small>{isKey ? "key" : reach}</small></dt>
+      <dt>
+        {isKey ? (
+          <To page="keys" q={{ key: id }} size="sm">
+            {name}
+          </To>
+        ) : (
+          <To page="budgets" q={{ entity: id }} size="sm">
+            {name}
+          </To>
+        )}{" "}
+        <small>{isKey ? "key" : reach}</small>
+      </dt>
       <dd>{unbind && may && <Button size="compact-xs" variant="subtle" color="gray" aria-label={`Unbind ${name}`} onClick={unbind}>Unbind</Button>}</dd>
     </div>
   );

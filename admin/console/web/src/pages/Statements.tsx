@@ -151,7 +151,17 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
             <tbody>
               <tr><th scope="rowgroup" colSpan={5} className="group">Adjustments</th></tr>
               {adjustments.rows.map((a, i) => (
-                <tr key={i}><th scope="row">{a.who}</th><td className="text">{a.what}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
+                <tr key={i}>
+                  <th scope="row">{a.who}</th>
+                  <td className="text">{a.what}</td>
+                  <td className="roomy">{String(a.events)}</td>
+                  <td className="roomy">
+                    <Amount capability="tokens" value={a.usage.tokens ?? 0} />
+                  </td>
+                  <td>
+                    <Amount capability={money} value={a.usage[money] ?? 0} />
+                  </td>
+                </tr>
               ))}
             </tbody>
           )}

@@ -76,7 +76,17 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
             <To key={b.assignment} plain="above" page="budgets" q={{ ...query, entity: k.id }}>
               <span>{k.name || k.id}<small>{budgetName(b)}<FromDefault of={b} /></small></span>
               {hasCredits(b) ? <i /> : <Bar budget={b} />}
-              <span className="right">{hasCredits(b) ? balanceText(b) : b.available == null ? "Unlimited" : <><Amount capability={b.capability} value={b.available} /> left</>}</span>
+              <span className="right">
+                {hasCredits(b) ? (
+                  balanceText(b)
+                ) : b.available == null ? (
+                  "Unlimited"
+                ) : (
+                  <>
+                    <Amount capability={b.capability} value={b.available} /> left
+                  </>
+                )}
+              </span>
             </To>
           )))}
         </>

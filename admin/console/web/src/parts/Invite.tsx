@@ -39,7 +39,13 @@ function useGrant() {
   const fields = (
     <>
       <Group grow align="start">
-        <Select label="Role" value={id} allowDeselect={false} onChange={(v) => v && setID(v)} data={roles.map((r) => ({ value: r.id!, label: labelOf(r.id!) }))} />
+        <Select
+          label="Role"
+          value={id}
+          allowDeselect={false}
+          onChange={(v) => v && setID(v)}
+          data={roles.map((r) => ({ value: r.id!, label: labelOf(r.id!) }))}
+        />
         {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.join(" or ") ?? "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
       {place?.budgets.length === 0 && <Warnings of={["Give this team a budget: its admin can create keys that no member’s limit stops."]} />}

@@ -72,7 +72,14 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const tooHigh = !!project && !kind.startsWith("type:") && under === project && me.places("assignment:write").length === 1;
   // The command has one --timezone for all budgets.
   const zones = [...new Set(budgets.filter((b) => periodOf(b.cadence) !== "never").map((b) => (typeof b.cadence === "string" ? "UTC" : (b.cadence.timezone ?? "UTC"))))];
-  const budget = zones.length > 1 ? undefined : budgetOptions(budgets.map((b) => (typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } })));
+  const budget =
+    zones.length > 1
+      ? undefined
+      : budgetOptions(
+          budgets.map((b) =>
+            typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } },
+          ),
+        );
   return (
     <Modal opened onClose={() => close()} title={was ? `Edit “${place.root ? `Each ${each(was)}` : was.id}”` : "New default budget"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.submit(); }}>

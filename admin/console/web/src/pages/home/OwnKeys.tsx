@@ -22,7 +22,17 @@ export function OwnKeys({ label, all }: { label: string; all: Schemas["HomeKey"]
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
       <tbody><Precision value={placesFor(all.map((k) => k.spend.month.usd))}>{rows.map(({ key: k, place, spend, children }) => (
         <tr key={k.id}>
-          <th scope="row"><To page="keys" q={{ key: k.id }}>{k.name}</To> {k.status !== "active" && <Status of={k.status} />} <small>{place.name || place.id}{children > 0 && ` · ${count(children, "child key")}`}<Expiry of={k} /></small></th>
+          <th scope="row">
+            <To page="keys" q={{ key: k.id }}>
+              {k.name}
+            </To>{" "}
+            {k.status !== "active" && <Status of={k.status} />}{" "}
+            <small>
+              {place.name || place.id}
+              {children > 0 && ` · ${count(children, "child key")}`}
+              <Expiry of={k} />
+            </small>
+          </th>
           <td className="text dim roomy">{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</td>
           <td><Amount capability="usd" value={spend.today.usd ?? 0} /></td>
           <td><Amount capability="usd" value={spend.month.usd ?? 0} /></td>

@@ -74,7 +74,21 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
         {k.parent
           ? <div><dt>Parent key</dt><dd><To page="keys" q={{ key: k.parent }}><Name id={k.parent} /></To></dd></div>
           : <div><dt>Charged to</dt><dd><To page="budgets" q={{ entity: k.entity }}><Name id={k.entity} /></To></dd></div>}
-        {!!k.policies?.length && <div><dt>Policies</dt><dd>{k.policies.map((p, i) => <span key={p}>{i > 0 && ", "}<To page="policies" q={{ policy: p }}>{nameOfPolicy(p)}</To></span>)}</dd></div>}
+        {!!k.policies?.length && (
+          <div>
+            <dt>Policies</dt>
+            <dd>
+              {k.policies.map((p, i) => (
+                <span key={p}>
+                  {i > 0 && ", "}
+                  <To page="policies" q={{ policy: p }}>
+                    {nameOfPolicy(p)}
+                  </To>
+                </span>
+              ))}
+            </dd>
+          </div>
+        )}
         <div><dt>Key</dt><dd><code>{k.hint}</code></dd></div>
         <div><dt>Created</dt><dd>{k.created_at ? date(k.created_at, zone) : "–"}</dd></div>
         <div><dt>Expires</dt><dd>{k.expires_at ? `${date(k.expires_at, zone)}, ${fromNow(k.expires_at)}` : "Never"}</dd></div>

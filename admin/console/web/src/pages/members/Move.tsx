@@ -22,7 +22,8 @@ export function MoveButton({ member, from, compact }: Props & { compact?: boolea
   const [open, setOpen] = useState(false);
   const managed = me.places("member:write");
   const places = useRoleChoices().find((c) => c.role === "member");
-  const hasTwoPlaces = !!places && (managed.length > 1 || places.types.length > 1 || places.entity !== managed[0]);
+  if (!places) return null;
+  const hasTwoPlaces = managed.length > 1 || places.types.length > 1 || places.entity !== managed[0];
   const homes = homesOf(member).filter((place) => !from || place === from);
   if (!hasTwoPlaces || !homes.length) return null;
   return (

@@ -218,7 +218,13 @@ function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange:
 export function OnePot() {
   return (
     <Alert role="status" color="orange" variant="light" p="xs" flex="none">
-      <Text size="sm"><b>The whole account shares this policy’s budget.</b> To give each member or key its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</Text>
+      <Text size="sm">
+        <b>The whole account shares this policy’s budget.</b> To give each member or key its own, use a{" "}
+        <To page="budgets" q={{ view: "defaults" }}>
+          default budget
+        </To>
+        .
+      </Text>
     </Alert>
   );
 }
