@@ -5,11 +5,12 @@ import { useHome } from "../../api/home";
 import { longPicker } from "../../api/lists";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
-import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
+import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { EntityField } from "../../parts/EntityField";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
-import { usePolicies } from "../policies/rules";
+import { isFromSetup, usePolicies } from "../policies/rules";
+import { ownPolicyPrefix } from "./KeyRulesForm";
 import { useKeyLife } from "./useKeyLife";
 import { Secret } from "./Secret";
 
@@ -28,11 +29,12 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   const [opened] = useState(Date.now);
   const [policies, setPolicies] = useState<string[]>([]);
   const { hours, setHours, lives } = useKeyLife(entity, own, policies);
-  const bindable = usePolicies(chooses && me.can("policy:write")).data?.items.filter((p) => !p.default && !(p.read_only && p.allow_unpriced)) ?? [];
+  const allowed = usePolicies(chooses && me.can("policy:write")).data?.items.filter((p) => !p.default && !(p.read_only && p.allow_unpriced)) ?? [];
+  const bindable = allowed.filter((p) => !isFromSetup(p) && !p.id!.startsWith(ownPolicyPrefix("key_")));
   const list = useBudgetList([], { note: "Optional limits for this key alone. Budgets above it still apply." });
   const body = (from: number) => ({ name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: hours ? new Date(from + Number(hours) * 3_600_000).toISOString() : null });
   const create = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys", { params: { path: { account: a } }, body: body(Date.now()) })));
-  const made = create.data, budget = budgetFlags(list.budgets);
+  const made = create.data, budget = budgetOptions(list.budgets);
   if (made) {
     return (
       <Modal opened onClose={() => close(made.id)} title={`Key “${made.name}”`} size="xl" closeOnClickOutside={false} closeOnEscape={false} closeButtonProps={{ "aria-label": "Close" }}>
@@ -77,7 +79,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
           {list.fields}
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name || !entity || !list.valid}>Create</Button></Group>
-          {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, budget })}`}
+          {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, ...budget })}`}
             call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body: body(opened) }} />}
         </Stack>
       </form>
