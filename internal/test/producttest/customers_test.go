@@ -33,7 +33,8 @@ var readsOthers = map[string]int64{
 	`~/usage.*(entity_type=|=subject:user (by entity|with its token)|=\S+ by (member|subject))`: 1,
 
 	// No stored sum has the subjects of one entity, so their names come from its lines, too.
-	`~/usage/subjects\? (by entity|with its token)`: 1,
+	`~/usage/subjects\? (by entity|with its token)`:              1,
+	`~/choices/groupings\? (by entity|by member|with its token)`: 1,
 }
 
 // RoundTrip lets a client.Admin call the install.
