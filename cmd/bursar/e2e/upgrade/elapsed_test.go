@@ -36,7 +36,7 @@ func (r recording) responseAt(t *testing.T, path string, now time.Time) (want an
 			list["items"], changed = items, true
 		}
 	case auditPath, accountAuditPath:
-		for _, key := range r.endedChildKeys(t, now) {
+		for _, key := range append(r.endedChildKeys(t, now), endedInAudit(items, now)...) {
 			for _, entry := range items {
 				changed = showKeyByID(entry.(map[string]any), key) || changed
 			}
@@ -67,6 +67,20 @@ func (r recording) endedChildKeys(t *testing.T, now time.Time) (ended []client.K
 	for _, key := range recordedItems[client.Key](t, r, keysPath) {
 		if key.Parent != "" && !key.ExpiresAt.After(now) {
 			ended = append(ended, key)
+		}
+	}
+	return ended
+}
+
+// endedInAudit returns the expired child keys whose creation is among some entries. Those of the spare account are in no list.
+func endedInAudit(entries []any, now time.Time) (ended []client.Key) {
+	for _, item := range entries {
+		entry := item.(map[string]any)
+		key, _ := entry["to"].(map[string]any)
+		isChild := entry["action"] == "key.create" && key["parent"] != nil
+		expiry, err := time.Parse(time.RFC3339, fmt.Sprint(key["expires_at"]))
+		if isChild && err == nil && !expiry.After(now) {
+			ended = append(ended, client.Key{ID: fmt.Sprint(key["id"]), Name: fmt.Sprint(key["name"])})
 		}
 	}
 	return ended
