@@ -339,6 +339,8 @@ type creditChange struct {
 	isRestoring    bool  // a restore holds periods and leftovers
 	isFinal        bool  // no replay may undo the change
 	served         int64 // see state.served
+
+	uncountedOpening int64 // what beginOpening has returned in a replay
 }
 
 // change returns a copy. A reader's copy tracks if an entry has named a payer.

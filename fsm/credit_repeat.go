@@ -73,6 +73,23 @@ func (t *txn) repeatSale(r *record, b *cachedBudget, sale creditStep) {
 	t.keepCredits(r, b, t.replayCredits(r, b, x.Checkpoint))
 }
 
+// repeatOpening is countOpening as of a time. One replay finds what the budget lacked then, and a second spends that.
+func (t *txn) repeatOpening(r *record, b *cachedBudget, used, at int64) {
+	replayWith := func(uncounted int64) *creditChange {
+		x := t.copyCredits(r, b)
+		t.journalWrite(r, x, creditStep{At: at, Opening: &openingStep{Used: used, Uncounted: uncounted}})
+		b.Used += uncounted // only for the replay: the charge must follow the new limit
+		x = t.replayCredits(r, b, x.Checkpoint)
+		b.Used -= uncounted
+		t.keepCredits(r, b, x)
+		return x
+	}
+	uncounted := replayWith(0).uncountedOpening
+	replayWith(uncounted)
+	t.charge(t.s.accounts[r.account()], b.Key, uncounted)
+	t.put(resumedUsageKey(r.account(), r.num), &resumedUsage{Used: uncounted})
+}
+
 // checkReplays refuses a list of plans whose journals are too long for one entry.
 func (t *txn) checkReplays(tn *tenant, writes []*PlanPut) *Error {
 	steps := 0

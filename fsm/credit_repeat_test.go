@@ -296,3 +296,37 @@ func TestAReplayRenewsWithTheTermsOfThatTime(t *testing.T) {
 	}
 	sound(t, s.m)
 }
+
+func TestARepeatedMoveOntoAPlanBringsItsUsageIntoTheFirstPeriod(t *testing.T) {
+	for _, used := range []int64{1, 300, 1000, 1300} {
+		for _, days := range []int64{1, 40, 70} {
+			lost := newSubscriber(t)
+			restored := newSubscriber(t)
+			for _, s := range []subscriber{lost, restored} {
+				s.grant(CreditTerms{ID: "pack", Amount: 50, Priority: 50})
+				s.pay(20)
+			}
+			lost.now += minute
+			move := withOverage("pro")
+			move.AsOf = lost.now
+			move.Used = &used
+			lost.put(move)
+			lost.now += days * dayMS
+			lost.must(Tick{})
+			restored.now = lost.now
+			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
+			restored.put(move)
+			restored.put(move)
+			restored.must(ResumePeriods{})
+			lost.serve(2 * closeWait)
+			restored.serve(2 * closeWait)
+			was := lost.at(lost.now)
+			is := restored.at(restored.now)
+			if is.Limit != was.Limit || is.Used != was.Used || !slices.Equal(restored.rows(), lost.rows()) {
+				const differs = "%d used, %d days later: %d of %d and %v, want %d of %d and %v"
+				t.Errorf(differs, used, days, is.Used, is.Limit, restored.rows(), was.Used, was.Limit, lost.rows())
+			}
+			sound(t, restored.m)
+		}
+	}
+}

@@ -156,7 +156,7 @@ func (p *creditReplay) apply(s *creditStep) {
 		x.editPlan().FollowEdits(s.Edits.of, Forever)
 		x.followStep(plan.Step{})
 	case s.Opening != nil:
-		x.beginOpening(p.r, s.Opening.Used)
+		x.uncountedOpening = x.beginOpening(p.r, s.Opening.Used)
 		x.spendOpening(s.Opening.Uncounted, p.line)
 	case s.Grant != nil:
 		g := x.add(*s.Grant, p.now)

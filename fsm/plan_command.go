@@ -278,7 +278,11 @@ func (t *txn) setPlan(r *record, b *cachedBudget, write planStep) {
 	}
 	if at < t.s.now {
 		t.repeatSale(r, b, creditStep{At: at, Plan: &write})
-		countOpening()
+		if opening > 0 && write.Put.Used != nil {
+			t.repeatOpening(r, b, opening, at)
+		} else {
+			countOpening() // what a policy's budget has used is of the present period
+		}
 		return
 	}
 	set := func(step *planStep) {
