@@ -33,6 +33,11 @@ func (h HeldBudget) DueID() string {
 // Whose says whose budget it is, as client.Allowance.Of does.
 func (h HeldBudget) Whose() string { return h.of }
 
+// IsPersonalLimit reports whether the budget is a member's hard limit in dollars, for all models.
+func (h HeldBudget) IsPersonalLimit() bool {
+	return h.Whose() == client.OfMember && h.Leased() && h.Capability == fsm.CapUSD && len(h.Models) == 0
+}
+
 // HolderName returns the name of the key, the member or the entity that has the budget.
 func (h HeldBudget) HolderName() string { return h.name }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
-// budgetEffects adds up what bookings do to the present periods of hard budgets.
+// budgetEffects adds up what bookings do to the present periods of hard budgets, and to those that may carry over.
 type budgetEffects struct {
 	of      map[budgetID]*budgetEffect
 	skipped string // whose budget of a month or more does not hold a booking's days
@@ -32,6 +32,7 @@ type budgetEffect struct {
 	client.StoppedBudget
 	usedBefore int64
 	unrelieved int64
+	hasEnded   bool
 }
 
 // add takes in a booking. member is its member's name.
@@ -45,7 +46,9 @@ func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, membe
 		if !p.Counts && !b.Undoes && fsm.HoldsAMonth(p.Start, p.End) {
 			all.skipped = cmp.Or(email, p.Entity)
 		}
-		if !p.Counts || !p.Leased() || p.End <= now {
+		mayCarryOver := p.CarryMax != 0 || p.CarryDebt
+		affectsPresent := p.End > now || mayCarryOver
+		if !p.Counts || !p.Leased() || !affectsPresent {
 			continue
 		}
 		id := budgetID{p.Spender(), p.Num, strings.Join(p.Models, ","), p.Start, p.End}
@@ -54,7 +57,7 @@ func (all *budgetEffects) add(v *fsm.View, account string, b *fsm.Booking, membe
 			x := client.StoppedBudget{Entity: p.Entity, Member: email, Period: string(p.Cadence.Every)}
 			x.Limit = budget.Limit
 			x.Used = budget.Used
-			all.of[id] = &budgetEffect{x, x.Used, budget.Unrelieved}
+			all.of[id] = &budgetEffect{x, x.Used, budget.Unrelieved, p.End <= now}
 		}
 		all.of[id].Used = saturate.Add(all.of[id].Used, amountAt(b, p.Num))
 	}
@@ -78,7 +81,7 @@ func (all *budgetEffects) stops() (stopped []client.StoppedBudget) {
 	for x := range maps.Values(all.of) {
 		after := x.StoppedBudget
 		after.Used -= x.unrelieved
-		if x.usedBefore < x.Limit && after.Used >= x.Limit {
+		if !x.hasEnded && x.usedBefore < x.Limit && after.Used >= x.Limit {
 			stopped = append(stopped, after)
 		}
 	}
@@ -128,7 +131,5 @@ func (x *budgetEffect) isOwnOf(v *fsm.View, r *people.Rights) bool {
 }
 
 func hasPersonalLimit(v *fsm.View, r *people.Rights, place string) bool {
-	return slices.ContainsFunc(api.HeldAbove(v, r.Account, place, place, r.ID), func(b api.HeldBudget) bool {
-		return b.Whose() == client.OfMember && b.Leased() && b.Capability == fsm.CapUSD && len(b.Models) == 0
-	})
+	return slices.ContainsFunc(api.HeldAbove(v, r.Account, place, place, r.ID), api.HeldBudget.IsPersonalLimit)
 }

@@ -196,7 +196,7 @@ func dollarLimits(ctx context.Context, box *fsm.Sandbox, account, member, place 
 		}
 		var limits []string
 		for _, b := range api.HeldAbove(v, account, place, place, member) {
-			if b.Whose() == client.OfMember && b.Leased() && b.Capability == fsm.CapUSD && len(b.Models) == 0 {
+			if b.IsPersonalLimit() {
 				limits = append(limits, v.AmountText(b.Capability, b.Limit)+"/"+wire.Cadence(b.Cadence).Period())
 			}
 		}

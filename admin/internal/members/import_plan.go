@@ -140,13 +140,22 @@ func (p *importPlan) notes() []string {
 
 // roleNamed returns the role with an id or a name, or nil for an empty cell.
 func roleNamed(v *fsm.View, account, cell string) (*people.Role, error) {
-	if exact := people.Of(v).Role(account, cell); exact != nil || cell == "" {
+	// Sheets are older than the built-in bookkeeper, so they go on meaning an account's own role of that name.
+	yields := func(r *people.Role) bool { return r.Account == "" && r.ID == people.Bookkeeper }
+	if cell == "" {
+		return nil, nil
+	}
+	if exact := people.Of(v).Role(account, cell); exact != nil && !yields(exact) {
 		return exact, nil
 	}
-	for _, role := range people.Of(v).Roles(account) {
-		if strings.EqualFold(role.ID, cell) || strings.EqualFold(role.Name, cell) {
-			return role, nil
-		}
+	named := slices.DeleteFunc(people.Of(v).Roles(account), func(r *people.Role) bool {
+		return !strings.EqualFold(r.ID, cell) && !strings.EqualFold(r.Name, cell)
+	})
+	if len(named) > 1 {
+		named = slices.DeleteFunc(named, yields)
+	}
+	if len(named) > 0 {
+		return named[0], nil
 	}
 	return nil, fmt.Errorf("%q is not a role, such as member or team_lead; if the column has job titles, give it another heading", cell)
 }

@@ -196,3 +196,30 @@ func TestEveryWayToAppointATeamsAdminAsksForABudget(t *testing.T) {
 		w.wants(200, w.Root, "PUT", "/assignments", `{"assignments":[{"entity":"lab","capability":"usd","limit":50,"cadence":"month"}]}`)
 	}
 }
+
+func TestABookkeeperCarriesNoRefundOverToThemselves(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	id := w.NewMember("acme", people.Grant{Role: people.TeamLead, Entity: "web"}, people.Grant{Role: people.Bookkeeper, Entity: "acme"})
+	yesterday := time.Now().UTC().AddDate(0, 0, -1).Format(time.DateOnly)
+	refund := `{"id":"r","entity":"web","provider":"x","usd":-1,"reason":"r","dry_run":true,"date":"` + yesterday + `"}`
+	const daily = `{"assignments":[{"entity":"web","capability":"usd","limit":50,"cadence":"day"`
+	w.wants(200, w.Root, "PUT", "/assignments", daily+`}]}`)
+	w.wants(200, w.TokenOf("acme", id), "POST", "/manual-entries", refund)
+	w.wants(200, w.Root, "PUT", "/assignments", daily+`,"carry_over":{"max":50}}]}`)
+	w.wants(403, w.TokenOf("acme", id), "POST", "/manual-entries", refund)
+}
+
+func TestASheetMeansAnAccountsOwnBookkeeper(t *testing.T) {
+	t.Parallel()
+	w := newLedTeams(t)
+	for _, want := range []string{people.Bookkeeper, "books"} {
+		for _, cell := range []string{"Bookkeeper", "bookkeeper"} {
+			r := w.wants(200, w.Root, "POST", "/member-imports", `{"dry_run":true,"members":[{"email":"b@acme.test","role":"`+cell+`"}]}`)
+			if got := admintest.Decoded[client.ImportedMembers](t, r.Body).Items[0].Role; got != want {
+				t.Errorf("%s means %s, want %s", cell, got, want)
+			}
+		}
+		w.wants(200, w.Root, "PUT", "/roles/books", `{"name":"Bookkeeper","tier":"account","permissions":["ledger:read"]}`)
+	}
+}
