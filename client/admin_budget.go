@@ -90,7 +90,7 @@ type Balance struct {
 	Scope       []string         `json:"scope" nullable:"false"`
 	Cadence     Cadence          `json:"cadence"`
 	Enforcement string           `json:"enforcement"`
-	Policy      string           `json:"policy,omitempty" doc:"the entity that has the budget"`
+	Policy      string           `json:"policy,omitempty" doc:"the policy that the budget belongs to"`
 	Limit       *int64           `json:"limit" doc:"including raises, carry-over, and credits that are spent or remain"`
 	Raised      int64            `json:"raised,omitempty" doc:"the part of limit that comes from raises; negative if they lower it"`
 	Carried     int64            `json:"carried,omitempty" doc:"the part of limit carried over from the previous period; negative: overage"`

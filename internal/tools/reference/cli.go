@@ -30,7 +30,7 @@ func CLI(app *kong.Application) string {
 	var all [][4]string
 	for _, n := range commands {
 		for _, f := range shownFlags(n) {
-			all = append(all, flagRow(f))
+			all = append(all, flagRow(n, f))
 		}
 	}
 	common, rows := commonRows(all)
@@ -112,7 +112,7 @@ func writeDetail(p *page, help string) {
 // flagRows returns the rows of a command's flags, and the names of those that are common.
 func flagRows(n *kong.Node, common map[[4]string]bool) (rows [][]string, shared []string) {
 	for _, f := range shownFlags(n) {
-		if row := flagRow(f); common[row] {
+		if row := flagRow(n, f); common[row] {
 			shared = append(shared, "--"+f.Name)
 		} else {
 			rows = append(rows, row[:])
@@ -122,14 +122,32 @@ func flagRows(n *kong.Node, common map[[4]string]bool) (rows [][]string, shared 
 }
 
 // flagRow names a flag's variable only if it is not the usual one.
-func flagRow(f *kong.Flag) [4]string {
+func flagRow(n *kong.Node, f *kong.Flag) [4]string {
 	named := *f
 	if f.HasDefault { // kong would show the default in its place
 		named.PlaceHolder = cmp.Or(f.PlaceHolder, "VALUE")
 	}
 	usual := "BURSAR_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 	variable := when(!slices.Equal(f.Envs, []string{usual}), cmp.Or(codes(f.Envs), "none"))
-	return [4]string{code(named.String()), variable, code(f.Default), join(" ", when(f.Required, "Required."), describe(f.Value))}
+	return [4]string{code(named.String()), variable, code(f.Default), join(" ", requirement(n, f), describe(f.Value))}
+}
+
+// requirement says whether a command needs a flag. Of required flags that exclude each other, one is enough.
+func requirement(n *kong.Node, f *kong.Flag) string {
+	if !f.Required {
+		return ""
+	}
+	isOwnGroup := func(group string) bool { return slices.Contains(f.Xor, group) }
+	var alternatives []string
+	for _, other := range n.Flags {
+		if other != f && slices.ContainsFunc(other.Xor, isOwnGroup) {
+			alternatives = append(alternatives, code("--"+other.Name))
+		}
+	}
+	if len(alternatives) == 0 {
+		return "Required."
+	}
+	return "Required without " + strings.Join(alternatives, " or ") + "."
 }
 
 // describe returns the help of a flag or an argument, with its choices unless the help has them.

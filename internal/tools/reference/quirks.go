@@ -91,6 +91,9 @@ func Quirks(source fs.FS) (string, error) {
 				quirks = append(quirks, d.text(dir, key)+"="+d.text(dir, value))
 			}
 		}
+		if len(quirks) == 0 {
+			continue
+		}
 		where := ""
 		if e := field(row, "where"); e != nil {
 			if where = quirkConditions[types.ExprString(e)]; where == "" {

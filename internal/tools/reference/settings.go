@@ -51,7 +51,7 @@ func writeSettings(p *page, heading string, n *kong.Node) {
 	p.block("## " + heading)
 	var rows [][]string
 	for _, f := range shownFlags(n) {
-		if row := flagRow(f); f.Name != "help" {
+		if row := flagRow(n, f); f.Name != "help" {
 			row[1] = codes(f.Envs)
 			rows = append(rows, row[:])
 		}
