@@ -10,5 +10,5 @@
 //
 // main.go chooses them, plant.go compiles and runs their tests, and switch.go lets one binary have many bugs.
 // table*.go hold the bugs. A developer who changes a line that one of them changes is told by
-// TestEveryBugCanBePlanted, and moves it along.
+// TestEveryBugCanBePlanted or TestEveryBugCompiles, and moves it along.
 package main

@@ -71,6 +71,7 @@ func (s *switches) add(name string, source []byte, bugs []bug) error {
 			}
 			s.bugs[b.name] = true
 			fmt.Fprintf(&text, " if plantedBug == %q { %s };", b.name, call)
+			fmt.Fprintf(&copies, "\n//line %s:1", b.name) // so that the compiler's errors name the bug
 			fmt.Fprintf(&copies, "\n%s%s%s%s\n", source[offset(f.Pos()):offset(f.Name.Pos())], copyName, source[offset(f.Name.End()):body],
 				bytes.Replace(source[body:end], []byte(b.old), []byte(b.new), 1))
 		}
