@@ -86,9 +86,16 @@ type rootToken struct {
 	others  []FirstToken // made before the root token, and so never after it
 	dir     string
 	machine *fsm.Machine
-	cluster *cluster.Node
+	cluster tokenCluster
 	log     *slog.Logger
 	first   func(context.Context) error // what must be in the log before the token
+}
+
+// tokenCluster is what rootToken needs of a cluster.Node.
+type tokenCluster interface {
+	Status() cluster.Status
+	Barrier(ctx context.Context) (index uint64, err error)
+	ProposeQuick(ctx context.Context, actor fsm.Actor, body fsm.Body) (index uint64, err error)
 }
 
 // ensure returns once the local replica has a root token, or with ctx's error.
@@ -150,30 +157,39 @@ func (r *rootToken) create(ctx context.Context) error {
 	for _, t := range r.others {
 		done, err := r.has(func(stored fsm.Token) bool { return stored.Digest == admin.TokenDigest(t.Secret) }) // by an earlier attempt
 		if !done && err == nil {
-			err = r.put(ctx, t)
+			err = r.put(ctx, ulid.Make().String(), t)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", t.Name, err)
 		}
 	}
-	secret, name := r.given, RootTokenEnv
-	if secret == "" {
-		var err error
-		if secret, err = r.secretOnDisk(); err != nil {
-			return err
-		}
-		name = "first start"
+	return r.putRoot(ctx)
+}
+
+// putRoot proposes the root token under the cluster's own ID. A leader that was deposed since its
+// barrier and its successor may both get here, and the log takes only one token with that ID.
+func (r *rootToken) putRoot(ctx context.Context) error {
+	id := strings.TrimPrefix(r.cluster.Status().ClusterID, "clu_")
+	if r.given != "" {
+		return r.put(ctx, id, FirstToken{Name: RootTokenEnv, Role: fsm.RoleRoot, Secret: r.given})
 	}
-	err := r.put(ctx, FirstToken{Name: name, Role: fsm.RoleRoot, Secret: secret})
-	if err == nil && r.given == "" {
+	secret, err := r.secretOnDisk()
+	if err != nil {
+		return err
+	}
+	err = r.put(ctx, id, FirstToken{Name: "first start", Role: fsm.RoleRoot, Secret: secret})
+	if refusal, refused := errors.AsType[*fsm.Error](err); refused && refusal.Code == fsm.CodeConflict {
+		return os.Remove(r.path()) // another node has the token that works
+	}
+	if err == nil {
 		r.log.Info("a root token was created; it is in the data directory", "file", r.path())
 	}
 	return err
 }
 
-func (r *rootToken) put(ctx context.Context, t FirstToken) error {
+func (r *rootToken) put(ctx context.Context, id string, t FirstToken) error {
 	_, err := r.cluster.ProposeQuick(ctx, nodeActor(r.cluster.Status().Name), fsm.PutToken{Token: fsm.Token{
-		ID:     "tok_" + ulid.Make().String(),
+		ID:     "tok_" + id,
 		Name:   t.Name,
 		Role:   t.Role,
 		Digest: admin.TokenDigest(t.Secret),

@@ -1,8 +1,16 @@
 package node
 
 import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 func TestFirstTokensAreLongAndDistinct(t *testing.T) {
@@ -17,5 +25,39 @@ func TestFirstTokensAreLongAndDistinct(t *testing.T) {
 		if _, err := FirstTokensFromEnv(root); err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%v, want %q and no secret", err, c.want)
 		}
+	}
+}
+
+func (r *oneReplica) Status() cluster.Status {
+	return cluster.Status{ClusterID: "c", Name: "node-1", State: "leader"}
+}
+
+func (r *oneReplica) Barrier(context.Context) (uint64, error) { return 0, nil }
+
+func (r *oneReplica) ProposeQuick(ctx context.Context, _ fsm.Actor, body fsm.Body) (uint64, error) {
+	return 0, r.propose(ctx, body)
+}
+
+func TestADeposedLeaderMakesNoSecondRootToken(t *testing.T) {
+	replica := newReplica(t, fsm.LatestVersion)
+	leader := func(meanwhile func(context.Context) error) *rootToken {
+		return &rootToken{dir: t.TempDir(), machine: replica.Machine, cluster: replica, log: slog.New(slog.DiscardHandler), first: meanwhile}
+	}
+	successor := leader(func(context.Context) error { return nil })
+	deposed := leader(successor.create)
+	if err := deposed.create(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	tokens, _, err := replica.ListTokens("", "", rootTokenPage)
+	if err != nil || len(tokens) != 1 {
+		t.Fatalf("%d root tokens, want 1: %v", len(tokens), err)
+	}
+	secret, err := os.ReadFile(successor.path())
+	if err != nil || tokens[0].Digest != admin.TokenDigest(strings.TrimSpace(string(secret))) {
+		t.Errorf("the successor's file does not have the token: %v", err)
+	}
+	if _, err := os.Stat(deposed.path()); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the deposed leader keeps a token that does not work: %v", err)
 	}
 }
