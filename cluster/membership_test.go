@@ -419,9 +419,18 @@ func TestFoundingMemberPromisesItselfOnceAndForGood(t *testing.T) {
 
 // A removal is given up while nothing can be committed, and repeated. Both entries are committed then.
 func TestARemovalThatIsRepeatedSucceedsThoughTheFirstDid(t *testing.T) {
+	t.Run("running", func(t *testing.T) { repeatRemoval(t, false) })
+	t.Run("dead", func(t *testing.T) { repeatRemoval(t, true) })
+}
+
+func repeatRemoval(t *testing.T, dead bool) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()
 		leader, gone := r.leader(), r.followers()[0]
+		if dead {
+			gone.crash()
+			r.eventually(time.Minute, "the node is declared dead", func() bool { return leader.node.nodes.Load().named(gone.name).Dead })
+		}
 		l := leader.node.lead.Load()
 		r.isolate(leader)
 		if err := l.remove(r.within(100*time.Millisecond), &removeRequest{Actor: tester, Name: gone.name}); !errors.Is(err, enforcer.ErrUnknownOutcome) {

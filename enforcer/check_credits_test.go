@@ -133,6 +133,20 @@ func TestACallIsPaidByTheCreditsThatAdmittedIt(t *testing.T) {
 	})
 }
 
+// The log has no row of this reservation, so only its node knows when it was made.
+func TestACallOnALeaseIsPaidByTheCreditsThatAdmittedIt(t *testing.T) {
+	withLeasedCredits(t, allowance, func(t *testing.T, s *sim) {
+		time.Sleep(30 * time.Second)
+		reservation := s.node(2).mustReserve(100)
+		nextMinute(time.Second)
+		mustDo(t, s.node(2).ingest("e", 100, reservation))
+		s.settle()
+		if b := CreditBalanceOf(s.budget(1), period.Newest(), time.Now().UnixMilli()); b.Remaining != 10_000 {
+			t.Errorf("the new period has %d credits, want all 10,000", b.Remaining)
+		}
+	})
+}
+
 func TestAReservationOnALeaseIsNotInTheWayOfRenewedCredits(t *testing.T) {
 	withLeasedCredits(t, allowance, func(_ *testing.T, s *sim) {
 		time.Sleep(30 * time.Second)

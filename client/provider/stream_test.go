@@ -118,3 +118,21 @@ func FuzzAnswer(f *testing.F) {
 		}
 	})
 }
+
+// A stream that is taken for whole gives its client half a response without an error.
+func TestAStreamThatIsClosedBeforeItsEndingIsAnError(t *testing.T) {
+	const text = `data: {"choices":[{"delta":{"content":"Hi"}}]}` + "\n\n"
+	for ending, want := range map[string]error{
+		"":             errUnfinished,
+		"data: [DONE]": nil,
+		`data: {"choices":[{"delta":{},"finish_reason":"stop"}]}`:                nil,
+		`data: {"choices":[],"usage":{"prompt_tokens":9,"completion_tokens":2}}`: nil,
+	} {
+		for chunks := 1; chunks <= 4; chunks++ {
+			s := NewStream(read(t, chatPath, `{"model":"m","stream":true}`))
+			if _, err := feed(s, []byte(strings.Repeat(text, chunks)+ending), 7); err != want {
+				t.Errorf("%d chunks and %q: %v, want %v", chunks, ending, err, want)
+			}
+		}
+	}
+}

@@ -88,7 +88,7 @@ func (p *planter) compile(ctx context.Context, pkg string, files map[string][]by
 
 // run runs a bug's test with one switch on, or with none.
 func (p *planter) run(ctx context.Context, binary string, b *bug, on string) (failed bool, err error) {
-	cmd := exec.CommandContext(ctx, binary, "-test.timeout", testTimeout.String(), "-test.run", "^"+b.test+"$")
+	cmd := exec.CommandContext(ctx, binary, "-test.failfast", "-test.timeout", testTimeout.String(), "-test.run", "^"+b.test+"$")
 	cmd.Dir, cmd.Env = filepath.Join(p.root, b.pkg()), append(os.Environ(), switchVariable+"="+on)
 	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true") // a property test would write its failure into the tree
 	cmd.Env = append(cmd.Env, suite.FullEnv+"=1")      // a small case may miss the bug

@@ -143,8 +143,7 @@ var conversationBugs = []bug{
 		file:   "client/provider/framing.go",
 		old:    "s.finished > 0 || s.closingUsage",
 		new:    "s.finished > 0 || s.hasOutput",
-		test:   "TestAFurtherProviderNeverMakesACallWorse",
-		in:     "client/gateway",
+		test:   "TestAStreamThatIsClosedBeforeItsEndingIsAnError",
 	},
 	{
 		name:   "failover: Claude Code's refusal is hidden",

@@ -80,7 +80,7 @@ var creditBugs = []bug{
 		file:   "enforcer/ingest_resolve.go",
 		old:    ".Admitted = admitted",
 		new:    ".Admitted = 0",
-		test:   "TestACallIsPaidByTheCreditsThatAdmittedIt",
+		test:   "TestACallOnALeaseIsPaidByTheCreditsThatAdmittedIt",
 	},
 	{
 		name:   "payer: a call of the whole product is paid by later grants",
