@@ -181,7 +181,8 @@ func (s *Conn) readDates(ctx context.Context, k *kong.Context) error {
 }
 
 // timeColumns are the titles of the columns that hold a time.
-var timeColumns = []string{"PERIOD STARTED", "PERIOD ENDED", "PERIOD ENDS", "LAST SIGN-IN", "OLD SECRET USED",
+var timeColumns = []string{"PERIOD STARTED", "PERIOD STARTS", "PERIOD ENDED", "PERIOD ENDS", "LAST SIGN-IN", "OLD SECRET USED",
+	"DELETED", "FINISHED", "IMPORTED", "LAST HEARD", "REFRESHED", "SINCE",
 	"AT", "FROM", "UNTIL", "EXPIRES", "RESETS", "RENEWS", "CREATED", "FINALIZED", "LAST CALL", "LAST USED", "LAST RUN", "NEXT", "FIRST", "PURGE AT"}
 
 // inZone returns columns that show their times in the zone of the command's account.

@@ -1,6 +1,10 @@
 package ctl
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -51,5 +55,27 @@ func TestADateStillNamesItsBudgetAfterItsZoneHasChanged(t *testing.T) {
 		if got := s.readAnchor(t.Context(), "acme", date, zone, stored); got.Hour() != hour {
 			t.Errorf("%s is read as %v, want %d:00 UTC", text, got, hour)
 		}
+	}
+}
+
+// Otherwise one row would have times of two zones.
+func TestEveryColumnWithATimeIsShownInTheAccountsZone(t *testing.T) {
+	withTime := regexp.MustCompile(`title: "([^"]+)",.* return at\(`)
+	files, _ := filepath.Glob("*.go")
+	found := 0
+	for _, name := range files {
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range withTime.FindAllStringSubmatch(string(source), -1) {
+			found++
+			if !slices.Contains(timeColumns, match[1]) {
+				t.Errorf("%s: add %q to timeColumns", name, match[1])
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no column was found")
 	}
 }
