@@ -32,6 +32,7 @@ nfpms:
     license: Apache-2.0
     section: net
     recommends: [ca-certificates]
+    scripts: {preremove: deploy/preremove.sh}
     contents:
       - {src: deploy/*.service, dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
       - {dst: /etc/bursar, type: dir, file_info: {mode: 0755}}

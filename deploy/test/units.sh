@@ -30,8 +30,8 @@ systemctl stop bursar
 find /var/lib/bursar/ -mindepth 1 -delete
 check "it answers after a restore into the emptied directory" restored
 systemctl stop bursar
-mkdir -m 700 /var/lib/bursar.old
-find /var/lib/bursar/ -mindepth 1 -maxdepth 1 -exec mv -t /var/lib/bursar.old {} +
+old=$(mktemp -d /var/lib/bursar.old.XXXX)
+find /var/lib/bursar/ -mindepth 1 -maxdepth 1 -exec mv -t "$old" {} +
 check "it answers after the data was moved aside, and a restore" restored
 
 # An archive in a directory, as docs/reference/operations.md has it, on the dynamic user's data.
@@ -59,5 +59,12 @@ $(grep -o 'mv /var/lib/private/.*' report)
 check "the restore leaves the archive to the service's user" claimed
 systemctl start bursar
 check "it answers after only the link was moved, and the restore's advice" serves
+
+process=$(systemctl show -P MainPID bursar)
+dpkg -i /in/bursar*.deb >/dev/null
+check "an upgrade of the package restarts nothing" [ "$(systemctl show -P MainPID bursar)" = "$process" ]
+check "the package can be removed" dpkg -r bursar
+check "that stops the service" [ ! -d "/proc/$process" ]
+check "its data stays" [ -f /var/lib/bursar/node.json ]
 echo "$failed wrong"
 [ $failed = 0 ]
