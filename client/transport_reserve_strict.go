@@ -51,6 +51,9 @@ func (g *Governed) askLimit(ctx context.Context) error {
 	r := g.request
 	g.meter.Mode = meter.Strict
 	r.LimitTools(addedToolCalls)
+	if err := r.CheckLimitNames(); err != nil {
+		return err
+	}
 	if stated := meter.StatedLimit(r); stated > 0 && !r.Endpoint.Media() && !r.Endpoint.InputOnly() {
 		limit := stated / r.Choices
 		if g.meter.AskLimit(limit, false); r.LimitAdded || limit > meter.MaxTokens { // no budget could be asked for more

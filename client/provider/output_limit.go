@@ -20,13 +20,17 @@ const (
 // wantsNewLimitName matches OpenAI's own models, of which those that reason refuse max_tokens, also behind a proxy.
 var wantsNewLimitName = regexp.MustCompile(`(^|/)(gpt-\d|chatgpt-|o\d)`)
 
+func (e *Endpoint) takesLimit() bool {
+	return !e.Free && !e.Media() && !e.InputOnly() && e.Path != compactPath
+}
+
 // LimitToAdd returns the output limit of one choice for a request that has none, and whose model makes at most so many
 // tokens. It is 0 for an endpoint that takes no limit. The error is a *BodyError.
 func (r *Request) LimitToAdd(most int64) (int64, error) {
 	e := r.Endpoint
 	_, ownFormat := e.format.(invoke)
 	switch {
-	case e.Free, e.Media(), e.InputOnly(), e.Path == compactPath:
+	case !e.takesLimit():
 		return 0, nil
 	case ownFormat:
 		return 0, refuse("", "A strict policy needs an output limit, and the gateway does not know this model's name for it. Set it in the request, or use the Converse API.")
@@ -83,6 +87,48 @@ func isZeroLimit(value []byte) bool {
 func isLimitName(raw []byte, name string) bool {
 	text := string(unescaped(raw))
 	return text == name || camelCase(text) == name
+}
+
+// CheckLimitNames refuses a request that names a limit in another case, such as MAX_TOKENS. A server that ignores the
+// case of names, as Go's encoding/json does, would read it in place of the gateway's limit. The error is a *BodyError.
+// It is for the gateway alone.
+func (r *Request) CheckLimitNames() error {
+	if !r.Endpoint.takesLimit() {
+		return nil
+	}
+	paths := r.limitPaths("")
+	if r.toolLimits.added {
+		paths = append(paths, []string{"max_tool_calls"})
+	}
+	for _, m := range r.prompt.layout.members {
+		for _, path := range paths {
+			if err := checkLimitName(inner(r.part(m.name)), r.part(m.value), path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkLimitName compares a member's name with the start of a path, and the names below it with the rest.
+func checkLimitName(raw, value []byte, path []string) error {
+	name, want := string(unescaped(raw)), path[0]
+	isSimilar := strings.EqualFold(name, want) || strings.EqualFold(camelCase(name), want)
+	switch {
+	case !isSimilar:
+		return nil
+	case !isLimitName(raw, want):
+		return refuse(name, "A strict policy cannot limit %q, which some parsers read as %q and others ignore. Send it as %[2]q.", name, want)
+	case len(path) == 1:
+		return nil
+	}
+	return eachOf(value, func(object []byte) (err error) {
+		_ = members(object, func(raw, below []byte) bool { // what is no object has no members
+			err = checkLimitName(raw, below, path[1:])
+			return err == nil
+		})
+		return err
+	})
 }
 
 // LeastLimit returns the lowest output limit that the provider takes. It must be above the budget for thinking, which

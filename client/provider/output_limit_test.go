@@ -2,6 +2,8 @@ package provider
 
 import (
 	"encoding/json"
+	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -44,6 +46,27 @@ func TestOnlyTheOutputLimitIsEditedInEveryAPI(t *testing.T) {
 		}
 		if got := string(r.Limited(50, c.field).Body(r.Model)); got != c.want || string(r.Body(r.Model)) != c.body {
 			t.Errorf("%s becomes %s, want %s", c.body, got, c.want)
+		}
+	}
+}
+
+func TestALimitsNameInAnotherCaseIsRefusedInEveryAPI(t *testing.T) {
+	onTheWayToALimit := regexp.MustCompile(`"(max\w+|\w+onfig|fallbacks|additionalModelRequestFields)"`)
+	refused := func(path, body string) bool {
+		r, err := readAt(path, body)
+		return err != nil || r.CheckLimitNames() != nil
+	}
+	for _, c := range limitCases {
+		if refused(c.path, c.body) || refused(c.path, c.want) {
+			t.Errorf("%s or %s is refused", c.body, c.want)
+		}
+		for _, at := range onTheWayToALimit.FindAllStringIndex(c.want, -1) {
+			for _, end := range []int{at[0] + 2, at[1]} { // the first letter, and all
+				body := c.want[:at[0]] + strings.ToUpper(c.want[at[0]:end]) + c.want[end:]
+				if !refused(c.path, body) {
+					t.Errorf("%s is taken", body)
+				}
+			}
 		}
 	}
 }
@@ -94,10 +117,11 @@ func FuzzLimited(f *testing.F) {
 	for i, c := range limitCases {
 		f.Add(uint8(i), c.body)
 	}
+	f.Add(uint8(0), `{"model":"0","mAX_tokens":100}`)
 	f.Fuzz(func(t *testing.T, i uint8, body string) {
 		c := limitCases[int(i)%len(limitCases)]
 		r, err := readAt(c.path, body)
-		if err != nil {
+		if err != nil || r.CheckLimitNames() != nil {
 			return
 		}
 		if _, err := r.LimitToAdd(50); err != nil && r.Limit == 0 {

@@ -272,6 +272,15 @@ var productBugs = []bug{
 		in:     "internal/test/producttest",
 	},
 	{
+		name:   "gateway: a strict call may name its limit in capitals",
+		breaks: "a server that ignores the case of names bills more than was reserved",
+		file:   "client/transport_reserve_strict.go",
+		old:    "if err := r.CheckLimitNames(); err != nil {",
+		new:    "if err := r.CheckLimitNames(); false {",
+		test:   "TestAStrictCallCannotHideALimitInCapitals",
+		in:     "client/gateway",
+	},
+	{
 		name:   "product: a strict call without usage is charged an estimate",
 		breaks: "the rest of its reservation is spent twice",
 		file:   "client/internal/meter/charge.go",
