@@ -85,6 +85,7 @@ func TestTheImageGovernsCallsAsItsUser(t *testing.T) {
 	env := strings.Fields(s.local(s.addHost("node"), `BURSAR_NODE_ID=node BURSAR_BOOTSTRAP_EXPECT=1 BURSAR_INSECURE_PEERS=true BURSAR_ROOT_TOKEN=`+root+`
 		BURSAR_GATEWAY_ADDR=:7060 BURSAR_HTTP_ADDR=:7070 BURSAR_ADMIN_ADDR=:7080 BURSAR_PEER_ADDR=:7090 BURSAR_GOSSIP_ADDR=:7091
 		BURSAR_MASTER_KEY_FILE=/certs/master-key BURSAR_PROVIDER_ALLOW=127.0.0.0/8`))
+	env = append(env, "SSL_CERT_FILE=", "SSL_CERT_DIR=") // the image's own roots, in place of those that every test's process gets
 	s.launch("image", "chroot", env, append(inside, config.Process.Args...)...)
 	s.govern("http://node:7080", root, "http://node:7060")
 }
