@@ -45,6 +45,10 @@ class Billing:
     def on_stripe_event(self, body: bytes, signature: str) -> None:
         """Takes a request's raw body and its header Stripe-Signature."""
         event = self.payments.construct_event(body, signature, self.webhook_secret)
+        # If this event fails, Stripe puts off collecting your invoices for up to 72 hours, so it must do no work:
+        # https://docs.stripe.com/billing/subscriptions/webhooks. A renewal also sends customer.subscription.updated.
+        if event.type == "invoice.created":
+            return
         match cast(stripe.StripeObject, event.data.object):
             case (
                 stripe.Subscription(customer=str(customer))

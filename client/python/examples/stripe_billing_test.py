@@ -7,9 +7,12 @@ import hmac
 import json
 import os
 import random
+import re
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
+from fnmatch import fnmatch
+from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
@@ -28,6 +31,14 @@ DAY = 24 * 3600
 NOW = int(time.time())
 BEGAN, PERIOD_END = NOW - 10 * DAY, NOW + 12 * DAY
 ADMIN = bursar.Admin([os.environ["BURSAR_ADMIN"]], os.environ["BACKEND_TOKEN"])
+[EVENT_LIST] = re.findall(r"Have Stripe send the events (.*)", Path("sell-credits.md").read_text("utf-8"))
+INVOICE_EVENTS = {  # by the status that an invoice has reached
+    "draft": "invoice.created",
+    "open": "invoice.finalized",
+    "paid": "invoice.paid",
+    "void": "invoice.voided",
+    "uncollectible": "invoice.marked_uncollectible",
+}
 
 
 def shaped(kind: Any, **fields: Any) -> Json:
@@ -54,6 +65,7 @@ class Customer(stripe.HTTPClient):
         super().__init__()
         self.id, self.in_order, self.random = f"cus_Q{story}{seed}", seed == 0, random.Random(f"{story}{seed}")
         self.objects: dict[str, Json] = {}
+        self.enabled_events: list[str] = re.findall(r"`(.+?)`", EVENT_LIST)
         self.undelivered: list[bytes] = []
         self.clock = NOW - 3600
         self.during_request: list[Callable[[], None]] = []
@@ -82,8 +94,13 @@ class Customer(stripe.HTTPClient):
         signature = hmac.new(secret.encode(), b"%d.%s" % (at, body), "sha256").hexdigest()
         self.billing.on_stripe_event(body, f"t={at},v1={signature}")
 
+    def sends(self, event_type: str) -> bool:
+        return any(fnmatch(event_type, pattern) for pattern in self.enabled_events)
+
     def emit(self, event_type: str, kind: Any, id: str, **fields: Any) -> None:
         self.objects[id] = self.objects.get(id, {}) | shaped(kind, id=id, **fields)
+        if not self.sends(event_type):
+            return
         event = shaped(stripe.Event, type=event_type, created=self.clock, data={"object": self.objects[id]})
         body = json.dumps(event).encode()
         if self.in_order:
@@ -118,7 +135,11 @@ class Customer(stripe.HTTPClient):
 
     def invoice(self, id: str, status: str, reason: str = "subscription_cycle") -> None:
         empty = {"customer": self.id, "currency": "usd", "total": 0, "total_excluding_tax": 0, "lines": listing([])}
-        self.emit("invoice.updated", stripe.Invoice, id, status=status, billing_reason=reason, **empty)
+        self.emit(INVOICE_EVENTS[status], stripe.Invoice, id, status=status, billing_reason=reason, **empty)
+
+    def draft_renewal(self, id: str) -> None:
+        self.invoice(id, "draft")
+        self.update(latest_invoice=id)
 
     def permit_overage(self) -> None:
         ADMIN.put_entity_plan("acme", self.id, {"plan": "pro", "overage_limit": 1000 * CREDIT})
@@ -286,6 +307,7 @@ def test_paused_collection_withholds_only_an_unpaid_period(status: str) -> None:
     customer.invoice("in_2", "void", "subscription_update")
     customer.update(pause_collection={"behavior": "keep_as_draft"})
     assert customer.final_plan()["status"] == "active"
+    customer.draft_renewal("in_3")
     customer.invoice("in_3", status)
     assert customer.final_plan()["status"] == "paused"
     with bursar.Client([os.environ["BURSAR_ENDPOINT"]], os.environ["METER_TOKEN"], timeout=60) as client:
@@ -293,6 +315,44 @@ def test_paused_collection_withholds_only_an_unpaid_period(status: str) -> None:
     assert "The plan is paused" in refusal["message"]
     customer.invoice("in_4", "paid")
     assert customer.final_plan()["status"] == "active"
+
+
+@in_any_order
+def test_a_held_renewal_gives_its_credits_once_the_draft_is_finalized(seed: int) -> None:
+    customer = Customer("held", seed)
+    customer.subscribe(pause_collection={"behavior": "keep_as_draft"})
+    customer.invoice("in_1", "paid")
+    assert summary(customer.final_plan()) == ("pro", "active", 2000, None)
+    customer.draft_renewal("in_2")
+    assert summary(customer.final_plan()) == ("pro", "paused", 0, None)
+    customer.invoice("in_2", "open")
+    assert summary(customer.final_plan()) == ("pro", "active", 2000, None)
+
+
+@pytest.mark.parametrize("status", ["void", "uncollectible"])
+def test_an_invoice_that_is_given_up_pauses_the_plan(status: str) -> None:
+    customer = Customer(f"given_up_{status}")
+    customer.subscribe()
+    customer.draft_renewal("in_1")
+    assert customer.final_plan()["status"] == "active"
+    customer.invoice("in_1", status)
+    assert customer.final_plan()["status"] == "paused"
+
+
+def test_no_fault_delays_an_invoice() -> None:
+    customer = Customer("drafted")
+    customer.subscribe()
+    assert not customer.sends("invoice.created")
+
+    # An endpoint may get the event all the same. Then it needs neither Bursar nor Stripe.
+    customer.enabled_events = ["*"]
+    customer.billing.admin = bursar.Admin([os.environ["BURSAR_ADMIN"]], "bt_" + "0" * 48)
+    customer.during_request.append(lambda: pytest.fail("the handler has called Stripe"))
+    customer.invoice("in_1", "draft")
+
+    customer.during_request.clear()
+    with pytest.raises(bursar.BursarError):  # any other event must come again
+        customer.invoice("in_1", "paid")
 
 
 def test_a_pack_is_sold_without_tax_and_in_one_currency() -> None:

@@ -74,7 +74,8 @@ class Life(Customer):
             net, total = round(charged / (1 + self.tax)), charged
         fields = {"customer": self.id, "currency": "usd", "billing_reason": "manual", "lines": listing(lines)}
         id = f"in_{len(self.objects)}"
-        self.emit("invoice.updated", stripe.Invoice, id, status="open", total=total, total_excluding_tax=net, **fields)
+        totals = {"total": total, "total_excluding_tax": net}
+        self.emit("invoice.finalized", stripe.Invoice, id, status="open", **totals, **fields)
         if pays or total <= 0:
             self.pay_late()
         elif not self.has_ended:

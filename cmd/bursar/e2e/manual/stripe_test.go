@@ -6,7 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
 
-// The handler gets the plans and the token that the guide has made.
+// The handler gets the plans and the token that the guide has made, and only the events that the guide lists.
 func TestTheStripeHandlerEndsInTheSameState(t *testing.T) {
 	const guide, examples = "sell-credits.md", "../client/python/examples/"
 	t.Parallel()
@@ -17,6 +17,7 @@ func TestTheStripeHandlerEndsInTheSameState(t *testing.T) {
 	r := newReader(t)
 	r.follow(quickStart, section(read(t, quickStart), "Start a node")+section(read(t, quickStart), "Open the setup link"))
 	r.follow(guide, read(t, guide))
+	r.save(guide, read(t, guide))
 	for _, name := range []string{"stripe_billing.py", "stripe_billing_test.py", "stripe_cash_test.py"} {
 		r.save(name, read(t, examples+name))
 	}
