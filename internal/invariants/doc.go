@@ -1,5 +1,5 @@
 // Package invariants holds assertions that are compiled in with the build tag
-// "invariants" (as in CI) and cost nothing otherwise.
+// "invariants" (as in .ci/run full) and cost nothing otherwise.
 //
 // Guard the computing of a condition with Enabled, so that it costs nothing either:
 //

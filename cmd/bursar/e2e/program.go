@@ -141,8 +141,8 @@ func goCommand(verb string, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// NotInstalled ends a test that lacks a tool which .ci/run installs. It skips the test, except with
-// BURSAR_REQUIRE_TOOLS, which .ci/run sets in CI, where a skipped test would pass for a green one.
+// NotInstalled ends a test that lacks a tool which .ci/run full installs. It skips the test, except with
+// BURSAR_REQUIRE_TOOLS, which .ci/run full sets in CI, where a skipped test would pass for a green one.
 func NotInstalled(t testing.TB, why string) {
 	t.Helper()
 	if os.Getenv("BURSAR_REQUIRE_TOOLS") != "" {
