@@ -6,7 +6,7 @@
 // invariants and why they hold.
 //
 // It is not for: consensus (Peers reaches the cluster), HTTP (package server), the control plane,
-// or how much a node may lease (package fsm decides that).
+// or how much a node may lease (package fsm/lease decides that).
 //
 // # Files
 //

@@ -80,7 +80,7 @@ func TestNothingIsCarriedOverBeforeThePeriodHasBegunByTheLog(t *testing.T) {
 		a := r.assign(100, carrying(1000, debt))
 		first := r.period(a)
 		_, end := period.Newest().Period(a.Cadence, r.now)
-		next := BudgetKey{a.Num, end}
+		next := BudgetKey{Assignment: a.Num, Start: end}
 		r.now = end - 2*second
 		r.must(ask(1, Ask{Budget: next, NeedMin: 150, NeedSum: 150}))
 		if b := r.budget(next); !b.Open || b.LeaseSum() > 100 {
@@ -100,7 +100,7 @@ func TestWhatIsUsedOfAnOpenBudgetIsNoOverage(t *testing.T) {
 	r := newRig(t)
 	a := r.assign(100, carrying(0, true))
 	_, end := period.Newest().Period(a.Cadence, r.now)
-	next := BudgetKey{a.Num, end}
+	next := BudgetKey{Assignment: a.Num, Start: end}
 	r.now = end - second
 	r.must(settle(1, r.event("e1", next, 5, 0, 1)))
 	r.must(Correct{Account: "acme", Items: []Correction{{ID: "c1", Event: "e1", Kind: KindAdjust, Usage: []Quantity{{CapRequests, 7}}}}})

@@ -86,7 +86,7 @@ func (d *desk) settle(entity string, amount int64) {
 	a := d.assignment(entity)
 	start, _ := period.Newest().Period(a.Cadence, d.now)
 	d.event(Event{ID: "evt", Entities: []string{entity}, Chain: []string{entity, "acme"}, At: d.now,
-		Usage: []Quantity{{a.Capability, amount}}, Charges: []Charge{{Budget: BudgetKey{a.Num, start}, Amount: amount}}})
+		Usage: []Quantity{{a.Capability, amount}}, Charges: []Charge{{Budget: BudgetKey{Assignment: a.Num, Start: start}, Amount: amount}}})
 }
 
 var eventSerial int

@@ -71,8 +71,8 @@ func TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt(t *testing.T) {
 	a := r.assign(100, per(EveryMinute))
 	start, end := period.Newest().Period(a.Cadence, r.now)
 	r.raise(a, 900, end-r.now)
-	r.wantLimit(BudgetKey{a.Num, start}, 1000, 900)
-	next := BudgetKey{a.Num, end}
+	r.wantLimit(BudgetKey{Assignment: a.Num, Start: start}, 1000, 900)
+	next := BudgetKey{Assignment: a.Num, Start: end}
 	for _, when := range []string{"before", "after"} {
 		r.wantLimit(next, 100, 0)
 		if got := leases(r.budget(next)); got != "1:10 2:10 3:10" {
@@ -81,7 +81,7 @@ func TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt(t *testing.T) {
 		r.now = end
 		r.must(Tick{})
 	}
-	r.wantLimit(BudgetKey{a.Num, start}, 1000, 900) // a node whose clock is behind may still spend of it
+	r.wantLimit(BudgetKey{Assignment: a.Num, Start: start}, 1000, 900) // a node whose clock is behind may still spend of it
 }
 
 // A node whose clock is behind may still spend of a period that is over, and its people were told by the
@@ -112,7 +112,7 @@ func TestARaiseThatIsEndedEarlyStoresWhatNodesMayGiveOut(t *testing.T) {
 	_, end := period.Newest().Period(a.Cadence, r.now)
 	id := r.raise(a, 900, 10*minute)
 	r.now = end - second
-	next := BudgetKey{a.Num, end}
+	next := BudgetKey{Assignment: a.Num, Start: end}
 	before := leases(r.budget(next))
 	r.must(EndRaise{Account: "acme", Assignment: a.ID, Raise: id})
 	b := r.budget(next)

@@ -140,7 +140,7 @@ func (x *eventUnpacker) readTables() {
 	m.budget, m.budgetUsed = sized(m.budget, n), sized(m.budgetUsed, n)
 	var last BudgetKey
 	for i := range m.budget {
-		k := BudgetKey{last.Assignment + x.uvarint(), last.Start + x.varint()}
+		k := BudgetKey{Assignment: last.Assignment + x.uvarint(), Start: last.Start + x.varint()}
 		x.must(i == 0 || last.Compare(k) < 0)
 		m.budget[i], last = k, k
 	}
@@ -305,7 +305,7 @@ func (x *eventUnpacker) lines(e *Event) {
 
 func (x *eventUnpacker) budget() BudgetKey {
 	if !x.tabled {
-		k := BudgetKey{x.uvarint(), x.start + x.varint()}
+		k := BudgetKey{Assignment: x.uvarint(), Start: x.start + x.varint()}
 		x.start = k.Start
 		return k
 	}

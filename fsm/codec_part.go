@@ -184,7 +184,9 @@ func appendBudgetKey(b []byte, k BudgetKey) []byte {
 	return binary.AppendVarint(binary.AppendUvarint(b, k.Assignment), k.Start)
 }
 
-func (u *unpacker) budgetKey() BudgetKey { return BudgetKey{u.uvarint(), u.varint()} }
+func (u *unpacker) budgetKey() BudgetKey {
+	return BudgetKey{Assignment: u.uvarint(), Start: u.varint()}
+}
 
 // Unpack unpacks a part. The error is an *Error with CodeCorrupt.
 func (b PackedPart) Unpack() (*Part, error) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/bursar-dev/bursar/fsm/lease"
 )
 
 // outcomes returns what became of the events of the last call.
@@ -108,9 +110,9 @@ func TestLinesThatNameNoBudgetAreLeftOut(t *testing.T) {
 	e := r.event("e1", k, 10, 4, 1)
 	good := e.Charges[0]
 	e.Charges = []Charge{
-		{Budget: BudgetKey{99, k.Start}, Amount: 1},               // no such assignment
-		{Budget: BudgetKey{k.Assignment, k.Start + 1}, Amount: 1}, // no period starts there
-		{Budget: k, Amount: -1},                                   // nothing is given back by an event
+		{Budget: BudgetKey{Assignment: 99, Start: k.Start}, Amount: 1},               // no such assignment
+		{Budget: BudgetKey{Assignment: k.Assignment, Start: k.Start + 1}, Amount: 1}, // no period starts there
+		{Budget: k, Amount: -1}, // nothing is given back by an event
 		good,
 	}
 	r.must(settle(1, e))
@@ -229,7 +231,7 @@ func TestSoftBudgetCountsWithoutLeases(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(10, func(a *Assignment) { a.Enforcement = Soft }))
 	r.must(settle(1, r.event("e1", k, 25, 25, 1)))
-	want := Budget{Key: k, Limit: 10, Used: 25, Heard: &Heard{Limits: []int64{10}}}
+	want := Budget{Key: k, Limit: 10, Used: 25, Heard: &lease.Heard{Limits: []int64{10}}}
 	if diff := cmp.Diff(want, r.budget(k), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

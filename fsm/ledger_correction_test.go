@@ -24,7 +24,7 @@ func (d *desk) spend(id string, at int64, usage []Quantity, charged ...Assignmen
 		for _, q := range usage {
 			if q.Capability == a.Capability {
 				start, _ := period.Newest().Period(a.Cadence, at)
-				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{a.Num, start}, Amount: q.Amount})
+				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{Assignment: a.Num, Start: start}, Amount: q.Amount})
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func TestACorrectionIsALineOfItsOwnAndBalancesFollow(t *testing.T) {
 	for _, l := range after {
 		got = append(got, fmt.Sprint(l.Seq, l.Kind, l.Corrects, l.Correction, l.Event.Usage, l.Event.Charges))
 	}
-	key := BudgetKey{a.Num, before[0].Event.Charges[0].Budget.Start}
+	key := BudgetKey{Assignment: a.Num, Start: before[0].Event.Charges[0].Budget.Start}
 	want := []string{
 		fmt.Sprint(uint64(1), KindUsage, uint64(0), "", []Quantity{{CapRequests, 1}, {CapTokens, 1500}}, []Charge{{Budget: key, Amount: 1500}}),
 		fmt.Sprint(uint64(2), KindAdjust, uint64(1), "c1", []Quantity{{CapTokens, -1100}}, []Charge{{Budget: key, Amount: -1100}}),

@@ -103,7 +103,7 @@ func fullLine() Line {
 				{Usage: price.InputTokens, Field: 1, Quantity: 6, Decimals: 7, Price: price.Decimal{Coef: 25, Scale: 7}},
 			}},
 			Usage: []Quantity{{"tokens", 8}}, At: 9, ReceivedAt: 10, Node: 11, Reservation: "rsv", Unattributed: true,
-			Metadata: map[string]string{"k": "v"}, Charges: []Charge{{Budget: BudgetKey{12, 13}, Amount: 14, Drawn: 15, On: 16}},
+			Metadata: map[string]string{"k": "v"}, Charges: []Charge{{Budget: BudgetKey{Assignment: 12, Start: 13}, Amount: 14, Drawn: 15, On: 16}},
 		},
 	}
 }

@@ -348,7 +348,7 @@ func TestPastBudgetsAreDeletedButTheLatest(t *testing.T) {
 	first := d.now
 	charge := func(id string, at int64) {
 		start, _ := period.Newest().Period(a.Cadence, at)
-		d.must(settle(1, Event{Account: "acme", ID: id, Node: 1, At: at, Chain: []string{"a", "acme"}, Usage: []Quantity{{CapRequests, 1}}, Charges: []Charge{{Budget: BudgetKey{a.Num, start}, Amount: 1}}}))
+		d.must(settle(1, Event{Account: "acme", ID: id, Node: 1, At: at, Chain: []string{"a", "acme"}, Usage: []Quantity{{CapRequests, 1}}, Charges: []Charge{{Budget: BudgetKey{Assignment: a.Num, Start: start}, Amount: 1}}}))
 	}
 	prune := func() (budgets int) {
 		if due, _, err := d.m.NextPrune(0); err != nil {

@@ -33,7 +33,7 @@ func mixedLog(t *testing.T) []Entry {
 			for _, every := range benchBudgets[:5] {
 				start, _ := period.Newest().Period(Cadence{Every: every, Timezone: "UTC"}, r.now)
 				k := keys[slices.Index(benchBudgets, every)]
-				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{k.Assignment, start}, Amount: 1 + random.Int64N(9), Drawn: 1, On: part.Node})
+				e.Charges = append(e.Charges, Charge{Budget: BudgetKey{Assignment: k.Assignment, Start: start}, Amount: 1 + random.Int64N(9), Drawn: 1, On: part.Node})
 			}
 			if i < 200 {
 				e.Charges = append(e.Charges, Charge{Budget: r.period(doomed), Amount: 1})

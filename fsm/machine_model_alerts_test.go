@@ -76,7 +76,7 @@ func (d *driver) checkAlerts() {
 	}
 	var got []modelAlert
 	for _, a := range d.newAlerts() {
-		of := modelAlert{BudgetKey{nums[a.Budget.Assignment], a.Budget.Start}, a.Event, a.Budget.Limit, a.Budget.Threshold}
+		of := modelAlert{BudgetKey{Assignment: nums[a.Budget.Assignment], Start: a.Budget.Start}, a.Event, a.Budget.Limit, a.Budget.Threshold}
 		got = append(got, of)
 		for _, also := range a.Budget.Also {
 			of.threshold = also

@@ -68,7 +68,7 @@ func (m *model) carried(num uint64, start int64, back int) int64 {
 	}
 	before, _ := period.Newest().Period(a.cadence, start-1)
 	var left int64
-	b := m.budgets[BudgetKey{num, before}]
+	b := m.budgets[BudgetKey{Assignment: num, Start: before}]
 	switch {
 	case b == nil:
 		left = a.limit + m.carried(num, before, back-1)
@@ -362,7 +362,7 @@ func (m *model) exit(n NodeNum, boot uint64, x Exit) {
 func (m *model) create(num uint64, c Cadence, limit int64) {
 	m.assignments[num] = &modelAssignment{cadence: c, limit: limit, hard: true, birthFrom: m.now, created: m.now}
 	start, _ := period.Newest().Period(c, m.now)
-	b := m.touch(BudgetKey{num, start})
+	b := m.touch(BudgetKey{Assignment: num, Start: start})
 	for n, node := range m.nodes {
 		if node.live() {
 			b.lease[n] = limit / (2 * m.shares)
@@ -391,7 +391,7 @@ func (m *model) touchAhead(num uint64) {
 	a := m.assignments[num]
 	for at := max(0, m.now-m.slack); at <= m.now+m.staleness; {
 		start, end := period.Newest().Period(a.cadence, at)
-		m.touch(BudgetKey{num, start})
+		m.touch(BudgetKey{Assignment: num, Start: start})
 		at = end
 	}
 }
@@ -567,7 +567,7 @@ func (m *model) forfeit(name string, charge bool) {
 		}
 		for a, as := range m.assignments {
 			start, _ := period.Newest().Period(as.cadence, m.now)
-			if k := (BudgetKey{a, start}); m.budgets[k] == nil && m.look(k).lease[num] > 0 { // a stored one stays open
+			if k := (BudgetKey{Assignment: a, Start: start}); m.budgets[k] == nil && m.look(k).lease[num] > 0 { // a stored one stays open
 				m.touch(k)
 			}
 		}
@@ -590,7 +590,7 @@ func (b *modelBudget) budget(k BudgetKey) Budget {
 	out := Budget{Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Allowed: b.allowed, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Held: b.held, TightAt: b.tightAt, Holder: b.holder, Gen: b.gen}
 	for _, n := range slices.Sorted(maps.Keys(b.lease)) {
 		if b.lease[n] != 0 {
-			out.Leases = append(out.Leases, Lease{n, b.lease[n]})
+			out.Leases = append(out.Leases, Lease{Node: n, Amount: b.lease[n]})
 		}
 	}
 	for _, n := range slices.Sorted(maps.Keys(b.acks)) {

@@ -98,7 +98,7 @@ func (d *driver) key() BudgetKey {
 			start, _ = period.Newest().Period(d.cadences[num], start-1)
 		}
 	}
-	return BudgetKey{num, start}
+	return BudgetKey{Assignment: num, Start: start}
 }
 
 func (d *driver) amount() int64 { return rapid.Int64Range(0, 40).Draw(d.rt, "amount") }
@@ -363,9 +363,9 @@ func (d *driver) keys() map[BudgetKey]bool {
 	}
 	for num, a := range d.model.assignments {
 		start, end := period.Newest().Period(a.cadence, d.now)
-		keys[BudgetKey{num, start}] = true
+		keys[BudgetKey{Assignment: num, Start: start}] = true
 		if end-d.now <= d.model.staleness {
-			keys[BudgetKey{num, end}] = true
+			keys[BudgetKey{Assignment: num, Start: end}] = true
 		}
 	}
 	return keys

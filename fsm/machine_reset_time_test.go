@@ -111,7 +111,7 @@ func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
 		e.At, e.Chain = present, []string{"t0", "t1", "t2", "t3", "alice", "acme"}
 		for _, a := range backfilled {
 			start, _ := period.Newest().Period(a.Cadence, e.At)
-			e.Charges = append(e.Charges, Charge{Budget: BudgetKey{a.Num, start}, Amount: 3})
+			e.Charges = append(e.Charges, Charge{Budget: BudgetKey{Assignment: a.Num, Start: start}, Amount: 3})
 		}
 		r.must(settle(1, e))
 		r.now++

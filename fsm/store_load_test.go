@@ -40,7 +40,7 @@ func scattered(t *testing.T) *rig {
 		{Assignment: Assignment{ID: "whole", Entity: "acme", Capability: CapUSD, Limit: 100, Cadence: Cadence{Every: EveryYear}}},
 	}})
 	start, _ := period.Newest().Period(first.terms.Cadence, r.now)
-	r.must(Reconcile{Parts: []Part{{Node: 1, Boot: 1, Asks: []Ask{{Budget: BudgetKey{1, start}, NeedMin: 4000, NeedSum: 4000, Want: 4000}}}}})
+	r.must(Reconcile{Parts: []Part{{Node: 1, Boot: 1, Asks: []Ask{{Budget: BudgetKey{Assignment: 1, Start: start}, NeedMin: 4000, NeedSum: 4000, Want: 4000}}}}})
 	return r
 }
 
@@ -54,7 +54,7 @@ func (s *state) hot() map[string]any {
 		}
 		if r.seed != nil {
 			seeds++
-			k := BudgetKey{r.num, r.seed.start}
+			k := BudgetKey{Assignment: r.num, Start: r.seed.start}
 			budgets[k], _ = s.peek(k)
 		}
 	}

@@ -97,7 +97,7 @@ func (m *Machine) NextPrune(from uint64) (due *PruneRows, next uint64, err error
 			}
 			start, end := v.Period(r.terms.Cadence, now)
 			if before := now - max(keptPeriodsMS, keptPeriods*(end-start)) - pruneAllowance; r.created < before {
-				old = append(old, BudgetKey{num, before})
+				old = append(old, BudgetKey{Assignment: num, Start: before})
 			}
 		}
 		if next = from + maxPruned; next >= v.s.nextAssignment {
@@ -128,7 +128,7 @@ func (m *Machine) prunable(old BudgetKey, now int64) (before BudgetKey, ok bool,
 		return before, false, err
 	}
 	before, rows := old, 0
-	err = m.scan(prefix, budgetKey(BudgetKey{old.Assignment, now}), true, func(key, _ []byte) (_ bool, err error) {
+	err = m.scan(prefix, budgetKey(BudgetKey{Assignment: old.Assignment, Start: now}), true, func(key, _ []byte) (_ bool, err error) {
 		_, before.Start, err = splitBudgetKey(key)
 		rows++
 		return rows < keptPeriods, err
@@ -137,7 +137,7 @@ func (m *Machine) prunable(old BudgetKey, now int64) (before BudgetKey, ok bool,
 		return before, false, err
 	}
 	before.Start = min(before.Start, now-keptPeriodsMS)
-	ok, err = m.hasRow(prefix, budgetKey(BudgetKey{old.Assignment, min(before.Start, old.Start)}))
+	ok, err = m.hasRow(prefix, budgetKey(BudgetKey{Assignment: old.Assignment, Start: min(before.Start, old.Start)}))
 	return before, ok, err
 }
 

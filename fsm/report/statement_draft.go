@@ -136,12 +136,12 @@ func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm
 			return invalid("to", "is not after from")
 		}
 		head.From, head.To = q.From, q.To
-		if id, from, to := fsm.MonthAt(d.timezone, q.From); from == q.From && to == q.To {
+		if id, from, to := period.MonthAt(d.timezone, q.From); from == q.From && to == q.To {
 			head.ID = id
 		}
 		return nil
 	case latest != nil:
-		head.ID, head.From, head.To = fsm.MonthAt(d.timezone, latest.To)
+		head.ID, head.From, head.To = period.MonthAt(d.timezone, latest.To)
 		return nil
 	}
 	first, ok, err := d.firstMonth()
@@ -149,7 +149,7 @@ func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm
 		err = conflict("account %q has no ledger lines yet; there is nothing to state", d.account)
 	}
 	if err == nil {
-		head.ID, head.From, head.To = fsm.MonthAt(d.timezone, first)
+		head.ID, head.From, head.To = period.MonthAt(d.timezone, first)
 	}
 	return err
 }

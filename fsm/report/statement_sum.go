@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 )
 
 // maxStatementAmounts bounds the amounts in the rows of a statement while it is being added up. An
@@ -238,7 +239,7 @@ func (s *StatementSum) keyOf(l *fsm.Line, e *fsm.Event) rowKey {
 		k.kind = l.Kind
 	}
 	if e.At < s.period.start || e.At >= s.period.end {
-		_, s.period.start, s.period.end = fsm.MonthAt(s.head.Zone(), e.At)
+		_, s.period.start, s.period.end = period.MonthAt(s.head.Zone(), e.At)
 	}
 	k.period = s.period.start
 	if s.reasons {

@@ -234,7 +234,7 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 	index, err := h.View(func(v *fsm.View) error {
 		err := api.MustHaveAccount(v, in.Account)
 		if err == nil {
-			present, _, _ = fsm.MonthAt(v.Zone(in.Account), at)
+			present, _, _ = period.MonthAt(v.Zone(in.Account), at)
 		}
 		return err
 	})

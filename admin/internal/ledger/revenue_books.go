@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/admin/revenue"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
 	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/saturate"
 )
@@ -45,7 +46,7 @@ func (h *Handlers) newRevenueBooks(ctx context.Context, in *RevenueInput) (*reve
 	if err != nil {
 		return nil, 0, err
 	}
-	present, _, _ := fsm.MonthAt(zone, api.Now())
+	present, _, _ := period.MonthAt(zone, api.Now())
 	b := &revenueBooks{Handlers: h, RevenueInput: in, month: cmp.Or(in.Month, present), customers: map[fsm.Spender]*creditHolder{}}
 	if b.from, b.to, err = fsm.MonthOf(zone, b.month); err != nil || b.month > present {
 		return nil, 0, api.InvalidField("month", "is %q; name a month that has begun, such as %s", api.Shown(b.month), present)

@@ -90,10 +90,11 @@ var coreBugs = []bug{
 	{
 		name:   "grant: more than is free",
 		breaks: "R1: leases grow only while free lasts",
-		file:   "fsm/lease.go",
+		file:   "fsm/lease/lease.go",
 		old:    "grant = max(0, min(grant, free))",
 		new:    "grant = max(0, grant)",
 		test:   "TestMachineFollowsTheLeaseRules",
+		in:     "fsm",
 	},
 	{
 		name:   "births: a slice for a node that came late",
@@ -123,8 +124,8 @@ var coreBugs = []bug{
 		name:   "limit: a cut counts from the next period",
 		breaks: "the excess of a cut is held back at once, not some time",
 		file:   "fsm/budget_change.go",
-		old:    "b.setLimit(b.ownLimit(a.Limit, a.CarryDebt), r)\n}",
-		new:    "b.setLimit(max(b.Limit, b.ownLimit(a.Limit, a.CarryDebt)), r)\n}",
+		old:    "b.SetLimit(b.OwnLimit(a.Limit, a.CarryDebt), r)\n}",
+		new:    "b.SetLimit(max(b.Limit, b.OwnLimit(a.Limit, a.CarryDebt)), r)\n}",
 		test:   "TestACutBelowWhatIsCommittedConsolidatesTheBudget",
 	},
 	{
@@ -226,10 +227,11 @@ var coreBugs = []bug{
 	{
 		name:   "raises: what an ended raise had allowed is a debt",
 		breaks: "the next period pays for what was approved",
-		file:   "fsm/budget_carry_over.go",
+		file:   "fsm/lease/budget.go",
 		old:    "max(allowed, b.Allowed)",
 		new:    "allowed",
 		test:   "TestWhatARaiseHasAllowedIsNoDebt",
+		in:     "fsm",
 	},
 	{
 		name:   "seeds: an ask that was granted nothing is repeated at once",
@@ -636,10 +638,11 @@ var coreBugs = []bug{
 	{
 		name:   "carry over: births do not reckon with a debt",
 		breaks: "INV4: nodes begin the period with slices of a limit that the debt has taken away",
-		file:   "fsm/budget_carry_over.go",
+		file:   "fsm/lease/budget.go",
 		old:    "if b.Open && debt {",
 		new:    "if false {",
 		test:   "TestWhatIsLeftOfAPeriodIsOnTopOfTheNext",
+		in:     "fsm",
 	},
 	{
 		name:   "limit: a cut finds fault with holds of a period that is over",
@@ -687,10 +690,11 @@ var coreBugs = []bug{
 	{
 		name:   "generation: an old final word counts",
 		breaks: "who gave up in another generation has room in this one",
-		file:   "fsm/lease.go",
+		file:   "fsm/lease/lease.go",
 		old:    "if final && gen == b.Gen && b.Holder != 0 {",
 		new:    "if final && b.Holder != 0 {",
 		test:   "TestMachineFollowsTheLeaseRules",
+		in:     "fsm",
 	},
 	{
 		name:   "recovered: a returning node still counts as given up",
@@ -778,7 +782,7 @@ var coreBugs = []bug{
 		name:   "overage: forgotten",
 		breaks: "usage past a limit is recorded and marked",
 		file:   "fsm/event_settle.go",
-		old:    "line.Overage = line.Overage || b.over()",
+		old:    "line.Overage = line.Overage || b.Over()",
 		new:    "",
 		test:   "TestLineFlags",
 	},
@@ -1149,10 +1153,11 @@ var coreBugs = []bug{
 	{
 		name:   "alerts: what was told is forgotten in a restart",
 		breaks: "a node that has restarted tells again, and differs from the other replicas",
-		file:   "fsm/alert_budget.go",
+		file:   "fsm/lease/heard.go",
 		old:    "highest = b.Heard.Peak",
 		new:    "highest = 0",
 		test:   "TestReplicasTellTheSameAfterARestart",
+		in:     "fsm",
 	},
 	{
 		name:   "alerts: the next leader gives a delivery another id",

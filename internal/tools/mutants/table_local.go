@@ -29,15 +29,16 @@ var localBugs = []bug{
 	{
 		name:   "threshold: an older cluster goes by the live nodes",
 		breaks: "replicas of two releases disagree",
-		file:   "fsm/lease.go",
+		file:   "fsm/lease/lease.go",
 		old:    "if r.Lean {",
 		new:    "if true {",
 		test:   "TestABudgetStaysLeasedDownToOneCallForEachNode",
+		in:     "fsm",
 	},
 	{
 		name:   "slices: a budget that never resets keeps them",
 		breaks: "more is freed after a lost machine, and can be spent twice",
-		file:   "fsm/lease_slice.go",
+		file:   "fsm/lease/slice.go",
 		old:    "b.Key.Start != 0 && b.Credits == nil",
 		new:    "true",
 		test:   "TestOnlyABudgetThatResetsKeepsItsSlices",
@@ -45,10 +46,10 @@ var localBugs = []bug{
 	{
 		name:   "credits: slices beyond the free pool",
 		breaks: "leases add up to more than the credits",
-		file:   "fsm/lease_slice.go",
+		file:   "fsm/lease/slice.go",
 		old:    "min(slice-b.LeaseOf(n), b.Free())",
 		new:    "slice-b.LeaseOf(n)",
-		test:   "TestACreditGrantGivesEveryNodeASlice",
+		test:   "TestATopUpGivesOnlyWhatIsFree",
 	},
 	{
 		name:   "rate: an idle pool keeps a larger limit",

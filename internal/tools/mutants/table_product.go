@@ -338,7 +338,7 @@ var productBugs = []bug{
 	{
 		name:   "credits: grants pay in the order of their age",
 		breaks: "a paid pack is spent while a trial expires",
-		file:   "fsm/credit.go",
+		file:   "fsm/credit/grant.go",
 		old:    "cmp.Compare(a.Priority, b.Priority), cmp.Compare(a.Until, b.Until), ",
 		new:    "",
 		test:   "TestScripts",
@@ -356,8 +356,8 @@ var productBugs = []bug{
 	{
 		name:   "credits: an expiry does not draw first",
 		breaks: "what a trial has paid is taken from paid credits",
-		file:   "fsm/credit.go",
-		old:    "x.draw() // first, so that only what nobody has used expires",
+		file:   "fsm/credit/change.go",
+		old:    "x.Draw() // first, so that only what nobody has used expires",
 		new:    "",
 		test:   "TestAnExpiryTakesOnlyWhatIsLeftOfItsOwnGrant",
 		in:     "fsm",

@@ -29,7 +29,7 @@ var limits = []struct {
 		{"Metrics that follow the cost", "fsm", "MaxDerived", count},
 		{"Items of one write", "fsm", "MaxBulk", count},
 		{"Items of one page of a list", "fsm", "MaxPage", count},
-		{"An amount, in the smallest unit", "fsm", "MaxAmount", count},
+		{"An amount, in the smallest unit", "fsm/lease", "MaxAmount", count},
 		{"Entities in a budget's scope", "fsm", "MaxScope", count},
 		{"Model patterns of a budget", "fsm", "MaxModels", count},
 		{"Alert thresholds of a budget", "fsm", "MaxThresholds", count},
@@ -39,7 +39,7 @@ var limits = []struct {
 		{"Defaults under one entity", "fsm", "MaxDefaults", count},
 		{"Budgets of a default", "fsm", "MaxDefaultBudgets", count},
 		{"A default's `--max`", "fsm", "MaxValues", count},
-		{"Credit grants of a budget that can still be spent", "fsm", "MaxCreditGrants", count},
+		{"Credit grants of a budget that can still be spent", "fsm/credit", "MaxCreditGrants", count},
 	}},
 	{"Checks and events", []limit{
 		{"Entities that a call names", "fsm", "MaxCallEntities", count},
