@@ -46,7 +46,9 @@ class Billing:
         """Takes a request's raw body and its header Stripe-Signature."""
         event = self.payments.construct_event(body, signature, self.webhook_secret)
         # If this event fails, Stripe puts off collecting your invoices for up to 72 hours, so it must do no work:
-        # https://docs.stripe.com/billing/subscriptions/webhooks. A renewal also sends customer.subscription.updated.
+        # https://docs.stripe.com/billing/subscriptions/webhooks
+        # A renewal also sends customer.subscription.updated, whose latest_invoice is the draft, so is_unpaid finds it:
+        # https://github.com/mysociety/alaveteli/pull/5119
         if event.type == "invoice.created":
             return
         match cast(stripe.StripeObject, event.data.object):
