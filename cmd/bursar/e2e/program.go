@@ -146,7 +146,7 @@ func goCommand(verb string, args ...string) (string, error) {
 func NotInstalled(t testing.TB, why string) {
 	t.Helper()
 	if os.Getenv("BURSAR_REQUIRE_TOOLS") != "" {
-		t.Fatalf("%s (BURSAR_REQUIRE_TOOLS is set; .ci/run installs it)", why)
+		t.Fatalf("%s (BURSAR_REQUIRE_TOOLS is set; .ci/run full installs it)", why)
 	}
 	t.Skip(why)
 }

@@ -37,7 +37,7 @@ func Overlap() {
 	}
 }
 
-// gcPercent is what .ci/run sets for the tests that start no processes.
+// gcPercent is what .ci/run full sets for the tests that start no processes.
 const gcPercent = 400
 
 // LessCollection is the same for the environment of a short-lived command.

@@ -203,7 +203,7 @@ func (s *site) recorded(admin, root string, lines int) {
 	})
 }
 
-// tool returns the path of a program that .ci/run installs.
+// tool returns the path of a program that .ci/run full installs.
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)

@@ -21,7 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// eachReleasedProgram runs f with each binary that BURSAR_RELEASED_BIN lists. .ci/run builds them.
+// eachReleasedProgram runs f with each binary that BURSAR_RELEASED_BIN lists. .ci/run full builds them.
 func eachReleasedProgram(t *testing.T, f func(t *testing.T, released string)) {
 	t.Helper()
 	e2e.NotShort(t)
