@@ -120,7 +120,7 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	}
 	d.Denied, d.Requested = row, t.amount
 	if c.growth != nil {
-		d.Own = min(row.Reserved, c.growth.holdsOf(t.item.meter.num))
+		d.Own = min(row.Reserved, c.growth.holdsOf(e, t.item))
 	}
 	onlyReserved := t.amount <= saturate.Sub(p.limit, p.used)
 	if c.stands && c.growth == nil && onlyReserved {

@@ -88,6 +88,7 @@ type planItem struct {
 	carries  bool                           // its periods carry over what they have left
 	listed   bool                           // it applies only to some models
 	rest     bool                           // it applies only to calls without an allocation from its pool
+	succeeds bool                           // it has replaced a budget of another billing day
 	shown    atomic.Pointer[fsm.Assignment] // cached once a decision has shown it
 }
 
@@ -275,6 +276,7 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 		it.carries = t.Carries()
 		it.meter.num, it.terms, it.unit, it.scoped = num, t, e.units.number(t.Capability), len(t.Scope) > 0
 		it.rest = t.RestOf != 0
+		it.succeeds = len(v.Predecessors(num)) > 0
 		at.costs = at.costs || it.unit >= unitUSD
 		if t.Policy != "" {
 			p := access.Of(v).Policy(ap.id, t.Policy)

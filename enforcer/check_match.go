@@ -204,14 +204,8 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 					sc.seen[it.meter.num] = struct{}{}
 				}
 				reserved := n < sc.reserved.count[list]
-				if reserved && it.meter.num > sc.reserved.newest && !it.terms.Backfill {
-					isHeir, err := e.m.IsHeir(sc.reserved.account, it.meter.num, sc.reserved.newest)
-					if err != nil {
-						return fmt.Errorf("%w: %w", ErrUnavailable, err)
-					}
-					if !isHeir {
-						continue // it was made while the call ran, and begins empty
-					}
+				if reserved && !it.terms.Backfill && e.firstNumber(it) > sc.reserved.newest {
+					continue // it was made while the call ran, and begins empty
 				}
 				var amount int64
 				if it.listed {
@@ -231,7 +225,7 @@ func (sc *scratch) match(e *Enforcer) (err error) {
 					u, sc.usage = len(sc.usage), append(sc.usage, unitAmount{unit: it.unit, unstated: !stated})
 				}
 				if sc.growth != nil {
-					amount = max(0, amount-sc.growth.holdsOf(it.meter.num))
+					amount = max(0, amount-sc.growth.holdsOf(e, it))
 				}
 				if len(sc.targets) == fsm.MaxCallAssignments {
 					return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d budgets apply", fsm.MaxCallAssignments)}

@@ -47,6 +47,7 @@
 //	  outbox_handover.go                  those of a node that was removed
 //	lease*.go         the node's account of each budget; package room has its numbers
 //	  lease_demand.go, lease_agent.go     what the node asks for and gives back; sending that
+//	  lease_successor.go                  reservations of a budget that has moved to another billing day
 //	  lease_applied.go                    what the log has done, and how the accounts follow
 //	peer.go           the requests between nodes
 //	node_*.go         a node's life from boot to drain, and what a server reads of it

@@ -33,10 +33,9 @@ func namedReservation(ev *fsm.Event) (hold.ID, bool) {
 
 // reservedLevels says which levels of an event are those of its reservation.
 type reservedLevels struct {
-	account string
-	count   [2]int // of scratch.values and of scratch.path, from their beginnings
-	newest  uint64 // see chain
-	added   bool   // the event has further levels, which may repeat these
+	count  [2]int // of scratch.values and of scratch.path, from their beginnings
+	newest uint64 // see chain
+	added  bool   // the event has further levels, which may repeat these
 }
 
 // reservedCall reads the call whose reservation an event names, and returns when it was admitted. ok is false if
@@ -92,7 +91,7 @@ func (e *Enforcer) inherit(ev *fsm.Event, c *Call, at int64) {
 func (sc *scratch) addReserved(e *Enforcer, cat *catalog, ap *accountPlans, c *Call) {
 	sc.addChain(e, cat, ap, c.chain)
 	sc.addSpenders(e, ap, c.Subjects, sc.member(c.Member), e.now())
-	sc.reserved = reservedLevels{account: ap.id, count: [2]int{len(sc.values), len(sc.path)}, newest: c.chain.newest()}
+	sc.reserved = reservedLevels{count: [2]int{len(sc.values), len(sc.path)}, newest: c.chain.newest()}
 }
 
 // additions returns what an event names beyond the call that it settles.

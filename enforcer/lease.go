@@ -13,7 +13,7 @@ import (
 
 // book holds this node's slots by budget.
 //
-// Lock order: a shard of the table, an fsm view, a shard of the book, a slot's mu, the agent's mu.
+// Lock order: a shard of the table, an fsm view, a shard of the book, a slot's mu, that of its predecessor, the agent's mu.
 type book struct {
 	shards [bookShards]bookShard
 	// recent has slots that were looked up, by assignment number, and spares the next look-up a lock and a map. An
@@ -219,6 +219,7 @@ func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
 		budget := v.Budget(a, key.Start)
 		fresh.slice = v.SliceCap(&budget, end)
 		fresh.Open(e.c.Node, budget, v.Index(), &e.roster.Load().Roster)
+		fresh.replaced = e.book.findAll(v.Predecessors(a.Num))
 		fresh.watch()
 		// Inserted under the view, so every later change finds it.
 		sh := e.book.shard(key)
@@ -274,6 +275,8 @@ type slot struct {
 	account string
 	next    *slot // slot of another period of the assignment; guarded by the shard of the book
 
+	replaced []*slot // of its predecessors; see lease_successor.go
+
 	mu         sync.Mutex
 	gone       bool
 	queue      waitQueue
@@ -315,5 +318,5 @@ func (s *slot) watch() { s.watched.Store(s.queue.len() > 0 || s.Kind() == room.T
 // rows any more. mu is held.
 func (s *slot) mustReport(me fsm.NodeNum) bool {
 	b := s.Budget()
-	return len(b.Awaited) > 0 && s.reported != b.Round && s.Held() == 0 && slices.Contains(b.Awaited, me)
+	return len(b.Awaited) > 0 && s.reported != b.Round && !s.holdsOutsideRows() && slices.Contains(b.Awaited, me)
 }

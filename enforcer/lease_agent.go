@@ -319,7 +319,7 @@ func (s *slot) quiet(now time.Time) bool {
 		return true
 	}
 	return now.UnixMilli()-s.lastMoved > quietTicks*tick.Milliseconds() && s.rate == 0 &&
-		s.queue.len() == 0 && !(s.Kind() == room.Tight && s.Held() > 0)
+		s.queue.len() == 0 && !(s.Kind() == room.Tight && s.holdsOutsideRows())
 }
 
 // numbers gathers the numbers that lease_demand.go decides on. wall is the node's clock at now. mu is held.
@@ -384,6 +384,9 @@ func (a *agent) look(s *slot, part *fsm.Part, now time.Time, urgent bool) {
 	}
 	if s.mustMove(a.e.roster.Load()) && !(urgent && s.moving) {
 		s.moving, a.tight[s.key] = true, true
+		for _, old := range s.replaced {
+			a.tight[old.key] = true
+		}
 		a.activate(s) // the tick repeats it
 	}
 	if s.mustReport(a.e.c.Node) {

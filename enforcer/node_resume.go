@@ -74,6 +74,7 @@ func (r *reservation) restore(sh *tableShard, row *fsm.Reservation) {
 
 // restoreOnLease sets aside what a restored reservation holds on this node.
 func (e *Enforcer) restoreOnLease(r *reservation) {
+	r.holds = e.onSuccessors(r.holds)
 	for i := range r.holds {
 		if h := &r.holds[i]; h.On == e.c.Node {
 			if s := e.lockSlot(h.Budget); s != nil {

@@ -17,7 +17,7 @@ import (
 //	entities  flags u8 | id u8+bytes, for each; all its ancestors follow each entity that the call names
 //
 // Assignments are numbered as they are made. So one with a higher number than newest came after the call, and
-// has no room set aside for it. Only the heir of one that the call has met is charged.
+// has no room set aside for it. Only the successor of one that the call has met is charged.
 type chain []byte
 
 const (

@@ -37,9 +37,10 @@ type growth struct {
 }
 
 // holdsOf returns what the reservation holds of an assignment before it grows.
-func (g *growth) holdsOf(num uint64) (sum int64) {
+func (g *growth) holdsOf(e *Enforcer, it *planItem) (sum int64) {
+	replaced := e.predecessors(it)
 	for _, h := range g.was.Holds {
-		if h.Budget.Assignment == num {
+		if h.Budget.Assignment == it.meter.num || slices.Contains(replaced, h.Budget) {
 			sum += h.Amount
 		}
 	}

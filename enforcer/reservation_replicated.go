@@ -272,7 +272,9 @@ func (a *agent) move(part *fsm.Part, now time.Time) {
 }
 
 // mustMove reports whether reservations are on the lease of a tight budget. s.mu is held.
-func (s *slot) mustMove(r *roster) bool { return r.Rows && s.Kind() == room.Tight && s.Held() > 0 }
+func (s *slot) mustMove(r *roster) bool {
+	return r.Rows && s.Kind() == room.Tight && s.holdsOutsideRows()
+}
 
 func earlier(a, b time.Time) time.Time {
 	if b.Before(a) {

@@ -67,6 +67,7 @@ func coreRules() []PurgeRule {
 		PurgeRows(rows(tableAssignmentID), purgeAssignment),
 		RowsGoWithOthers(rows(tableAssignment)),
 		RowsGoWithOthers(rows(tableBudget)),
+		RowsGoWithOthers(rows(tableSuccession)),
 		PurgeInOrder(rows(tableEntity), purgeEntities),
 		{Rows: rows(tableReservation), run: purgeMarkers},
 		SiftRows(rows(tableAging, 'x'), purgeExpiry),
@@ -112,6 +113,7 @@ func purgeAssignment(p *Purge, _ string, num *uint64) {
 	t, tn, r := p.t, p.t.s.accounts[p.Account], p.t.s.records.get(*num)
 	tn.forgetGiven()
 	t.deleteRest(tn, *num)
+	t.forgetSuccession(r)
 	t.deleteBudgets(r)
 	t.s.removeAssignment(r)
 	t.del(assignmentKey(*num))

@@ -236,7 +236,7 @@ func (t *txn) followSince(tn *tenant, sp Spender, at int64) {
 		case s.r == nil:
 			a := s.to.assignment(sp, nil, t.s.now)
 			a.ID = followerID(t.s.now, t.s.nextAssignment)
-			t.createHeir(tn, a, t.inheritanceIn(tn, steps, a, at))
+			t.createSuccessor(tn, a, t.inheritanceIn(tn, steps, a, at))
 		case s.to.from == nil && t.s.outlivesDefault(s.r):
 			old := t.s.assignment(s.r)
 			t.changeAssignment(tn, old, old.detached(t.s.now))

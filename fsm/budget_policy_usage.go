@@ -32,8 +32,6 @@ func (l *leftBudget) isPeriodOf(a *Assignment, end int64) bool {
 type resumedUsage struct {
 	Start int64 `msgpack:"s"` // of the period
 	Used  int64 `msgpack:"u"`
-
-	From []BudgetKey `msgpack:"f,omitempty"` // whose heir it is, oldest first; from Version11 on
 }
 
 func leftBudgetsKey(account, entity string) []byte {

@@ -30,6 +30,9 @@ type state struct {
 
 	reservations map[string]*Reservation // the rows, by id
 
+	successions map[uint64]*succession  // by the number of the successor; see budget_successor.go
+	successors  map[BudgetKey]BudgetKey // the same, by replaced period
+
 	raiseEnds  raiseEnds  // says when which raise ends
 	creditEnds creditEnds // says when which budget has a grant to renew or expire
 
@@ -120,6 +123,8 @@ func newState() *state {
 		plansAhead:     map[uint64]struct{}{},
 		closing:        map[uint64]struct{}{},
 		reservations:   map[string]*Reservation{},
+		successions:    map[uint64]*succession{},
+		successors:     map[BudgetKey]BudgetKey{},
 		tokens:         map[[32]byte]*Token{},
 		tokenIDs:       map[string]*Token{},
 		retained:       map[string]struct{}{},

@@ -246,7 +246,7 @@ func (t *txn) replaceBudget(tn *tenant, r *record, next *Assignment, at int64) {
 	next.ID = followerID(t.s.now, t.s.nextAssignment)
 	next.BirthFrom, next.CreatedAt, next.UpdatedAt = t.s.now, t.s.now, t.s.now
 	next.Backfill, next.Raises = false, nil
-	t.createHeir(tn, next, t.inheritanceOf(r, next.Cadence, at))
+	t.createSuccessor(tn, next, t.inheritanceOf(r, next.Cadence, at))
 	t.deleteAssignment(tn, r) // last, so that a value keeps its place
 }
 
@@ -263,6 +263,7 @@ func (t *txn) inheritanceIn(tn *tenant, steps []step, a *Assignment, at int64) (
 		}
 		if left := t.inheritanceOf(s.r, a.Cadence, at); left.used >= most.used {
 			most = left
+			most.stays = t.s.outlivesDefault(s.r)
 		}
 	}
 	return most

@@ -28,6 +28,7 @@ import (
 //	'C' account NUL '/' entity NUL position   ClosedPeriod
 //	'C' account NUL NUL time u64, index u64, position   its entity, in the order of closing (see plan_list.go)
 //	'b' num u64, start i64          budget: one period of assignment num
+//	'I' num u64                     the periods that this assignment has replaced (see budget_successor.go)
 //	'g' account NUL assignment-id   credits of a budget, with its live grants (see credit_read.go)
 //	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month;
 //	    'd' seq u64: debit; 'e' debit-id: its seq; 'p': who has paid which lines (see credit_payment.go);
@@ -85,6 +86,7 @@ const (
 	tableRaiseReceipt = 'P'
 	tablePlanUsage    = 'L'
 	tableBudget       = 'b'
+	tableSuccession   = 'I'
 	tableDefault      = 'D'
 	tableSubject      = 'S'
 	tableToken        = 't'

@@ -95,9 +95,9 @@ func (p *run) refusal(b *fsm.BudgetState) finding {
 }
 
 // keepsUsage reports whether a budget has taken over the usage of the one that it replaces, as on a new billing day.
-func (p *run) keepsUsage(b, replaced *fsm.BudgetState) bool {
-	isHeir, _ := p.box.IsHeir(b.Account, b.Num, replaced.Num) // in doubt, warn
-	return isHeir
+func (p *run) keepsUsage(b, replaced *fsm.BudgetState) (keeps bool) {
+	p.box.View(func(v *fsm.View) { keeps = v.Successor(replaced.Current.Key) == b.Current.Key })
+	return keeps
 }
 
 // effects returns what the write means for the spender of one budget.

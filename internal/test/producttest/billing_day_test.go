@@ -63,12 +63,18 @@ func TestEveryMonthlyLimitFollowsTheBillingDayAndKeepsItsUsage(t *testing.T) {
 				return event
 			}
 			spend := func() { record(1+dice.Int64N(50), "") }
+			allows := func(n int64) bool {
+				return o.check(object{"account": "office", "entities": []string{seat}, "usage": object{"tokens": n}, "wait_ms": 5000}).Allowed
+			}
 			// across makes a change after one call and during another. Then it corrects the first, and ends the second.
 			across := func(change func()) {
 				before, during, kept := 10+dice.Int64N(40), 1+dice.Int64N(50), dice.Int64N(10)
 				event := record(before, "")
 				running := o.check(object{"account": "office", "entities": []string{seat}, "usage": object{"tokens": during}, "reserve_ttl_ms": 30_000 + dice.IntN(2)*600_000, "wait_ms": 5000})
 				change()
+				if left := limit - used - during; !allows(left) || allows(left+1) {
+					t.Fatalf("%s: want exactly %d left while a call runs", maker, left)
+				}
 				o.do("POST "+officePath+"/adjustments", object{"id": event, "event_id": event, "kind": "adjust", "usage": object{"tokens": kept}})
 				used -= before - kept
 				record(during, running.Reservation)
@@ -77,9 +83,6 @@ func TestEveryMonthlyLimitFollowsTheBillingDayAndKeepsItsUsage(t *testing.T) {
 				return decoded[client.EntityPlan](o.put("/entities/"+entity+"/plan", object{"plan": plan, "anchor": anchor})).Period.End
 			}
 			expect := func(when string, renews time.Time) {
-				allows := func(n int64) bool {
-					return o.check(object{"account": "office", "entities": []string{seat}, "usage": object{"tokens": n}, "wait_ms": 5000}).Allowed
-				}
 				if !allows(limit-used) || allows(limit-used+1) {
 					t.Fatalf("%s, %s: want exactly %d left", maker, when, limit-used)
 				}
