@@ -303,7 +303,7 @@ var contract = []string{
 	"POST /v1/cluster/reset-time",
 	"POST /v1/cluster/resume-periods",
 	"POST /v1/cluster/compare-balances",
-	"GET /v1/accounts/{account}/credit-standings",
+	"GET /v1/accounts/{account}/credit-positions",
 	"GET /metrics",
 	"GET /healthz",
 	"GET /readyz",

@@ -217,7 +217,7 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/keyset/rotate", "", 403, 403, 503, 503, 403, 403, 403, 403}, // this node has no master key
 
 	{"GET", "/v1/accounts/acme/balances", "", 403, 200, 200, 200, 403, 200, 200, 404},
-	{"GET", "/v1/accounts/acme/credit-standings", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/credit-positions", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/tree", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/account-summaries", "", 403, 200, 200, 200, 403, 200, 200, 200},
 	{"GET", "/v1/accounts/acme/entity-summaries", "", 403, 200, 200, 200, 403, 200, 200, 404},

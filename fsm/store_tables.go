@@ -32,7 +32,7 @@ import (
 //	'g' account NUL assignment-id   credits of a budget, with its live grants (see credit_read.go)
 //	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month;
 //	    'd' seq u64: debit; 'e' debit-id: its seq; 'p': who has paid which lines (see credit_payment.go);
-//	    't' seq u64: what was paid for a closed period (see plan_total.go)
+//	    'r' line u64: refund (see credit_position.go); 't' seq u64: what was paid for a closed period (see plan_total.go)
 //	'D' account NUL default-id      default
 //	'S' account NUL entity NUL subject   value of a subject: the day after it was last seen
 //	't' token-id                    token

@@ -11,7 +11,7 @@ import (
 // The hazard: after a restore, people repeat the lost writes. Any write that they forget, or that cannot count from its
 // time, may leave a customer with less.
 //
-// So a customer's standing from before the restore is the judge. The present balance is counted back to that time:
+// So a customer's position from before the restore is the judge. The present balance is counted back to that time:
 //
 //	before the restore                                      1,500
 //	now                                                       900
@@ -22,8 +22,8 @@ import (
 // ReturnedPrefix begins the id of a grant that gives back what a restore has lost.
 const ReturnedPrefix = "restore-"
 
-// Sequel is what the restored cluster knows of the time after a Standing.
-type Sequel struct {
+// Activity is what the restored cluster knows of the time after a Position.
+type Activity struct {
 	Now     int64
 	Calls   int64          // the usage of calls that were made after it
 	Debited int64          // by new debits
@@ -32,13 +32,14 @@ type Sequel struct {
 	Periods []ClosedPeriod // that have ended after it
 	Earlier []ClosedPeriod // that have ended between the backup and it
 
-	CallsAreGuessed bool // no journal has them, so Calls may include a refund that nobody has repeated
+	HiddenRefunds   int64 // lost ones that nobody has repeated, and for which new ones are taken
+	CallsAreGuessed bool  // no journal has them, so Calls may include a refund that nobody has repeated
 
-	Limit      int64 // as in the standing, but now
+	Limit      int64 // as in the position, but now
 	IsArchived bool
 }
 
-// Shortfall compares a customer with its Standing.
+// Shortfall compares a customer with its Position.
 type Shortfall struct {
 	Amount      int64 // negative: it has more than before
 	Lots        []Lot // that make up the rest of Amount, in the order in which to grant them
@@ -65,13 +66,14 @@ const (
 	Archived      Problem = "archived"
 	OtherPlan     Problem = "other_plan"
 	MoreOverage   Problem = "more_overage"
+	LostRefund    Problem = "lost_refund"
 	NoRenewal     Problem = "no_renewal"
 	LowerLimit    Problem = "lower_limit"
 	EarlierExpiry Problem = "earlier_expiry"
 )
 
-// Shortfall returns what a change that has caught up with next.Now lacks of a standing.
-func (x *Change) Shortfall(was *Standing, next *Sequel) Shortfall {
+// Shortfall returns what a change that has caught up with next.Now lacks of a position.
+func (x *Change) Shortfall(was *Position, next *Activity) Shortfall {
 	var s Shortfall
 	var kept int64 // of what was returned
 	taken := next.Calls + next.Debited
@@ -111,7 +113,7 @@ func (x *Change) Shortfall(was *Standing, next *Sequel) Shortfall {
 	return s
 }
 
-func (x *Change) problems(s *Shortfall, was *Standing, next *Sequel) (all []Problem) {
+func (x *Change) problems(s *Shortfall, was *Position, next *Activity) (all []Problem) {
 	note := func(p Problem, has bool) {
 		if has {
 			all = append(all, p)
@@ -120,6 +122,7 @@ func (x *Change) problems(s *Shortfall, was *Standing, next *Sequel) (all []Prob
 	note(Archived, next.IsArchived && !was.IsArchived)
 	note(OtherPlan, x.planDiffers(was, next))
 	note(MoreOverage, s.NewOverage > 0)
+	note(LostRefund, next.HiddenRefunds > 0)
 	note(NoRenewal, was.lacksRenewals(next))
 	note(LowerLimit, next.Limit < was.Limit)
 	note(EarlierExpiry, s.EndsEarlier > 0)
@@ -129,7 +132,7 @@ func (x *Change) problems(s *Shortfall, was *Standing, next *Sequel) (all []Prob
 // lostByClock returns by how much a lot's expiry and its renewals have lowered the balance. g is its grant now.
 func (l *Lot) lostByClock(g *CreditGrant) int64 {
 	renewed := g.Granted - l.Granted
-	couldExpire := l.Remaining + renewed // what has expired beyond that, has done so before the standing
+	couldExpire := l.Remaining + renewed // what has expired beyond that, has done so before the position
 	if g.Ended == "" {
 		couldExpire -= min(renewed, g.Amount)
 	}
@@ -137,13 +140,13 @@ func (l *Lot) lostByClock(g *CreditGrant) int64 {
 }
 
 // precedes reports whether a grant is no part of what the customer had, because it has come later.
-func (s *Standing) precedes(g *CreditGrant) bool {
+func (s *Position) precedes(g *CreditGrant) bool {
 	isLater := g.CreatedAt > s.At || strings.HasPrefix(g.ID, ReturnedPrefix)
 	return isLater && s.lot(g.ID) == nil
 }
 
-// lostByPeriods returns by how much renewals and upgrades have lowered the balance since a standing.
-func (x *Change) lostByPeriods(was *Standing, next *Sequel) (lost int64) {
+// lostByPeriods returns by how much renewals and upgrades have lowered the balance since a position.
+func (x *Change) lostByPeriods(was *Position, next *Activity) (lost int64) {
 	periods := next.Periods
 	if p := x.Plan; p != nil && p.Period.Open {
 		open := ClosedPeriod{Period: p.Period}
@@ -159,7 +162,7 @@ func (x *Change) lostByPeriods(was *Standing, next *Sequel) (lost int64) {
 		if p.End <= at {
 			continue
 		}
-		if isStandings := was.Plan != nil && p.Start <= at; isStandings {
+		if isItsPeriod := was.Plan != nil && p.Start <= at; isItsPeriod {
 			granted = x.grantedSince(was, p.Granted)
 			if !p.Open && was.Plan.Paused { // what it has never granted lapses too
 				expired += max(0, was.Plan.Granted-p.Granted)
@@ -172,8 +175,8 @@ func (x *Change) lostByPeriods(was *Standing, next *Sequel) (lost int64) {
 	return lost
 }
 
-// timeAmong returns the standing's time, or the start of its period if a repeated write has begun that too late.
-func (s *Standing) timeAmong(periods []ClosedPeriod) int64 {
+// timeAmong returns the position's time, or the start of its period if a repeated write has begun that too late.
+func (s *Position) timeAmong(periods []ClosedPeriod) int64 {
 	if s.Plan == nil || s.Plan.End <= s.At || len(periods) == 0 {
 		return s.At
 	}
@@ -184,8 +187,8 @@ func (s *Standing) timeAmong(periods []ClosedPeriod) int64 {
 	return max(s.At, own.Start)
 }
 
-// grantedSince returns how much of what the standing's period has granted came later, by an upgrade.
-func (x *Change) grantedSince(was *Standing, granted int64) int64 {
+// grantedSince returns how much of what the position's period has granted came later, by an upgrade.
+func (x *Change) grantedSince(was *Position, granted int64) int64 {
 	p, before := x.Plan, was.Plan
 	isSameChoice := p.Choice.Plan == before.Plan && p.Choice.Quantity == before.Quantity
 	if p.At <= was.At || isSameChoice { // any more has come from a write that was repeated too late
@@ -195,7 +198,7 @@ func (x *Change) grantedSince(was *Standing, granted int64) int64 {
 }
 
 // lacksRenewals reports whether a grant that was to renew is missing, or ends.
-func (s *Standing) lacksRenewals(next *Sequel) bool {
+func (s *Position) lacksRenewals(next *Activity) bool {
 	return slices.ContainsFunc(s.Lots, func(l Lot) bool {
 		goesOn := func(g CreditGrant) bool {
 			renews := g.WillRenew() || g.Granted > l.Granted
@@ -205,8 +208,8 @@ func (s *Standing) lacksRenewals(next *Sequel) bool {
 	})
 }
 
-// notRolledOver returns what the standing's period would have passed on to the next, and has not. taken may have been of it.
-func (s *Standing) notRolledOver(next *Sequel, taken int64) int64 {
+// notRolledOver returns what the position's period would have passed on to the next, and has not. taken may have been of it.
+func (s *Position) notRolledOver(next *Activity, taken int64) int64 {
 	for _, p := range next.Periods {
 		if s.Plan != nil && p.End == s.Plan.End {
 			return min(s.Plan.RollOver, s.allowanceLeft()-taken) - p.RolledOver
@@ -215,13 +218,13 @@ func (s *Standing) notRolledOver(next *Sequel, taken int64) int64 {
 	return 0
 }
 
-// planDiffers reports whether the plan is not what a standing promises.
-func (x *Change) planDiffers(was *Standing, next *Sequel) bool {
+// planDiffers reports whether the plan is not what a position promises.
+func (x *Change) planDiffers(was *Position, next *Activity) bool {
 	before := was.Plan
 	if before == nil {
 		return false
 	}
-	is := x.Standing(next.Now, nil).Plan
+	is := x.Position(next.Now, nil).Plan
 	if is == nil {
 		return true
 	}
@@ -235,7 +238,7 @@ func (x *Change) planDiffers(was *Standing, next *Sequel) bool {
 }
 
 // divide gives a shortfall to the lots that lack most, the longest-lived first. taken may have been paid by any.
-func (x *Change) divide(s *Shortfall, was *Standing, next *Sequel, taken int64) {
+func (x *Change) divide(s *Shortfall, was *Position, next *Activity, taken int64) {
 	lots := slices.DeleteFunc(slices.Clone(was.Lots), func(l Lot) bool { return l.Until == 0 })
 	slices.SortStableFunc(lots, func(a, b Lot) int { return cmp.Compare(b.Until, a.Until) })
 	var had, given int64
@@ -286,8 +289,8 @@ func (x *Change) presentEnd() int64 {
 	return x.Plan.Period.End
 }
 
-// lasting returns what remains of the credits that the customer had at a standing's time, and that last until a time.
-func (x *Change) lasting(was *Standing, until int64) (sum int64) {
+// lasting returns what remains of the credits that the customer had at a position's time, and that last until a time.
+func (x *Change) lasting(was *Position, until int64) (sum int64) {
 	for i := range x.Grants {
 		g := &x.Grants[i]
 		end := g.Until

@@ -21,6 +21,7 @@
 //	place_parts.go   one level of the tree divided by another, in that case
 //	fence.go    what a customer may read of an entity that has come from another
 //	fence_early.go   the same for a name that calls have used before its entity existed
+//	fence_subjects.go   the same for the end users and members of an entity that has moved
 //	span.go     a time in the longest buckets that fit, and its edges, which are read from lines
 //	ranges.go   what many entities have used, each in a time of its own
 //	tally.go    very many groups in little memory

@@ -28,6 +28,9 @@ type Fence struct {
 	once     sync.Once
 	arrivals Arrivals
 	err      error
+
+	subjectsMu sync.Mutex
+	subjects   map[EntityRange]map[string]*fsm.Sum // see fence_subjects.go
 }
 
 type fenceKey struct{}
@@ -35,6 +38,7 @@ type fenceKey struct{}
 // WithFence returns a context whose reads keep to a customer.
 func WithFence(ctx context.Context, m *fsm.Machine, moves *fsm.MoveIndex, early *EarlyIndex, account, customer string) context.Context {
 	f := &Fence{m: m, moves: moves, early: early, serial: early.fences.Add(1), account: account, customer: customer}
+	f.subjects = map[EntityRange]map[string]*fsm.Sum{}
 	return context.WithValue(ctx, fenceKey{}, f)
 }
 

@@ -287,22 +287,28 @@ func (a *API) PartSeen(ctx context.Context, account string, needs people.Permiss
 // an item, if may tells it for an entity. It reads on until the page is full, so read should keep to PartSeen.
 func ListPart[T any](ctx context.Context, a *API, account string, needs people.Permission, after string, limit int, see func(v *fsm.View, x *T, may func(entity string) bool) bool,
 	read func(after string, limit int) ([]T, string, error)) (items []T, next string, err error) {
-	next = after
-	for {
-		var page []T
-		if page, next, err = read(next, limit-len(items)); err != nil {
-			return nil, "", err
-		}
+	return FillPage(ctx, after, limit, func(after string, limit int) ([]T, string, error) {
+		page, next, err := read(after, limit)
 		a.machine.View(func(v *fsm.View) {
 			if may := Sees(ctx, v, account, needs); may != nil {
 				page = slices.DeleteFunc(page, func(x T) bool { return !see(v, &x, may) })
 			}
 		})
+		return page, next, err
+	})
+}
+
+// FillPage reads short pages until it has limit items. So its cursor is that of an item which it returns.
+func FillPage[T any](ctx context.Context, after string, limit int, read func(after string, limit int) ([]T, string, error)) (items []T, next string, err error) {
+	for next = after; ; {
+		var page []T
+		if page, next, err = read(next, limit-len(items)); err != nil {
+			return nil, "", err
+		}
 		if items = append(items, page...); next == "" || len(items) == limit || ctx.Err() != nil {
-			break
+			return items, next, nil
 		}
 	}
-	return items, next, nil
 }
 
 // AccountsSeen returns the ids of the accounts that the caller reaches and a search finds, ascending.

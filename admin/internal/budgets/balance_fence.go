@@ -1,7 +1,9 @@
 package budgets
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/bursar-dev/bursar/admin/internal/api"
 	"github.com/bursar-dev/bursar/fsm"
@@ -21,31 +23,103 @@ func knownUsage(ctx context.Context, rows []budgetRow) (map[int]int64, error) {
 	}
 	uses := make([]budgetUse, len(rows))
 	for i := range rows {
-		if r := &rows[i]; r.budget.Credits == nil {
-			uses[i] = budgetUse{r.assignment.Entity, r.assignment.Capability, r.start, r.end, r.budget.Used}
-		}
+		r := &rows[i]
+		uses[i] = useOf(&r.assignment, &r.budget, r.start, r.end)
 	}
 	return knownPartOf(ctx, uses)
 }
 
+// IsOfFormerCustomer reports whether a budget may be of an end user or a member whom only another customer has had. That
+// is so at an entity that has arrived, unless the person has called here in this period, or a view has set the budget.
+func (h *Handlers) IsOfFormerCustomer(ctx context.Context, a *fsm.Assignment) (bool, error) {
+	arrivals, err := api.Arrivals(ctx)
+	if _, hasArrived := arrivals[a.Entity]; !hasArrived || a.Subject == "" || a.OfView {
+		return false, err
+	}
+	start, end := h.Machine().ZoneRules().Period(a.Cadence, api.Now())
+	sum, err := report.FenceOf(ctx).SubjectSum(ctx, report.EntityRange{Entity: a.Entity, From: start, To: end}, a.Subject)
+	if sum != nil || err != nil {
+		return sum == nil || sum.Events() == 0, err
+	}
+	var used int64
+	h.Machine().View(func(v *fsm.View) {
+		if present := v.AssignmentByNum(a.Num); present != nil {
+			used = v.Budget(present, start).Used
+		}
+	})
+	return used == 0, nil
+}
+
+// withoutFormer leaves out the items whose budgets all are of a former customer.
+func withoutFormer[T any](ctx context.Context, h *Handlers, items []T, budgetsOf func(*fsm.View, *T) []*fsm.Assignment) (kept []T, err error) {
+	if arrivals, err := api.Arrivals(ctx); len(arrivals) == 0 || err != nil {
+		return items, err
+	}
+	for i := range items {
+		var budgets []*fsm.Assignment
+		h.Machine().View(func(v *fsm.View) { budgets = budgetsOf(v, &items[i]) })
+		isKnown := slices.ContainsFunc(budgets, func(a *fsm.Assignment) bool {
+			isFormer, failure := h.IsOfFormerCustomer(ctx, a)
+			err = cmp.Or(err, failure)
+			return !isFormer
+		})
+		if isKnown {
+			kept = append(kept, items[i])
+		}
+	}
+	return kept, err
+}
+
+// listValuesSeen is fsm.Machine.ListValues without those of a former customer. Its page may be short, and its next cursor
+// may name such a value.
+func (h *Handlers) listValuesSeen(ctx context.Context, account string, like fsm.Spender, after string, limit int) ([]fsm.Spender, string, error) {
+	values, next, err := h.Machine().ListValues(account, like, after, limit)
+	if err == nil {
+		values, err = withoutFormer(ctx, h, values, func(v *fsm.View, sp *fsm.Spender) []*fsm.Assignment { return v.BudgetsOf(account, *sp) })
+	}
+	return values, next, err
+}
+
 // budgetUse is what a budget has counted in its present period.
 type budgetUse struct {
-	entity, capability string
-	start, end, used   int64
+	fsm.Spender
+	capability       string
+	start, end, used int64
+}
+
+// useOf returns the zero budgetUse for credits.
+func useOf(a *fsm.Assignment, b *fsm.Budget, start, end int64) budgetUse {
+	if b.Credits != nil {
+		return budgetUse{}
+	}
+	return budgetUse{a.Spender(), a.Capability, start, end, b.Used}
 }
 
 // knownPartOf returns, by index, the known usage of those budgets that may have counted more.
 func knownPartOf(ctx context.Context, uses []budgetUse) (map[int]int64, error) {
-	ranges := make([]report.EntityRange, len(uses))
+	ranges, known := make([]report.EntityRange, len(uses)), map[int]int64{}
+	note := func(i int, sum *fsm.Sum) {
+		if sum != nil {
+			known[i] = min(uses[i].used, max(0, report.AmountOf(sum, uses[i].capability)))
+		}
+	}
 	for i, u := range uses {
-		if u.used > 0 {
-			ranges[i] = report.EntityRange{Entity: u.entity, From: u.start, To: u.end}
+		r := report.EntityRange{Entity: u.Entity, From: u.start, To: u.end}
+		switch {
+		case u.used <= 0:
+		case u.Subject == "":
+			ranges[i] = r
+		default:
+			sum, err := report.FenceOf(ctx).SubjectSum(ctx, r, u.Subject)
+			if err != nil {
+				return nil, err
+			}
+			note(i, sum)
 		}
 	}
 	sums, err := report.FenceOf(ctx).Sums(ctx, ranges)
-	known := map[int]int64{}
 	for i, sum := range sums {
-		known[i] = min(uses[i].used, max(0, report.AmountOf(sum, uses[i].capability)))
+		note(i, sum)
 	}
 	return known, err
 }
@@ -65,7 +139,7 @@ func (h *Handlers) fencedBudgetsIn(ctx context.Context, account, subtree string)
 	h.Machine().EachEntity(fsm.EntityQuery{Account: account, Part: fsm.PartAt(subtree), Sketcher: &sketcher}, func(v *fsm.View, e *fsm.Entity) bool {
 		sketcher.EachUpcoming(v, e, "", now, func(r *fsm.TreeRow) {
 			if r.Budget.Credits == nil && r.Budget.Used > 0 {
-				uses = append(uses, budgetUse{e.ID, r.Assignment.Capability, r.Start, r.End, r.Budget.Used})
+				uses = append(uses, budgetUse{fsm.Spender{Entity: e.ID}, r.Assignment.Capability, r.Start, r.End, r.Budget.Used})
 				numbers = append(numbers, r.Assignment.Num)
 			}
 		})
@@ -74,13 +148,20 @@ func (h *Handlers) fencedBudgetsIn(ctx context.Context, account, subtree string)
 	known, err := knownPartOf(ctx, uses)
 	fenced := fencedBudgets{}
 	for i, used := range known {
-		entity := uses[i].entity
-		if fenced[entity] == nil {
-			fenced[entity] = map[uint64]int64{}
-		}
-		fenced[entity][numbers[i]] = used
+		fenced.note(uses[i].Entity, numbers[i], used)
 	}
 	return fenced, err
+}
+
+// note keeps a budget's known usage, unless f is nil because nothing is ranked.
+func (f fencedBudgets) note(entity string, num uint64, used int64) {
+	if f == nil {
+		return
+	}
+	if f[entity] == nil {
+		f[entity] = map[uint64]int64{}
+	}
+	f[entity][num] = used
 }
 
 // asKnown returns a row with its known usage. It does not change r.
@@ -97,7 +178,7 @@ func (f fencedBudgets) asKnown(r *fsm.TreeRow) *fsm.TreeRow {
 // predatesArrival returns a function that reports whether a record of a budget, such as a debit, is from before its entity
 // came to an embedded view's customer. Errors: as of Assignment.
 func (h *Handlers) predatesArrival(ctx context.Context, account, id string) (func(at int64) bool, error) {
-	budget, err := h.Assignment(account, id)
+	budget, err := h.Assignment(ctx, account, id)
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,11 @@ func (h *Handlers) assignmentsSeen(ctx context.Context, account string, filter f
 	filter.Part = h.PartSeen(ctx, account, "assignment:read")
 	return api.ListPart(ctx, h.API, account, "assignment:read", after, limit, func(_ *fsm.View, x *fsm.Assignment, may func(string) bool) bool { return may(x.Entity) },
 		func(after string, limit int) ([]fsm.Assignment, string, error) {
-			return h.Machine().ListAssignments(account, filter, after, limit)
+			page, next, err := h.Machine().ListAssignments(account, filter, after, limit)
+			if err == nil {
+				page, err = withoutFormer(ctx, h, page, func(_ *fsm.View, x *fsm.Assignment) []*fsm.Assignment { return []*fsm.Assignment{x} })
+			}
+			return page, next, err
 		})
 }
 
@@ -156,9 +160,9 @@ type assignmentInput struct {
 	ID      string `path:"id"`
 }
 
-func (h *Handlers) getAssignment(_ context.Context, in *assignmentInput) (*api.Response[client.Assignment], error) {
+func (h *Handlers) getAssignment(ctx context.Context, in *assignmentInput) (*api.Response[client.Assignment], error) {
 	index := h.Applied()
-	x, err := h.Assignment(in.Account, in.ID)
+	x, err := h.Assignment(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ const (
 )
 
 func (h *Handlers) getOverspend(ctx context.Context, in *assignmentInput) (*api.Response[client.Overspend], error) {
-	x, err := h.Assignment(in.Account, in.ID)
+	x, err := h.Assignment(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -32,7 +32,7 @@ func (h *Handlers) creditRoutes() {
 	api.Handle(h.API, api.Route{Method: http.MethodPost, Path: path + "/{grant}/end", ID: "end-credit-grant", Tag: "budgets",
 		Summary: "End a credit grant's renewals; what remains of it lasts until its next boundary", Reach: api.OfAccount, Needs: "assignment:write", At: "path.id"}, h.endCreditGrant)
 	h.debitRoutes()
-	h.standingRoutes()
+	h.positionRoutes()
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/accounts/{account}/credit-statements", ID: "list-credit-statements", Tag: "budgets",
 		Summary: "Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance",
 		Reach:   api.OfAccount, Needs: "assignment:read", At: "query.entity", Parts: true}, h.listCreditStatements)
@@ -62,7 +62,7 @@ func sameID(inBody, inPath string) error {
 }
 
 func (h *Handlers) putCreditGrant(ctx context.Context, in *putCreditGrantInput) (*api.Response[client.CreditGrant], error) {
-	budget, err := h.Assignment(in.Account, in.ID)
+	budget, err := h.Assignment(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -280,7 +280,13 @@ func (h *Handlers) listCreditStatements(ctx context.Context, in *listCreditState
 		return may(s.Entity) && !arrivals.Predates(s.Entity, start)
 	}
 	items, next, err := api.ListPart(ctx, h.API, in.Account, "assignment:read", in.After, in.Limit, see, func(after string, limit int) ([]fsm.CreditStatement, string, error) {
-		return h.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
+		page, next, err := h.Machine().ListCreditStatements(in.Account, month, filter, at, after, limit)
+		if err == nil {
+			page, err = withoutFormer(ctx, h, page, func(_ *fsm.View, s *fsm.CreditStatement) []*fsm.Assignment {
+				return []*fsm.Assignment{{Entity: s.Entity, Subject: s.Subject, Cadence: fsm.Cadence{Every: fsm.EveryNever}}}
+			})
+		}
+		return page, next, err
 	})
 	if err != nil {
 		return nil, err

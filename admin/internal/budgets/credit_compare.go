@@ -25,11 +25,11 @@ type differences = client.List[client.BalanceDifference]
 type compareBalancesInput struct{ Body client.BalanceComparison }
 
 func (h *Handlers) compareBalances(ctx context.Context, in *compareBalancesInput) (*api.Response[differences], error) {
-	standings := in.Body.Standings
-	budgets := make([]*fsm.Assignment, len(standings))
+	positions := in.Body.Positions
+	budgets := make([]*fsm.Assignment, len(positions))
 	if _, err := h.View(func(v *fsm.View) error {
-		for i := range standings {
-			s := &standings[i]
+		for i := range positions {
+			s := &positions[i]
 			if err := checkPrecedesRestore(v, i, s); err != nil {
 				return err
 			}
@@ -39,15 +39,15 @@ func (h *Handlers) compareBalances(ctx context.Context, in *compareBalancesInput
 	}); err != nil {
 		return nil, err
 	}
-	if err := h.replay(ctx, budgets, standings[0].IDsSince); err != nil {
+	if err := h.replay(ctx, budgets, positions[0].IDsSince); err != nil {
 		return nil, err
 	}
-	all := make([]client.BalanceDifference, len(standings))
+	all := make([]client.BalanceDifference, len(positions))
 	var work errgroup.Group
 	work.SetLimit(comparedAtOnce)
-	for i := range standings {
+	for i := range positions {
 		work.Go(func() (err error) {
-			all[i], err = h.compare(ctx, &standings[i], budgets[i], in.Body.DryRun)
+			all[i], err = h.compare(ctx, &positions[i], budgets[i], in.Body.DryRun)
 			return err
 		})
 	}
@@ -58,10 +58,10 @@ func (h *Handlers) compareBalances(ctx context.Context, in *compareBalancesInput
 	return &api.Response[differences]{Index: h.Applied(), Body: differences{Items: slices.DeleteFunc(all, isAsBefore)}}, nil
 }
 
-// checkPrecedesRestore refuses a standing that is not of the time which the latest restore has lost.
-func checkPrecedesRestore(v *fsm.View, i int, s *client.CreditStanding) error {
+// checkPrecedesRestore refuses a position that is not of the time which the latest restore has lost.
+func checkPrecedesRestore(v *fsm.View, i int, s *client.CreditPosition) error {
 	settings, _ := v.Settings()
-	field := fmt.Sprintf("standings[%d]", i)
+	field := fmt.Sprintf("positions[%d]", i)
 	switch {
 	case s.Cluster == settings.ClusterID:
 		return api.InvalidField(field+".cluster", "is this cluster itself; give the balances from before the restore")
@@ -90,7 +90,7 @@ func (h *Handlers) replay(ctx context.Context, budgets []*fsm.Assignment, idsSin
 }
 
 // compare makes one customer whole, as far as credits can. a is nil if its budget is missing.
-func (h *Handlers) compare(ctx context.Context, was *client.CreditStanding, a *fsm.Assignment, isDryRun bool) (client.BalanceDifference, error) {
+func (h *Handlers) compare(ctx context.Context, was *client.CreditPosition, a *fsm.Assignment, isDryRun bool) (client.BalanceDifference, error) {
 	d := client.BalanceDifference{Account: was.Account, Entity: was.Entity, Subject: was.Subject, Capability: was.Capability}
 	if a == nil {
 		d.Missing = max(0, was.Balance)
@@ -102,7 +102,7 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditStanding, a *f
 		})
 		return d, nil
 	}
-	short, err := h.makeWhole(ctx, a, domainStanding(was), isDryRun)
+	short, err := h.makeWhole(ctx, a, domainPosition(was), isDryRun)
 	var refusal *fsm.Error
 	if err != nil && !errors.As(err, &refusal) {
 		return d, err
@@ -129,7 +129,7 @@ func (h *Handlers) compare(ctx context.Context, was *client.CreditStanding, a *f
 }
 
 // describe returns a problem and its remedy.
-func (h *Handlers) describe(problem credit.Problem, was *client.CreditStanding, short *credit.Shortfall) string {
+func (h *Handlers) describe(problem credit.Problem, was *client.CreditPosition, short *credit.Shortfall) string {
 	switch problem {
 	case credit.Archived:
 		return "It is archived, and was not: unarchive it."
@@ -137,6 +137,8 @@ func (h *Handlers) describe(problem credit.Problem, was *client.CreditStanding, 
 		return h.describePlan(was)
 	case credit.MoreOverage:
 		return "Its restored periods have " + h.amountText(was, short.NewOverage) + " more overage than before: do not invoice that."
+	case credit.LostRefund:
+		return "A refund from before the restore is missing, and a new one hides that: repeat those of latest_refunds in the file."
 	case credit.NoRenewal:
 		return "One of its grants no longer renews: repeat it."
 	case credit.LowerLimit:
@@ -145,7 +147,7 @@ func (h *Handlers) describe(problem credit.Problem, was *client.CreditStanding, 
 	return h.amountText(was, short.EndsEarlier) + " expire earlier than before: compare its grants with the file."
 }
 
-func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit.Standing, isDryRun bool) (credit.Shortfall, error) {
+func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit.Position, isDryRun bool) (credit.Shortfall, error) {
 	if !isDryRun {
 		return h.Machine().MakeWhole(a, was, api.Now, func(grant fsm.Body) error { return h.Propose(ctx, grant) })
 	}
@@ -154,7 +156,7 @@ func (h *Handlers) makeWhole(ctx context.Context, a *fsm.Assignment, was *credit
 	return short, err
 }
 
-func (h *Handlers) describePlan(was *client.CreditStanding) string {
+func (h *Handlers) describePlan(was *client.CreditPosition) string {
 	p := was.Plan
 	if p.Plan == "" {
 		return "Its plan was cancelled: cancel it again, unless it has changed since."
@@ -169,7 +171,7 @@ func (h *Handlers) describePlan(was *client.CreditStanding) string {
 	return words + ": set it again, unless it has changed since."
 }
 
-func (h *Handlers) amountText(of *client.CreditStanding, amount int64) (text string) {
+func (h *Handlers) amountText(of *client.CreditPosition, amount int64) (text string) {
 	h.Machine().View(func(v *fsm.View) { text = v.AmountText(of.Capability, amount) })
 	return text
 }

@@ -35,7 +35,7 @@ type creditDebitInput struct {
 }
 
 func (h *Handlers) putCreditDebit(ctx context.Context, in *putCreditDebitInput) (*api.Response[client.CreditDebit], error) {
-	if _, err := h.Assignment(in.Account, in.ID); err != nil {
+	if _, err := h.Assignment(ctx, in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	d := &in.Body

@@ -287,7 +287,9 @@ func (h *Handlers) listValues(ctx context.Context, in *listValuesInput) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	spenders, next, err := h.Machine().ListValues(in.Account, like, in.After, in.Limit)
+	spenders, next, err := api.FillPage(ctx, in.After, in.Limit, func(after string, limit int) ([]fsm.Spender, string, error) {
+		return h.listValuesSeen(ctx, in.Account, like, after, limit)
+	})
 	if err != nil {
 		return nil, err
 	}

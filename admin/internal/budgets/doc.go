@@ -15,7 +15,7 @@
 //	raise_rights.go       who may make one: those who set the budget, and those who approve for it
 //	credit.go             credit grants, and their monthly statements
 //	credit_debit.go       debits, which take credits back
-//	credit_standing.go, credit_compare.go   what customers had before a restore, and giving back what they lack
+//	credit_position.go, credit_compare.go   what customers had before a restore, and giving back what they lack
 //	balance*.go           what is used, reserved and left: of any budget, and of those that a key or a member meets;
 //	                      balance_fence.go has what an embedded view may know of it
 //	tree*.go              entities, or their budgets, filtered and sorted

@@ -44,7 +44,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	if err != nil {
 		return nil, err
 	}
-	assignment, err := h.Assignment(in.Account, in.ID)
+	assignment, err := h.Assignment(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (h *Handlers) createRaise(ctx context.Context, in *createRaiseInput) (*api.
 	} else if ok { // it may have ended since
 		raise.Until, raise.CreatedAt = made.Until, made.CreatedAt
 	}
-	if assignment, err = h.Assignment(in.Account, in.ID); err != nil {
+	if assignment, err = h.Assignment(ctx, in.Account, in.ID); err != nil {
 		return nil, err
 	}
 	if i := slices.IndexFunc(assignment.Raises, func(g fsm.Raise) bool { return g.ID == raise.ID }); i >= 0 {
@@ -100,7 +100,7 @@ func (h *Handlers) listRaises(ctx context.Context, in *assignmentInput) (*api.Re
 		return nil, refused
 	}
 	index := h.Applied()
-	x, err := h.Assignment(in.Account, in.ID)
+	x, err := h.Assignment(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -141,12 +141,16 @@ func (h *Handlers) endRaise(ctx context.Context, in *raiseInput) (*api.Done, err
 }
 
 // Assignment returns an assignment, or a problem that says what is missing.
-func (h *Handlers) Assignment(account, id string) (fsm.Assignment, error) {
+func (h *Handlers) Assignment(ctx context.Context, account, id string) (fsm.Assignment, error) {
 	if _, err := h.View(func(v *fsm.View) error { return api.MustHaveAccount(v, account) }); err != nil {
 		return fsm.Assignment{}, err
 	}
 	x, err := h.Machine().Assignment(account, id)
-	if errors.Is(err, fsm.ErrNotFound) {
+	isHidden := false
+	if err == nil {
+		isHidden, err = h.IsOfFormerCustomer(ctx, &x)
+	}
+	if isHidden || errors.Is(err, fsm.ErrNotFound) {
 		err = api.NotFound("no budget %q in account %q", id, account)
 	}
 	return x, err

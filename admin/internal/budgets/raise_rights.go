@@ -47,7 +47,7 @@ type leadRule func(fsm.ModuleView, *people.Rights, *fsm.Assignment) bool
 // leadMay asks a rule about the caller and a budget. A budget that does not exist is refused like any other.
 func (h *Handlers) leadMay(ctx context.Context, account, id string, rule leadRule) (may bool) {
 	rights := api.Caller(ctx).In(account)
-	if budget, err := h.Assignment(account, id); err == nil && rights != nil {
+	if budget, err := h.Assignment(ctx, account, id); err == nil && rights != nil {
 		h.Machine().View(func(v *fsm.View) { may = rule(v, rights, &budget) })
 	}
 	return may

@@ -29,30 +29,50 @@ func (h *Handlers) offerSubjects(ctx context.Context, in *getTreeInput, page *tr
 			}
 		}
 	})
-	at := api.Now()
 	for like, depth := range pools {
 		for after, more := "", true; more; more = after != "" {
-			values, next, err := h.Machine().ListValues(in.Account, like, after, api.PageMax)
+			values, next, err := h.listValuesSeen(ctx, in.Account, like, after, api.PageMax)
 			if err != nil || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
-			h.Machine().View(func(v *fsm.View) {
-				e := v.Entity(in.Account, like.Entity)
-				for _, sp := range values {
-					for _, x := range v.BudgetsOf(in.Account, sp) {
-						if start, end := h.Machine().ZoneRules().Period(x.Cadence, at); e != nil && !e.Archived && x.ID != "" {
-							page.offer(v, &fsm.TreeRow{
-								Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)),
-								Start: start, End: end,
-							})
-						}
-					}
-				}
-			})
+			if err := h.offerValues(ctx, in.Account, values, depth, page); err != nil {
+				return err
+			}
 			after = next
 		}
 	}
 	return nil
+}
+
+// offerValues offers a page the budgets of some values at an entity of a depth.
+func (h *Handlers) offerValues(ctx context.Context, account string, values []fsm.Spender, depth int, page *treePage) error {
+	var rows []fsm.TreeRow
+	var uses []budgetUse
+	at := api.Now()
+	h.Machine().View(func(v *fsm.View) {
+		for _, sp := range values {
+			e := v.Entity(account, sp.Entity)
+			for _, x := range v.BudgetsOf(account, sp) {
+				if e == nil || e.Archived || x.ID == "" {
+					continue
+				}
+				start, end := v.ZoneRules().Period(x.Cadence, at)
+				b := cloneBudget(v.Budget(x, start))
+				rows = append(rows, fsm.TreeRow{Entity: *e, Depth: depth, Assignment: *x, Budget: b, Start: start, End: end})
+				uses = append(uses, useOf(x, &b, start, end))
+			}
+		}
+	})
+	known, err := knownPartOf(ctx, uses)
+	h.Machine().View(func(v *fsm.View) {
+		for i := range rows {
+			if used, isFenced := known[i]; isFenced {
+				page.query.fenced.note(rows[i].Entity.ID, rows[i].Assignment.Num, used)
+			}
+			page.offer(v, &rows[i])
+		}
+	})
+	return err
 }
 
 // ofEndedHolder reports whether a row is of a key that is revoked or expired, or of a member who was removed.

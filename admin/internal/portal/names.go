@@ -34,9 +34,14 @@ func (h *Handlers) listNames(ctx context.Context, in *listNamesInput) (*api.Resp
 		if !strings.HasPrefix(id, "asg_") {
 			continue
 		}
-		if x, err := h.Machine().Assignment(in.Account, id); err == nil {
+		x, err := h.Machine().Assignment(in.Account, id)
+		isHidden := false
+		if err == nil {
+			isHidden, err = h.budgets.IsOfFormerCustomer(ctx, &x)
+		}
+		if err == nil && !isHidden {
 			budgets[id] = x
-		} else if !errors.Is(err, fsm.ErrNotFound) {
+		} else if err != nil && !errors.Is(err, fsm.ErrNotFound) {
 			return nil, err
 		}
 	}

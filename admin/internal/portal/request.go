@@ -117,7 +117,7 @@ func (h *Handlers) askedFor(ctx context.Context, account string, x *client.Reque
 		}
 	}
 	who := api.Caller(ctx)
-	found, err := h.budgets.Assignment(account, id)
+	found, err := h.budgets.Assignment(ctx, account, id)
 	if err == nil && who.Token() == nil {
 		h.Machine().View(func(v *fsm.View) {
 			rights := who.In(account)

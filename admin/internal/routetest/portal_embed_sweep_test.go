@@ -121,7 +121,7 @@ func (x *twoCustomers) furtherReads() []string {
 		for _, limit := range []int{1, 100} {
 			page := fmt.Sprintf("&order=%s&limit=%d", order, limit)
 			for _, by := range []string{"id", "used", "utilization", "limit"} {
-				for _, rows := range []string{"rows=entities&capabilities=tokens&entity_types=user", "spendable=true"} {
+				for _, rows := range []string{"rows=entities&capabilities=tokens&entity_types=user", "spendable=true", "subjects=true", "subjects=true&rows=entities&capabilities=tokens"} {
 					paths = append(paths, "tree?"+rows+"&sort_by="+by+page)
 				}
 			}
@@ -261,6 +261,56 @@ func TestNoRouteShowsAViewThePastOfAUserWhoHasMoved(t *testing.T) {
 				t.Errorf("the vendor has %d requests, want 4", len(got))
 			}
 		})
+	}
+}
+
+func TestNoRouteShowsAViewTheEndUsersThatAnEntityHadElsewhere(t *testing.T) {
+	t.Parallel()
+	for _, isSealed := range []bool{false, true} {
+		x := newTwoCustomers(t, "u0")
+		const values = "/v1/accounts/acme/defaults/users/subjects"
+		x.Must("PUT", "/v1/accounts/acme/defaults/users", `{"under":"u0","subject":"end_user","budgets":[{"capability":"tokens","limit":2000000000,"cadence":"month"}]}`)
+		call := func(user string, tokens int64) (budget string) {
+			budget = admintest.Decoded[client.SubjectValue](t, x.Must("PUT", values+"?value="+user, "").Body).Balances[0].Assignment
+			a, _ := x.Machine.Assignment("acme", budget)
+			start, _ := x.Machine.ZoneRules().Period(a.Cadence, x.now)
+			e := x.call(tokens, "u0")
+			e.Subjects, _ = fsm.NewSubjects(map[string]string{"end_user": user})
+			e.Charges = []fsm.Charge{{Budget: fsm.BudgetKey{Assignment: a.Num, Start: start}, Amount: tokens}}
+			x.record(e)
+			return budget
+		}
+		hidden := call("okapi", 9)
+		call("an-okapi", 9)
+		call("bob", 100)
+		x.Must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"u0","subject":"end_user:okapi2","capability":"tokens","cadence":"month","limit":5}]}`)
+		x.tick()
+		x.move("u0", "t1")
+		x.tick()
+		call("bob", 4)
+		call("zoe", 30)
+		if isSealed {
+			x.seal()
+		}
+		x.sweep(map[string]string{"assignments": hidden, "defaults": "users"})
+		get := x.viewOf("c1")
+		first := admintest.Decoded[client.List[client.SubjectValue]](t, get("defaults/users/subjects?limit=1"))
+		if len(first.Items) != 1 || first.Items[0].Value != "bob" || first.Items[0].Balances[0].Used != 4 || hasMark(*first.Next) {
+			t.Errorf("the view's first end user is %+v, want bob with 4", first)
+		}
+		var ranked []string
+		for _, r := range listed[client.TreeRow](t, get("tree?subjects=true&sort_by=used&order=desc&subtree=u0")) {
+			ranked = append(ranked, fmt.Sprint(r.Subject, " ", r.Used))
+		}
+		if got := strings.Join(ranked, ", "); got != "end_user:zoe 30, end_user:bob 4" {
+			t.Errorf("the view ranks %s", got)
+		}
+		if r := x.Call(x.fullView("c1"), "POST", "/v1/accounts/acme/names", `{"ids":["`+hidden+`"]}`); r.Status != 200 || hasMark(string(r.Body)) {
+			t.Errorf("the view's names: %d %s", r.Status, r.Body)
+		}
+		if got := listed[client.SubjectValue](t, x.Must("GET", values, "").Body); len(got) != 5 {
+			t.Errorf("the vendor has %d end users, want 5", len(got))
+		}
 	}
 }
 

@@ -251,7 +251,7 @@ export type Balance = {
 
 export type BalanceComparison = {
   "dry_run"?: boolean;
-  "standings": Array<CreditStanding> | null;
+  "positions": Array<CreditPosition> | null;
 };
 
 export type BalanceDifference = {
@@ -261,7 +261,7 @@ export type BalanceDifference = {
   "entity": string;
   "gained"?: Integer;
   "missing"?: Integer;
-  "problem"?: "no_customer" | "no_budget" | "grant_refused" | "archived" | "other_plan" | "more_overage" | "no_renewal" | "lower_limit" | "earlier_expiry";
+  "problem"?: "no_customer" | "no_budget" | "grant_refused" | "archived" | "other_plan" | "more_overage" | "lost_refund" | "no_renewal" | "lower_limit" | "earlier_expiry";
   "returned"?: Integer;
   "subject"?: string;
 };
@@ -661,6 +661,28 @@ export type CreditGrant = {
   "warning"?: string;
 };
 
+export type CreditPosition = {
+  "account": string;
+  "archived"?: boolean;
+  "at": string;
+  "balance": Integer;
+  "capability": string;
+  "cluster": string;
+  "debits"?: Integer;
+  "entity": string;
+  "grants": Array<PositionGrant>;
+  "ids_since"?: string;
+  "latest_debits"?: Array<PositionDebit> | null;
+  "latest_refunds"?: Array<PositionRefund> | null;
+  "models"?: Array<string> | null;
+  "overages"?: Array<PositionOverage> | null;
+  "overdraft_limit"?: Integer;
+  "plan"?: PositionPlan;
+  "scope"?: Array<string> | null;
+  "subject"?: string;
+  "used": Integer;
+};
+
 export type CreditRevenue = {
   "by": string;
   "currency": string;
@@ -671,27 +693,6 @@ export type CreditRevenue = {
   "rows": Integer;
   "total": RevenueRow;
   "warnings"?: Array<string> | null;
-};
-
-export type CreditStanding = {
-  "account": string;
-  "archived"?: boolean;
-  "at": string;
-  "balance": Integer;
-  "capability": string;
-  "cluster": string;
-  "debits"?: Integer;
-  "entity": string;
-  "grants": Array<StandingGrant>;
-  "ids_since"?: string;
-  "latest_debits"?: Array<StandingDebit> | null;
-  "models"?: Array<string> | null;
-  "overages"?: Array<StandingOverage> | null;
-  "overdraft_limit"?: Integer;
-  "plan"?: StandingPlan;
-  "scope"?: Array<string> | null;
-  "subject"?: string;
-  "used": Integer;
 };
 
 export type CreditStatement = {
@@ -1521,8 +1522,8 @@ export type ListCreditGrant = {
   "next": string | null;
 };
 
-export type ListCreditStanding = {
-  "items": Array<CreditStanding>;
+export type ListCreditPosition = {
+  "items": Array<CreditPosition>;
   "next": string | null;
 };
 
@@ -2204,6 +2205,45 @@ export type Policy = {
   "warnings"?: Array<string> | null;
 };
 
+export type PositionDebit = {
+  "amount": Integer;
+  "id": string;
+};
+
+export type PositionGrant = {
+  "ended"?: boolean;
+  "expired"?: Integer;
+  "granted": Integer;
+  "id": string;
+  "of_plan"?: boolean;
+  "priority": Integer;
+  "remaining": Integer;
+  "renews"?: boolean;
+  "until"?: string;
+};
+
+export type PositionOverage = {
+  "overage": Integer;
+  "start": string;
+};
+
+export type PositionPlan = {
+  "granted": Integer;
+  "next_allowance": Integer;
+  "overage_limit"?: Integer;
+  "paused"?: boolean;
+  "period_end": string;
+  "plan": string;
+  "quantity": Integer;
+  "roll_over"?: Integer;
+};
+
+export type PositionRefund = {
+  "amount": Integer;
+  "at": string;
+  "called_at": string;
+};
+
 export type Preview = {
   "changes": Array<FieldChange>;
   "move"?: Array<ChangeWords>;
@@ -2796,39 +2836,6 @@ export type Spend = {
 export type SpendDriver = {
   "id": string;
   "usd": Integer;
-};
-
-export type StandingDebit = {
-  "amount": Integer;
-  "id": string;
-};
-
-export type StandingGrant = {
-  "ended"?: boolean;
-  "expired"?: Integer;
-  "granted": Integer;
-  "id": string;
-  "of_plan"?: boolean;
-  "priority": Integer;
-  "remaining": Integer;
-  "renews"?: boolean;
-  "until"?: string;
-};
-
-export type StandingOverage = {
-  "overage": Integer;
-  "start": string;
-};
-
-export type StandingPlan = {
-  "granted": Integer;
-  "next_allowance": Integer;
-  "overage_limit"?: Integer;
-  "paused"?: boolean;
-  "period_end": string;
-  "plan": string;
-  "quantity": Integer;
-  "roll_over"?: Integer;
 };
 
 export type Statement = {

@@ -55,7 +55,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "POST", path: "/v1/me/name", body, once: true });
   }
 
-  /** After a restore, give customers back what they are short of, and list those who differ from their standings; safe to repeat. */
+  /** After a restore, give customers back what they are short of, and list those who differ from their positions; safe to repeat. */
   compareBalances(body: c.BalanceComparison): Promise<c.ListBalanceDifference> {
     return this._json({ method: "POST", path: "/v1/cluster/compare-balances", body, once: true });
   }
@@ -820,14 +820,14 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/credit-grants", ids: { "account": account, "id": id }, query });
   }
 
+  /** Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next. */
+  iterCreditPositions(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditPosition, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-positions", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first. */
   iterCreditRevenue(account: string, query?: { "consistency"?: "linearizable" | "stale"; "month"?: string; "by"?: string; "entity"?: string; "capability"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.RevenueRow, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-revenue", ids: { "account": account }, query });
-  }
-
-  /** Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next. */
-  iterCreditStandings(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.CreditStanding, void> {
-    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/credit-standings", ids: { "account": account }, query });
   }
 
   /** Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance. */
@@ -1176,8 +1176,8 @@ export class Operations extends ControlPlane {
   }
 
   /** List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next. */
-  listCreditStandings(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListCreditStanding> {
-    return this._json({ method: "GET", path: "/v1/accounts/{account}/credit-standings", ids: { "account": account }, query });
+  listCreditPositions(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "capability"?: string; "subject"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListCreditPosition> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/credit-positions", ids: { "account": account }, query });
   }
 
   /** Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance. */

@@ -88,14 +88,14 @@ func (c *balanceListCmd) export(ctx context.Context, s *Conn) error {
 		return err
 	}
 	list := client.List[client.Balance]{Items: append([]client.Balance{}, items...)}
-	credits, err := client.Collect(s.CreditStandings(ctx, c.Account, c.filter()))
+	credits, err := client.Collect(s.CreditPositions(ctx, c.Account, c.filter()))
 	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) { // an older node, or an embedded view
 		return WriteJSON(s.Out, list)
 	}
 	if err != nil {
 		return err
 	}
-	file := balanceFile{Account: c.Account, AsOf: time.Now().UTC().Truncate(time.Millisecond), Credits: append([]client.CreditStanding{}, credits...)}
+	file := balanceFile{Account: c.Account, AsOf: time.Now().UTC().Truncate(time.Millisecond), Credits: append([]client.CreditPosition{}, credits...)}
 	if len(credits) > 0 {
 		file.AsOf = credits[0].At
 	}

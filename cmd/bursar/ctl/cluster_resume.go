@@ -14,8 +14,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// standingsAtOnce keeps a request below the size of a body, whatever its customers' grants.
-const standingsAtOnce = 100
+// positionsAtOnce keeps a request below the size of a body, whatever its customers' grants.
+const positionsAtOnce = 100
 
 type clusterResumePeriodsCmd struct {
 	Balances []string `env:"-" sep:"none" help:"The output of bursar balance list ACCOUNT -o json from before the restore. Customers get back what they are short of. Repeat it for each account." placeholder:"FILE"`
@@ -53,15 +53,15 @@ func (c *clusterResumePeriodsCmd) compare(ctx context.Context, s *Conn, files []
 		if len(f.Credits) == 0 {
 			continue
 		}
-		if _, err := s.CompareBalances(ctx, client.BalanceComparison{Standings: f.Credits[:1], DryRun: true}); err != nil {
+		if _, err := s.CompareBalances(ctx, client.BalanceComparison{Positions: f.Credits[:1], DryRun: true}); err != nil {
 			return fmt.Errorf("--balances %s: %w", f.name, err)
 		}
 	}
 	var all []client.BalanceDifference
 	compared := 0
 	for _, f := range files {
-		for part := range slices.Chunk(f.Credits, standingsAtOnce) {
-			differences, err := s.CompareBalances(ctx, client.BalanceComparison{Standings: part, DryRun: c.DryRun})
+		for part := range slices.Chunk(f.Credits, positionsAtOnce) {
+			differences, err := s.CompareBalances(ctx, client.BalanceComparison{Positions: part, DryRun: c.DryRun})
 			if err != nil {
 				return fmt.Errorf("--balances %s: %w; %d balances are compared, and it is safe to run this again", f.name, err, compared)
 			}
@@ -117,7 +117,7 @@ func (c *clusterResumePeriodsCmd) summary(compared int, all []client.BalanceDiff
 type balanceFile struct {
 	Account string                  `json:"account"`
 	AsOf    time.Time               `json:"as_of"`
-	Credits []client.CreditStanding `json:"credits"`
+	Credits []client.CreditPosition `json:"credits"`
 
 	name string
 }

@@ -54,7 +54,7 @@ class Operations(ControlPlane):
         self._send(Operation("POST", "/v1/me/name", body=body, repeatable=False))
 
     def compare_balances(self, body: c.BalanceComparison) -> c.ListBalanceDifference:
-        """After a restore, give customers back what they are short of, and list those who differ from their standings; safe to repeat."""
+        """After a restore, give customers back what they are short of, and list those who differ from their positions; safe to repeat."""
         return self._json(Operation("POST", "/v1/cluster/compare-balances", body=body, repeatable=False))
 
     def complete_setup(self, body: c.Setup) -> c.SignedIn:
@@ -665,13 +665,13 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
+    def iter_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditPosition]:
+        """Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-positions", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
+
     def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.RevenueRow]:
         """Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
-
-    def iter_credit_standings(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditStanding]:
-        """Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-standings", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.CreditStatement]:
         """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
@@ -949,9 +949,9 @@ class Operations(ControlPlane):
         """List all credit grants that a budget has had, newest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_credit_standings(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditStanding:
+    def list_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditPosition:
         """List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/credit-standings", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/credit-positions", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def list_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditStatement:
         """Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
@@ -1580,7 +1580,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("POST", "/v1/me/name", body=body, repeatable=False))
 
     async def compare_balances(self, body: c.BalanceComparison) -> c.ListBalanceDifference:
-        """After a restore, give customers back what they are short of, and list those who differ from their standings; safe to repeat."""
+        """After a restore, give customers back what they are short of, and list those who differ from their positions; safe to repeat."""
         return await self._json(Operation("POST", "/v1/cluster/compare-balances", body=body, repeatable=False))
 
     async def complete_setup(self, body: c.Setup) -> c.SignedIn:
@@ -2191,13 +2191,13 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List all credit grants that a budget has had, newest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
+    def iter_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditPosition]:
+        """Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-positions", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
+
     def iter_credit_revenue(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, by: str | None = None, entity: str | None = None, capability: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.RevenueRow]:
         """Iterates over the items of all pages. A month's credits in money: sold, earned, lapsed and deferred, with model cost and margin; losses come first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-revenue", ids={"account": account}, query={"consistency": consistency, "month": month, "by": by, "entity": entity, "capability": capability, "limit": limit, "after": after}))
-
-    def iter_credit_standings(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditStanding]:
-        """Iterates over the items of all pages. List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/credit-standings", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.CreditStatement]:
         """Iterates over the items of all pages. Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""
@@ -2475,9 +2475,9 @@ class AsyncOperations(AsyncControlPlane):
         """List all credit grants that a budget has had, newest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/credit-grants", ids={"account": account, "id": id}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_credit_standings(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditStanding:
+    async def list_credit_positions(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditPosition:
         """List what each budget has of its credits, to compare after a restore; a page may be short or empty, and still have a next."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/credit-standings", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/credit-positions", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     async def list_credit_statements(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, month: str | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListCreditStatement:
         """Account for a month's credits, by budget: opening balance, granted, used, expired, voided, debited and closing balance."""

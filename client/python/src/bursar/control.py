@@ -519,7 +519,7 @@ Balance = TypedDict("Balance", {
     "used": int,
 })
 
-StandingGrant = TypedDict("StandingGrant", {
+PositionGrant = TypedDict("PositionGrant", {
     "ended": NotRequired[bool],
     "expired": NotRequired[int],
     "granted": int,
@@ -531,17 +531,23 @@ StandingGrant = TypedDict("StandingGrant", {
     "until": NotRequired[str],
 })
 
-StandingDebit = TypedDict("StandingDebit", {
+PositionDebit = TypedDict("PositionDebit", {
     "amount": int,
     "id": str,
 })
 
-StandingOverage = TypedDict("StandingOverage", {
+PositionRefund = TypedDict("PositionRefund", {
+    "amount": int,
+    "at": str,
+    "called_at": str,
+})
+
+PositionOverage = TypedDict("PositionOverage", {
     "overage": int,
     "start": str,
 })
 
-StandingPlan = TypedDict("StandingPlan", {
+PositionPlan = TypedDict("PositionPlan", {
     "granted": int,
     "next_allowance": int,
     "overage_limit": NotRequired[int],
@@ -552,7 +558,7 @@ StandingPlan = TypedDict("StandingPlan", {
     "roll_over": NotRequired[int],
 })
 
-CreditStanding = TypedDict("CreditStanding", {
+CreditPosition = TypedDict("CreditPosition", {
     "account": str,
     "archived": NotRequired[bool],
     "at": str,
@@ -561,13 +567,14 @@ CreditStanding = TypedDict("CreditStanding", {
     "cluster": str,
     "debits": NotRequired[int],
     "entity": str,
-    "grants": list[StandingGrant],
+    "grants": list[PositionGrant],
     "ids_since": NotRequired[str],
-    "latest_debits": NotRequired[list[StandingDebit] | None],
+    "latest_debits": NotRequired[list[PositionDebit] | None],
+    "latest_refunds": NotRequired[list[PositionRefund] | None],
     "models": NotRequired[list[str] | None],
-    "overages": NotRequired[list[StandingOverage] | None],
+    "overages": NotRequired[list[PositionOverage] | None],
     "overdraft_limit": NotRequired[int],
-    "plan": NotRequired[StandingPlan],
+    "plan": NotRequired[PositionPlan],
     "scope": NotRequired[list[str] | None],
     "subject": NotRequired[str],
     "used": int,
@@ -575,7 +582,7 @@ CreditStanding = TypedDict("CreditStanding", {
 
 BalanceComparison = TypedDict("BalanceComparison", {
     "dry_run": NotRequired[bool],
-    "standings": list[CreditStanding] | None,
+    "positions": list[CreditPosition] | None,
 })
 
 BalanceDifference = TypedDict("BalanceDifference", {
@@ -585,7 +592,7 @@ BalanceDifference = TypedDict("BalanceDifference", {
     "entity": str,
     "gained": NotRequired[int],
     "missing": NotRequired[int],
-    "problem": NotRequired[Literal["no_customer", "no_budget", "grant_refused", "archived", "other_plan", "more_overage", "no_renewal", "lower_limit", "earlier_expiry"]],
+    "problem": NotRequired[Literal["no_customer", "no_budget", "grant_refused", "archived", "other_plan", "more_overage", "lost_refund", "no_renewal", "lower_limit", "earlier_expiry"]],
     "returned": NotRequired[int],
     "subject": NotRequired[str],
 })
@@ -1916,8 +1923,8 @@ ListCreditGrant = TypedDict("ListCreditGrant", {
     "next": str | None,
 })
 
-ListCreditStanding = TypedDict("ListCreditStanding", {
-    "items": list[CreditStanding],
+ListCreditPosition = TypedDict("ListCreditPosition", {
+    "items": list[CreditPosition],
     "next": str | None,
 })
 

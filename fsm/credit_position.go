@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -12,19 +13,29 @@ import (
 // This file reads what credit/shortfall.go compares.
 
 const (
-	latestRows = 20    // grants, debits and periods that a standing names, beside the live grants
-	maxSequel  = 1_000 // grants, debits or periods of one customer that a comparison reads
+	latestRows  = 20    // grants, debits, refunds and periods that a position names, beside the live grants
+	maxActivity = 1_000 // grants, debits or periods of one customer that a comparison reads
 )
 
-// CreditStanding returns what a budget has of its credits at a time. ok is false if it has had none.
-func (m *Machine) CreditStanding(a *Assignment, now int64) (s credit.Standing, ok bool, err error) {
+// noteRefund keeps the refund that is the ledger's next line, so that a position can name it.
+func (t *txn) noteRefund(r *record, x credit.Refund) {
+	if t.s.version() >= Version11 {
+		prefix := creditPrefix(r.account(), t.s.assignmentID(r), creditRefunds)
+		t.put(binary.BigEndian.AppendUint64(prefix, t.nextLine(r)), &x)
+	}
+}
+
+// CreditPosition returns what a budget has of its credits at a time. ok is false if it has had none.
+func (m *Machine) CreditPosition(a *Assignment, now int64) (s credit.Position, ok bool, err error) {
 	err = m.readCredits(a.Account, a.ID, now, func(r kv.Reader, x *credit.Change) error {
 		grants, errGrants := newestRows(r, creditPrefix(a.Account, a.ID, creditGrants), latestRows, func(*CreditGrant) bool { return true })
 		debits, errDebits := newestRows(r, creditPrefix(a.Account, a.ID, creditDebits), latestRows, func(*CreditDebit) bool { return true })
+		refunds, errRefunds := newestRows(r, creditPrefix(a.Account, a.ID, creditRefunds), latestRows, func(*credit.Refund) bool { return true })
 		periods, errPeriods := periodsAfter(r, a, x, 0, latestRows)
-		s, ok = x.Standing(now, grants), true
+		s, ok = x.Position(now, grants), true
+		s.LatestRefunds = refunds
 		for _, d := range debits {
-			s.LatestDebits = append(s.LatestDebits, credit.StandingDebit{ID: d.ID, Amount: d.Amount})
+			s.LatestDebits = append(s.LatestDebits, credit.PositionDebit{ID: d.ID, Amount: d.Amount})
 		}
 		s.Overages = map[int64]int64{}
 		for _, p := range periods {
@@ -32,9 +43,9 @@ func (m *Machine) CreditStanding(a *Assignment, now int64) (s credit.Standing, o
 				s.Overages[p.Start] += p.Overage
 			}
 		}
-		return cmp.Or(errGrants, errDebits, errPeriods)
+		return cmp.Or(errGrants, errDebits, errRefunds, errPeriods)
 	})
-	s.Limit, s.IsArchived = m.termsOf(a)
+	m.View(func(v *View) { s.Limit, s.IsArchived = v.termsOf(a) })
 	return s, ok, err
 }
 
@@ -52,11 +63,9 @@ func periodsAfter(r kv.Reader, a *Assignment, x *credit.Change, after int64, lim
 }
 
 // termsOf returns what decides a customer's calls beside its credits.
-func (m *Machine) termsOf(a *Assignment) (limit int64, isArchived bool) {
-	m.View(func(v *View) {
-		e := v.Entity(a.Account, a.Entity)
-		isArchived = e != nil && e.Archived
-	})
+func (v *View) termsOf(a *Assignment) (limit int64, isArchived bool) {
+	e := v.Entity(a.Account, a.Entity)
+	isArchived = e != nil && e.Archived
 	return a.Limit + raisedIn(a.Raises, 0), isArchived
 }
 
@@ -91,12 +100,14 @@ func (v *View) PrepaidBudget(account string, sp Spender, capability string, scop
 	return found
 }
 
-// Shortfall compares a budget with its standing from before the latest restore. Call ReplaysOf first.
-func (m *Machine) Shortfall(a *Assignment, was *credit.Standing, now int64) (s credit.Shortfall, err error) {
+// Shortfall compares a budget with its position from before the latest restore. Call ReplaysOf first.
+func (m *Machine) Shortfall(a *Assignment, was *credit.Position, now int64) (s credit.Shortfall, err error) {
 	var settings Settings
-	m.View(func(v *View) { settings, _ = v.Settings() })
-	next := credit.Sequel{Now: now}
-	next.Limit, next.IsArchived = m.termsOf(a)
+	next := credit.Activity{Now: now}
+	m.View(func(v *View) {
+		settings, _ = v.Settings()
+		next.Limit, next.IsArchived = v.termsOf(a)
+	})
 	err = m.readConsistent(func(r kv.Reader) error {
 		row := creditRow{Num: a.Num, Credits: Credits{Due: Forever, Expires: Forever}}
 		hasCredits, err := getFrom(r, creditsKey(a.Account, a.ID), &row)
@@ -109,8 +120,9 @@ func (m *Machine) Shortfall(a *Assignment, was *credit.Standing, now int64) (s c
 		if err != nil {
 			return err
 		}
-		read := sequelReader{r, a, x, was, &next}
-		if err := cmp.Or(read.calls(now < settings.PeriodsHeldUntil), read.debits(), read.periods(settings.BackupAt), read.grants(settings.BackupAt)); err != nil {
+		read := activityReader{r, a, x, was, &next}
+		isHeld, backupAt := now < settings.PeriodsHeldUntil, settings.BackupAt
+		if err := cmp.Or(read.calls(isHeld, backupAt), read.debits(), read.periods(backupAt), read.grants(backupAt)); err != nil {
 			return err
 		}
 		s = x.Shortfall(was, &next)
@@ -119,17 +131,17 @@ func (m *Machine) Shortfall(a *Assignment, was *credit.Standing, now int64) (s c
 	return s, err
 }
 
-// sequelReader fills in what has followed a standing.
-type sequelReader struct {
+// activityReader fills in what has followed a position.
+type activityReader struct {
 	r    kv.Reader
 	a    *Assignment
 	x    *credit.Change
-	was  *credit.Standing
-	next *credit.Sequel
+	was  *credit.Position
+	next *credit.Activity
 }
 
-// calls reads the journals. Where none has a time for them, all usage beyond the standing's counts as later.
-func (s sequelReader) calls(isHeld bool) error {
+// calls reads the journals. Where none has a time for them, all usage beyond the position's counts as later.
+func (s activityReader) calls(isHeld bool, backupAt int64) error {
 	c := s.x.Checkpoint
 	if c == nil {
 		if isUntouched := isHeld && s.x.Made > 0; !isUntouched {
@@ -140,14 +152,20 @@ func (s sequelReader) calls(isHeld bool) error {
 	if hadNoCredits := c.Journal == 1 && c.UndatedUntil != 0; hadNoCredits {
 		s.next.Calls = max(0, c.Used-s.was.Used)
 	}
-	var refunded int64 // of earlier calls
+	var refunded, repeated, lostInAll int64 // of earlier calls
+	lost := s.was.RefundsAfter(backupAt)
+	for _, amount := range lost {
+		lostInAll += amount
+	}
 	count := func(step *creditStep) {
 		switch line := cmp.Or(step.Call, step.Correction); {
 		case line == nil:
 		case line.CalledAt > s.was.At:
 			s.next.Calls += line.Amount
 		case line.Amount < 0:
-			refunded -= line.Amount
+			part := min(-line.Amount, lost[line.CalledAt])
+			lost[line.CalledAt] -= part
+			refunded, repeated = refunded-line.Amount, repeated+part
 		}
 	}
 	for n := range c.Journal {
@@ -155,17 +173,18 @@ func (s sequelReader) calls(isHeld bool) error {
 			return err
 		}
 	}
-	belowStanding := s.was.Used - (s.x.Used - s.next.Calls) // a repeated refund only brings the usage down to the standing's
-	s.next.Calls -= max(0, min(refunded, belowStanding))
+	belowPosition := s.was.Used - (s.x.Used - s.next.Calls) // a repeated refund only brings the usage down to the position's
+	s.next.Calls -= max(0, min(refunded, belowPosition))
+	s.next.HiddenRefunds = min(refunded, lostInAll) - repeated
 	return nil
 }
 
-// debits reads those that were made after the standing. A repeated one has no earlier time.
-func (s sequelReader) debits() error {
+// debits reads those that were made after the position. A repeated one has no earlier time.
+func (s activityReader) debits() error {
 	isLater := func(d *CreditDebit) bool { return d.CreatedAt > s.was.At }
-	debits, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditDebits), maxSequel, isLater)
+	debits, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditDebits), maxActivity, isLater)
 	for _, d := range debits {
-		if s.was.HasHad(credit.StandingDebit{ID: d.ID, Amount: d.Amount}, d.Seq) {
+		if s.was.HasHad(credit.PositionDebit{ID: d.ID, Amount: d.Amount}, d.Seq) {
 			s.next.Repeat = max(s.next.Repeat, d.CreatedAt)
 		} else {
 			s.next.Debited += d.Amount
@@ -175,8 +194,8 @@ func (s sequelReader) debits() error {
 }
 
 // periods reads those that have ended after a time.
-func (s sequelReader) periods(after int64) error {
-	periods, err := periodsAfter(s.r, s.a, s.x, after, maxSequel)
+func (s activityReader) periods(after int64) error {
+	periods, err := periodsAfter(s.r, s.a, s.x, after, maxActivity)
 	for _, p := range periods {
 		if p.End > s.was.At {
 			s.next.Periods = append(s.next.Periods, p)
@@ -187,10 +206,10 @@ func (s sequelReader) periods(after int64) error {
 	return err
 }
 
-// grants reads those from a time on, and the standing's live ones.
-func (s sequelReader) grants(from int64) error {
+// grants reads those from a time on, and the position's live ones.
+func (s activityReader) grants(from int64) error {
 	isRecent := func(g *CreditGrant) bool { return g.CreatedAt >= from }
-	grants, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditGrants), maxSequel, isRecent)
+	grants, err := newestRows(s.r, creditPrefix(s.a.Account, s.a.ID, creditGrants), maxActivity, isRecent)
 	if err != nil {
 		return err
 	}
@@ -245,7 +264,7 @@ func (m *Machine) ReplaysOf(budgets []*Assignment, seriesSince int64) (all []Clo
 const maxReturnRounds = 32
 
 // MakeWhole has a budget granted what it is short of, and returns its last comparison. Call ReplaysOf first.
-func (m *Machine) MakeWhole(a *Assignment, was *credit.Standing, now func() int64, propose func(Body) error) (s credit.Shortfall, err error) {
+func (m *Machine) MakeWhole(a *Assignment, was *credit.Position, now func() int64, propose func(Body) error) (s credit.Shortfall, err error) {
 	for round := 0; ; round++ {
 		if s, err = m.Shortfall(a, was, now()); err != nil || len(s.Lots) == 0 || round == maxReturnRounds {
 			return s, err
@@ -259,7 +278,7 @@ func (m *Machine) MakeWhole(a *Assignment, was *credit.Standing, now func() int6
 	}
 }
 
-// returnOf returns the grant that gives a budget back one lot of a shortfall, as of a standing's time. returned is what it
+// returnOf returns the grant that gives a budget back one lot of a shortfall, as of a position's time. returned is what it
 // has got so far. That is in the id, so of two comparisons at once, only one grants.
 func returnOf(a *Assignment, lot credit.Lot, at, returned int64) GrantCredits {
 	terms := CreditTerms{Amount: lot.Remaining, Priority: lot.Priority, Reason: "Restored credits"}

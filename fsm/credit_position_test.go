@@ -136,8 +136,8 @@ func (s subscriber) prepaid() (a *Assignment) {
 	return a
 }
 
-// makeWhole does what the control plane does with a standing.
-func (s subscriber) makeWhole(was *credit.Standing) (short credit.Shortfall, given int64) {
+// makeWhole does what the control plane does with a position.
+func (s subscriber) makeWhole(was *credit.Position) (short credit.Shortfall, given int64) {
 	replays, err := s.m.ReplaysOf([]*Assignment{s.prepaid()}, 0)
 	for _, replay := range replays {
 		s.must(replay)
@@ -163,19 +163,19 @@ func (s subscriber) closedPeriods() []ClosedPeriod {
 	return rows
 }
 
-// position returns what a customer has once any pause has ended, less the overage of the periods that have ended after a time.
-func (s subscriber) position(after int64) int64 {
+// netBalance returns what a customer has once any pause has ended, less the overage of the periods that have ended after a time.
+func (s subscriber) netBalance(after int64) int64 {
 	if p := s.at(s.now).Credits.Plan; p != nil && p.Paused {
 		s.try(PutPlans{Account: "acme", Items: []PlanPut{withOverage(p.Choice.Plan)}})
 	}
 	b := s.at(s.now)
-	position := b.Credits.NetAmount() - b.Used + b.Credits.Withheld()
+	balance := b.Credits.NetAmount() - b.Used + b.Credits.Withheld()
 	for _, row := range s.closedPeriods() {
 		if row.End > after {
-			position -= row.Overage
+			balance -= row.Overage
 		}
 	}
-	return position
+	return balance
 }
 
 // The judge is a cluster that was never lost.
@@ -186,14 +186,16 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 	for seed := *firstRestore; seed < *firstRestore+uint64(suite.Size(40, 500)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			lost, restored := newSubscriber(t), newSubscriber(t)
-			l := &life{Rand: rand.New(rand.NewPCG(seed, 137)), subscriber: lost, grants: []string{"welcome"}, calls: []string{"first"}, raises: []string{""}}
+			l := &life{Rand: rand.New(rand.NewPCG(seed, 137)), subscriber: lost, grants: []string{"welcome"}, calls: []string{"first", "second"}, raises: []string{""}}
 			both := func(step func(subscriber)) { step(lost); step(restored) }
 			both(func(s subscriber) {
 				s.grant(CreditTerms{ID: "welcome", Amount: 300, Priority: DefaultCreditPriority})
 				if seed%5 != 0 {
 					s.put(withOverage("pro"))
 				}
-				s.call("first", s.now, 200)
+				s.call("first", s.now, 150)
+				s.now += minute
+				s.call("second", s.now, 50)
 				s.must(Tick{})
 			})
 
@@ -225,7 +227,7 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			lost.now += minute + l.Int64N(12*dayMS)
 			lost.must(Tick{})
 			lost.serve(2 * credit.CloseWait)
-			was, _, err := lost.m.CreditStanding(lost.prepaid(), lost.now)
+			was, _, err := lost.m.CreditPosition(lost.prepaid(), lost.now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -236,13 +238,19 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 			lost.must(Tick{})
 			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
 			var live []func()
+			var mayLapse int64 // a new refund is given back also if it returns to credits that have ended
 			for n := range l.IntN(3) {
-				id, amount, what := fmt.Sprint("live", n), 1+l.Int64N(400), l.oneOf([]string{"call", "call", "sale", "debit"})
+				id, amount, what := fmt.Sprint("live", n), 1+l.Int64N(400), l.oneOf([]string{"call", "call", "sale", "debit", "refund"})
+				if what == "refund" {
+					mayLapse = 50
+				}
 				live = append(live, func() {
 					both(func(s subscriber) {
 						switch s.now += minute; what {
 						case "sale":
 							s.grant(CreditTerms{ID: id, Amount: amount, Priority: DefaultCreditPriority})
+						case "refund":
+							s.try(Correct{Account: "acme", Items: []Correction{{ID: "new", Event: "second", Kind: KindVoid}}})
 						case "debit":
 							s.debit(id, 700+amount, "") // unlike any earlier one
 						default:
@@ -268,13 +276,13 @@ func TestAfterARestoreEachCustomerIsWholeOrListed(t *testing.T) {
 
 			all, short = all+1, short+int(min(given, 1))
 			hasRenewed := slices.ContainsFunc(was.Lots, func(l credit.Lot) bool { return l.Until != 0 && l.Until <= lost.now })
-			want, got := lost.position(was.At), restored.position(was.At)
+			want, got := lost.netBalance(was.At), restored.netBalance(was.At)
 			switch {
 			case len(found.Problems) > 0:
 				listed++
 			case got < want:
 				t.Errorf("the customer has %d for %d, and is not listed", got, want)
-			case got > want && found.Gained == 0 && !hasRenewed:
+			case got > want+mayLapse && found.Gained == 0 && !hasRenewed:
 				t.Errorf("the customer has %d for %d, and is not listed as having gained", got, want)
 			case restored.prepaid().Limit+restored.at(restored.now).Raised < lost.prepaid().Limit+lost.at(lost.now).Raised:
 				t.Error("its own limit is lower, and it is not listed")
@@ -311,6 +319,7 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 		"nothing since":              {true, func(subscriber) {}, 800},
 		"a sale since":               {true, func(s subscriber) { s.grant(CreditTerms{ID: "new", Amount: 70}) }, 800},
 		"a new refund":               {true, func(s subscriber) { s.refund("first"); s.refund("second") }, 500},
+		"only a new refund":          {true, func(s subscriber) { s.refund("second") }, 600},
 		"the refund is repeated":     {true, func(s subscriber) { s.refund("first") }, 500},
 		"calls before any credits":   {false, func(s subscriber) { s.call("live", s.now, 400) }, 800},
 		"no credits, and none since": {false, func(subscriber) {}, 800},
@@ -321,6 +330,7 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 				if c.hasCredits {
 					s.grant(CreditTerms{ID: "welcome", Amount: 2000})
 					s.call("first", s.now, 300)
+					s.now += minute
 					s.call("second", s.now, 200)
 				}
 			}
@@ -331,12 +341,13 @@ func TestOnlyWhatTheRestoreHasLostIsGivenBack(t *testing.T) {
 				lost.grant(CreditTerms{ID: "more", Amount: 300})
 			}
 			lost.grant(CreditTerms{ID: "pack", Amount: 500})
-			was, _, _ := lost.m.CreditStanding(lost.prepaid(), lost.now)
+			was, _, _ := lost.m.CreditPosition(lost.prepaid(), lost.now)
 			restored.now = lost.now + minute
 			restored.must(Restore{ClusterID: "second", Node: "m", InDoubt: DoubtFreed})
 			restored.restoreInPlace() // another customer has credits
 			c.afterwards(restored)
-			if found, given := restored.makeWhole(&was); given != c.want || found.Gained != 0 {
+			found, given := restored.makeWhole(&was)
+			if given != c.want || found.Gained != 0 || slices.Contains(found.Problems, credit.LostRefund) != (name == "only a new refund") {
 				t.Errorf("%d are given back, want %d: %+v", given, c.want, found)
 			}
 			restored.grant(CreditTerms{ID: "pack", Amount: 500})

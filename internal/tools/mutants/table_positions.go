@@ -1,9 +1,9 @@
 package main
 
-// standingBugs break what keeps a customer whole through a restore.
-var standingBugs = []bug{
+// positionBugs break what keeps a customer whole through a restore.
+var positionBugs = []bug{
 	{
-		name:   "standing: calls since count as a shortfall",
+		name:   "position: calls since count as a shortfall",
 		breaks: "a customer gets its calls for nothing",
 		file:   "fsm/credit/shortfall.go",
 		old:    "taken := next.Calls + next.Debited",
@@ -12,7 +12,7 @@ var standingBugs = []bug{
 		in:     "fsm",
 	},
 	{
-		name:   "standing: a sale since hides a shortfall",
+		name:   "position: a sale since hides a shortfall",
 		breaks: "a customer is worse off after a restore",
 		file:   "fsm/credit/shortfall.go",
 		old:    "then -= g.Granted - g.Expired - g.Voided",
@@ -21,7 +21,7 @@ var standingBugs = []bug{
 		in:     "fsm",
 	},
 	{
-		name:   "standing: a second comparison grants again",
+		name:   "position: a second comparison grants again",
 		breaks: "a shortfall is given back twice",
 		file:   "fsm/credit/shortfall.go",
 		old:    "done := s.Returned",
@@ -30,7 +30,15 @@ var standingBugs = []bug{
 		in:     "fsm",
 	},
 	{
-		name:   "standing: a period is named after its budget",
+		name:   "position: a new refund hides a lost one",
+		breaks: "a customer is worse off after a restore",
+		file:   "fsm/credit_position.go",
+		old:    "min(refunded, lostInAll) - repeated",
+		new:    "min(refunded, lostInAll, repeated) - repeated",
+		test:   "TestOnlyWhatTheRestoreHasLostIsGivenBack",
+	},
+	{
+		name:   "position: a period is named after its budget",
 		breaks: "a period is invoiced twice",
 		file:   "fsm/plan_read.go",
 		old:    `p.Series != "" && p.End > p.Start`,
@@ -38,7 +46,7 @@ var standingBugs = []bug{
 		test:   "TestAPeriodsIDFollowsFromItsCustomerAndStart",
 	},
 	{
-		name:   "standing: only repeated sales are replayed",
+		name:   "position: only repeated sales are replayed",
 		breaks: "a finished month loses its revenue",
 		file:   "fsm/credit_repeat.go",
 		old:    "c.HasRepeats || t.s.version() >= Version11",

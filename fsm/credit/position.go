@@ -2,23 +2,24 @@ package credit
 
 import "slices"
 
-// Standing is what a customer had at one time.
-type Standing struct {
+// Position is what a customer had at one time.
+type Position struct {
 	At      int64
 	Balance int64  // with what a pause withholds; negative: an overdraft
 	Used    int64  // of the budget
 	Debits  uint64 // how many there have been
 	Lots    []Lot
-	Plan    *PlanStanding // nil: it has never had one
+	Plan    *PlanPosition // nil: it has never had one
 
-	LatestDebits []StandingDebit
-	Overages     map[int64]int64 // of its latest periods that have had some, by their starts
+	LatestDebits  []PositionDebit
+	LatestRefunds []Refund
+	Overages      map[int64]int64 // of its latest periods that have had some, by their starts
 
 	Limit      int64 // the budget's own, with its raises: a permitted overdraft
 	IsArchived bool
 }
 
-// Lot is a grant in a Standing.
+// Lot is a grant in a Position.
 type Lot struct {
 	ID       string
 	Priority int
@@ -29,24 +30,42 @@ type Lot struct {
 	Remaining, Granted, Expired int64
 }
 
-// StandingDebit is a debit in a Standing.
-type StandingDebit struct {
+// PositionDebit is a debit in a Position.
+type PositionDebit struct {
 	ID     string
 	Amount int64
 }
 
-// HasHad reports whether a debit of the restored cluster, with its number, repeats one of the standing's. People may give
+// Refund is what a correction has given back of a call. The call's time identifies it through a restore.
+type Refund struct {
+	At       int64 `msgpack:"t"`
+	CalledAt int64 `msgpack:"c"`
+	Amount   int64 `msgpack:"a"`
+}
+
+// RefundsAfter adds up the refunds from a time on, by the time of their calls.
+func (s *Position) RefundsAfter(at int64) map[int64]int64 {
+	byCall := map[int64]int64{}
+	for _, r := range s.LatestRefunds {
+		if r.At >= at {
+			byCall[r.CalledAt] += r.Amount
+		}
+	}
+	return byCall
+}
+
+// HasHad reports whether a debit of the restored cluster, with its number, repeats one of the position's. People may give
 // a repeat another id.
-func (s *Standing) HasHad(d StandingDebit, seq uint64) bool {
+func (s *Position) HasHad(d PositionDebit, seq uint64) bool {
 	isTooOld := seq+uint64(len(s.LatestDebits)) <= s.Debits
-	return isTooOld || slices.ContainsFunc(s.LatestDebits, func(o StandingDebit) bool {
+	return isTooOld || slices.ContainsFunc(s.LatestDebits, func(o PositionDebit) bool {
 		takesItsPlace := o.Amount == d.Amount && seq <= s.Debits
 		return o.ID == d.ID || takesItsPlace
 	})
 }
 
-// PlanStanding is a plan in a Standing.
-type PlanStanding struct {
+// PlanPosition is a plan in a Position.
+type PlanPosition struct {
 	Plan         string
 	Quantity     int64
 	Paused       bool
@@ -58,9 +77,9 @@ type PlanStanding struct {
 	RollOver      int64 // the most that stays then
 }
 
-// Standing returns that of a change which has caught up with a time. latest are some of its grants, live or not.
-func (x *Change) Standing(at int64, latest []CreditGrant) Standing {
-	s := Standing{At: at, Balance: x.owned(), Used: x.Used, Debits: x.Debits}
+// Position returns that of a change which has caught up with a time. latest are some of its grants, live or not.
+func (x *Change) Position(at int64, latest []CreditGrant) Position {
+	s := Position{At: at, Balance: x.owned(), Used: x.Used, Debits: x.Debits}
 	for _, g := range x.Grants {
 		s.Lots = append(s.Lots, Lot{
 			ID: g.ID, Priority: g.Priority, OfPlan: g.OfPlan, Renews: g.WillRenew() && !g.OfPlan, Until: g.Until,
@@ -73,7 +92,7 @@ func (x *Change) Standing(at int64, latest []CreditGrant) Standing {
 		}
 	}
 	if p := x.Plan; p != nil {
-		s.Plan = &PlanStanding{
+		s.Plan = &PlanPosition{
 			Plan: p.Choice.Plan, Quantity: p.Choice.Quantity, Paused: p.Paused, OverageLimit: p.OverageLimit,
 			End: p.Period.End, Granted: p.Period.Granted + x.ungranted(), NextAllowance: p.Next.Grant, RollOver: p.Next.RollOver,
 		}
@@ -105,14 +124,14 @@ func (x *Change) ownedOf(g *CreditGrant) int64 {
 	return g.Remaining
 }
 
-func (s *Standing) lot(id string) *Lot {
+func (s *Position) lot(id string) *Lot {
 	if i := slices.IndexFunc(s.Lots, func(l Lot) bool { return l.ID == id }); i >= 0 {
 		return &s.Lots[i]
 	}
 	return nil
 }
 
-func (s *Standing) allowanceLeft() (sum int64) {
+func (s *Position) allowanceLeft() (sum int64) {
 	for _, l := range s.Lots {
 		if l.OfPlan {
 			sum += l.Remaining

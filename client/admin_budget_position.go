@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// CreditStanding is what one budget had of its credits at one time. After a restore, it shows what is missing.
-type CreditStanding struct {
+// CreditPosition is what one budget had of its credits at one time. After a restore, it shows what is missing.
+type CreditPosition struct {
 	Cluster    string     `json:"cluster" minLength:"1" maxLength:"128"`
 	IDsSince   *time.Time `json:"ids_since,omitempty" doc:"when the cluster reached version 11, whose ids a period has if it opened later"`
 	Account    string     `json:"account" minLength:"1" maxLength:"128"`
@@ -24,27 +24,35 @@ type CreditStanding struct {
 	Used      int64           `json:"used" minimum:"0" doc:"since the budget was created"`
 	Overdraft int64           `json:"overdraft_limit,omitempty" doc:"the budget's own limit, with its raises"`
 	Debits    uint64          `json:"debits,omitempty" doc:"how many it has had"`
-	Grants    []StandingGrant `json:"grants" nullable:"false" maxItems:"200" doc:"the live grants, and the latest of those that have ended"`
-	Plan      *StandingPlan   `json:"plan,omitempty"`
+	Grants    []PositionGrant `json:"grants" nullable:"false" maxItems:"200" doc:"the live grants, and the latest of those that have ended"`
+	Plan      *PositionPlan   `json:"plan,omitempty"`
 
-	LatestDebits []StandingDebit   `json:"latest_debits,omitempty" maxItems:"200"`
-	Overages     []StandingOverage `json:"overages,omitempty" maxItems:"200" doc:"of its latest closed periods"`
+	LatestDebits  []PositionDebit   `json:"latest_debits,omitempty" maxItems:"200"`
+	LatestRefunds []PositionRefund  `json:"latest_refunds,omitempty" maxItems:"200"`
+	Overages      []PositionOverage `json:"overages,omitempty" maxItems:"200" doc:"of its latest closed periods"`
 }
 
-// StandingDebit is a debit in a CreditStanding.
-type StandingDebit struct {
+// PositionDebit is a debit in a CreditPosition.
+type PositionDebit struct {
 	ID     string `json:"id"`
 	Amount int64  `json:"amount"`
 }
 
-// StandingOverage is the overage of a period in a CreditStanding.
-type StandingOverage struct {
+// PositionRefund is what a correction has given back of a call, in a CreditPosition.
+type PositionRefund struct {
+	At       time.Time `json:"at"`
+	CalledAt time.Time `json:"called_at"`
+	Amount   int64     `json:"amount" minimum:"0" maximum:"1000000000000000000"`
+}
+
+// PositionOverage is the overage of a period in a CreditPosition.
+type PositionOverage struct {
 	Start   time.Time `json:"start"`
 	Overage int64     `json:"overage" minimum:"0"`
 }
 
-// StandingGrant is a grant in a CreditStanding.
-type StandingGrant struct {
+// PositionGrant is a grant in a CreditPosition.
+type PositionGrant struct {
 	ID        string     `json:"id"`
 	Priority  int        `json:"priority" minimum:"0" maximum:"100"`
 	OfPlan    bool       `json:"of_plan,omitempty"`
@@ -56,8 +64,8 @@ type StandingGrant struct {
 	Expired   int64      `json:"expired,omitempty" minimum:"0"`
 }
 
-// StandingPlan is the plan in a CreditStanding.
-type StandingPlan struct {
+// PositionPlan is the plan in a CreditPosition.
+type PositionPlan struct {
 	Plan          string    `json:"plan" doc:"empty: it is cancelled"`
 	Quantity      int64     `json:"quantity"`
 	Paused        bool      `json:"paused,omitempty"`
@@ -70,7 +78,7 @@ type StandingPlan struct {
 
 // BalanceComparison is the body of POST /v1/cluster/compare-balances.
 type BalanceComparison struct {
-	Standings []CreditStanding `json:"standings" minItems:"1" maxItems:"1000" doc:"from the cluster that the backup was of, read after the backup"`
+	Positions []CreditPosition `json:"positions" minItems:"1" maxItems:"1000" doc:"from the cluster that the backup was of, read after the backup"`
 	DryRun    bool             `json:"dry_run,omitempty" doc:"grant nothing"`
 }
 
@@ -84,16 +92,16 @@ type BalanceDifference struct {
 	Returned int64  `json:"returned,omitempty" doc:"what it has been given back, by this request or an earlier one; in a dry run, would be"`
 	Gained   int64  `json:"gained,omitempty" doc:"what it has more than before, and keeps"`
 	Missing  int64  `json:"missing,omitempty" doc:"what it is short of, and cannot be given"`
-	Problem  string `json:"problem,omitempty" enum:"no_customer,no_budget,grant_refused,archived,other_plan,more_overage,no_renewal,lower_limit,earlier_expiry" doc:"the first reason why it may not be whole; absent: it is"`
+	Problem  string `json:"problem,omitempty" enum:"no_customer,no_budget,grant_refused,archived,other_plan,more_overage,lost_refund,no_renewal,lower_limit,earlier_expiry" doc:"the first reason why it may not be whole; absent: it is"`
 	Detail   string `json:"detail,omitempty" doc:"each reason and its remedy, in words"`
 }
 
-// CreditStandings lists the standing of each of an account's budgets that has had credits.
-func (a *Admin) CreditStandings(ctx context.Context, account string, f AssignmentFilter) iter.Seq2[CreditStanding, error] {
-	return pages[CreditStanding](ctx, a, accountPath(account)+"/credit-standings", f.query())
+// CreditPositions lists the position of each of an account's budgets that has had credits.
+func (a *Admin) CreditPositions(ctx context.Context, account string, f AssignmentFilter) iter.Seq2[CreditPosition, error] {
+	return pages[CreditPosition](ctx, a, accountPath(account)+"/credit-positions", f.query())
 }
 
-// CompareBalances compares a restored cluster with standings from before, and gives back what customers are short of. It is
+// CompareBalances compares a restored cluster with positions from before, and gives back what customers are short of. It is
 // safe to repeat.
 func (a *Admin) CompareBalances(ctx context.Context, c BalanceComparison) ([]BalanceDifference, error) {
 	var out List[BalanceDifference]
