@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"math"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm/credit"
 	"github.com/bursar-dev/bursar/internal/test/suite"
 )
 
@@ -55,6 +57,59 @@ func TestAPeriodEarnsWhatIsUsedAtOnePriceAndDefersTheRest(t *testing.T) {
 				t.Fatalf("seed %d, step %d: %d of %d credits are used, and the books have %+v; want %.0f earned", seed, step, used, credits, m, want)
 			}
 		}
+	}
+}
+
+// The judge keeps the two kinds of credits apart, and spends those of the first period first.
+func TestCreditsThatRollOverKeepTheirPrice(t *testing.T) {
+	for seed := range uint64(suite.Size(20, 500)) {
+		dice := rand.New(rand.NewPCG(seed, 1))
+		s := newSubscriber(t)
+		s.catalog["pro"].Price, s.catalog["max"].Price = priceOf(1+dice.Int64N(1e8)), priceOf(1e8+dice.Int64N(1e9))
+		wish := onPlan("pro")
+		s.put(wish)
+		first, firstUsed, firstTotal := s.now, 1+dice.Int64N(999), s.catalog["pro"].Price.Millionths
+		s.pay(firstUsed)
+		s.renew()
+		s.serve(2 * credit.CloseWait)
+		rolled := min(400, 1000-firstUsed)
+		var used int64
+		var refunds []func()
+		for step := range 12 {
+			own := s.catalog[wish.Request.Choice.Plan].Amount
+			switch kind := dice.IntN(8); {
+			case kind <= 2 && used < rolled+own && !wish.Request.Paused:
+				amount := 1 + dice.Int64N(min(500, rolled+own-used))
+				line := s.pay(amount)
+				used, refunds = used+amount, append(refunds, func() { s.refund(line); used -= amount })
+			case kind == 3 && len(refunds) > 0:
+				refunds[0]()
+				refunds = refunds[1:]
+			case kind == 4 && !wish.Request.Paused:
+				wish.Request.Choice.Plan, own = "max", s.catalog["max"].Amount
+				s.put(wish)
+			case kind == 5:
+				wish.Request.Paused = !wish.Request.Paused
+				s.put(wish)
+			case kind == 6:
+				s.state(s.now, dice.Int64N(2e9))
+			case kind == 7:
+				firstTotal = dice.Int64N(2e9)
+				s.state(first, firstTotal)
+			}
+			m := s.money()
+			for _, g := range s.books(first) {
+				m.Add(g.Money)
+			}
+			firstPrice, ownPrice := float64(firstTotal)/1000, float64(m.Sold-firstTotal)/float64(own)
+			earned := firstPrice*float64(firstUsed+min(used, rolled)) + ownPrice*float64(max(0, used-rolled))
+			lapsed := firstPrice * float64(1000-firstUsed-rolled)
+			if math.Abs(float64(m.Earned)-earned) > 20 || math.Abs(float64(m.Lapsed)-lapsed) > 20 {
+				t.Fatalf("seed %d, step %d: %d rolled over and %d are used, and the books have %+v; want %.0f earned and %.0f lapsed", seed, step, rolled, used, m, earned, lapsed)
+			}
+		}
+		s.renew()
+		sound(t, s.m)
 	}
 }
 

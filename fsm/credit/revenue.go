@@ -88,6 +88,7 @@ type grantBooks struct {
 	Deferred int64           `msgpack:"d,omitempty"`
 	Rate     creditRate      `msgpack:"r"`           // of its latest sale; see sell and sellInPeriod
 	Earlier  *creditRate     `msgpack:"e,omitempty"` // of a plan's period before
+	Rolled   *creditRate     `msgpack:"o,omitempty"` // of the credits that have rolled over; see plan_rolled_over.go
 }
 
 // Movements returns the sums of the grant's whole life.
@@ -144,12 +145,17 @@ func (x *Change) bookGrant(g *CreditGrant) {
 			books.Withheld += l.Amount
 		}
 	}
-	books.Deferred = books.Rate.of(g.Remaining + books.Withheld)
+	held := g.Remaining + books.Withheld
+	books.Deferred = books.worth(0, held)
 	g.Books = books
 
 	credits := books.Booked.Minus(was.Booked)
 	takenBack := credits.Debited + credits.Voided - (books.Withheld - was.Withheld)
-	money := Revenue{Earned: books.Rate.of(credits.Used), Lapsed: books.Rate.of(credits.Expired), TakenBack: books.Rate.of(takenBack)}
+	money := Revenue{ // usage has come first, and then expiry
+		Earned:    books.worth(held+takenBack+credits.Expired, credits.Used),
+		Lapsed:    books.worth(held+takenBack, credits.Expired),
+		TakenBack: books.worth(held, takenBack),
+	}
 	switch rounding := was.Deferred + money.Sum() - books.Deferred; {
 	case credits.Used != 0:
 		money.Earned += rounding
@@ -159,9 +165,11 @@ func (x *Change) bookGrant(g *CreditGrant) {
 		money.TakenBack += rounding
 	}
 	x.post(books.Rate.GrantAccount, credits, money)
-	if x.HasOnePrice && g.OfPlan && 0 < credits.Debited && credits.Debited < books.Rate.Credits { // they share in no later price
-		books.Rate.Money -= books.Rate.of(credits.Debited)
-		books.Rate.Credits -= credits.Debited
+	debited := books.ownAmong(held, credits.Debited)
+	keepsRate := debited < books.Rate.Credits || books.Rolled != nil
+	if x.HasOnePrice && g.OfPlan && debited > 0 && keepsRate { // they share in no later price
+		books.Rate.Money -= books.Rate.of(debited)
+		books.Rate.Credits -= debited
 	}
 }
 
@@ -182,10 +190,13 @@ func (x *Change) unearn(g *CreditGrant, spent int64) {
 	if !x.KeepsRevenue || g.Books == nil || spent == 0 {
 		return
 	}
+	if g.Books.Rolled != nil { // what the debit has taken of the rest decides which credits are the spent ones
+		x.bookGrant(g)
+	}
 	spent = max(0, min(spent, g.Used-g.Books.Unearned))
 	g.Books = new(*g.Books)
 	g.Books.Unearned, x.Unearned = g.Books.Unearned+spent, x.Unearned+spent
-	worth := g.Books.Rate.of(spent)
+	worth := g.Books.worth(0, spent)
 	x.post(g.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: -worth, TakenBack: worth})
 }
 
@@ -194,7 +205,7 @@ func (x *Change) earnAgain(g *CreditGrant, paid int64) {
 	forUsage := max(0, min(paid, x.Unearned-x.Owed))
 	x.Unearned -= forUsage
 	if x.KeepsRevenue && g.Books != nil {
-		worth := g.Books.Rate.of(forUsage)
+		worth := g.Books.worth(g.Remaining, forUsage)
 		x.post(g.Books.Rate.GrantAccount, CreditMovements{}, Revenue{Earned: worth, TakenBack: -worth})
 	}
 }

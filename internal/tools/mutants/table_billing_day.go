@@ -111,6 +111,15 @@ var billingDayBugs = []bug{
 		in:     "enforcer",
 	},
 	{
+		name:   "billing day: rolled-over credits take the new period's price",
+		breaks: "revenue is earned in the wrong month",
+		file:   "fsm/credit/plan_money.go",
+		old:    "g.keepRolledPrice(before, amount, price)",
+		new:    "",
+		test:   "TestCreditsThatRollOverKeepTheirPrice",
+		in:     "fsm",
+	},
+	{
 		name:   "billing day: an extended period has its limits twice",
 		breaks: "a limit is spent twice in one period",
 		file:   "fsm/credit/plan.go",
