@@ -129,6 +129,7 @@ type CheckResponse struct {
 	ConcurrencyLimited bool `json:"concurrency_limited,omitempty"` // the rate limit that has refused is a concurrency limit
 	EstimateLimited    bool `json:"estimate_limited,omitempty"`    // it counts estimates, so a settlement may make room
 	Foreign            bool `json:"foreign,omitempty"`             // what has refused is outside the key's own part of the tree: show its holder nothing of it
+	AboveCustomer      bool `json:"above_customer,omitempty"`      // what has refused is above the call's customer: show the customer nothing of it
 	Ample              bool `json:"ample,omitempty"`               // with OnExpiry: the budgets have 1,000 such calls left, so a larger reservation would refuse nobody
 
 	// OutputLimitReserved says that the budgets have reserved the check's OutputLimit, so they refuse no growth up to it.
@@ -144,7 +145,7 @@ type CheckResponse struct {
 	ObservedGuardrails []string    `json:"observed_guardrails,omitempty"` // ids of those that only observing policies name
 	ToolLists          []ToolLists `json:"tool_lists,omitempty"`          // if the check's Tool is SERVER/ alone: those that policies enforce
 
-	RequestURL string `json:"request_url,omitempty"` // where the member whose key was refused can request more
+	RequestURL string `json:"request_url,omitempty"` // where the member whose key was refused can ask for more
 	Help       string `json:"help,omitempty"`        // the account's own help text and link, with which Message ends
 	Fallback   string `json:"fallback,omitempty"`    // a budget for some models has refused, and a policy names this model to try
 

@@ -17,27 +17,41 @@ func RefusalMessage(why *CheckResponse) string {
 	return explainRefusal(why) + " " + why.Help
 }
 
+// keyRulesPrefix begins the generated id of the policy in which the console keeps the rules of one key.
+const keyRulesPrefix = "rules-key_"
+
+// serviceLimitReached is all that a vendor's customer learns of the vendor's own budget.
+const serviceLimitReached = "A spending limit of this service has been reached."
+
 func explainRefusal(why *CheckResponse) string {
 	d := why.DeniedBy
 	mayBeToken := why.Code == CodeKeyUnknown || why.Code == CodeKeyExpired
 	isAboutModel := why.Code == CodeModelBlocked || why.Code == CodeTierBlocked
+	hidesPolicy := isAboutModel || why.AboveCustomer // a vendor's customers read this, and the policy's id is the vendor's
+	isByPolicy := d == nil && why.Policy != "" && why.Detail != ""
 	switch {
 	case why.Detail == stillReservedAhead:
 		return stillReservedAhead
 	case why.Foreign: // the key's holder may not read that entity
-		return "A limit or a policy of an entity that this request names refuses it."
-	case isAboutModel && why.Detail != "": // a vendor's customers read this, and the policy's id is the vendor's
+		return "This request names somebody else, whose budget or policy refuses it."
+	case d != nil && why.AboveCustomer:
+		return serviceLimitReached
+	case hidesPolicy && why.Detail != "":
 		return "This call is refused: " + why.Detail + "."
-	case d == nil && why.Policy != "" && why.Detail != "":
+	case isByPolicy && strings.HasPrefix(why.Policy, keyRulesPrefix):
+		return "This key's rules refuse this call: " + why.Detail + "."
+	case isByPolicy:
 		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
 	case why.Code == CodeKeyDisabled && why.Detail != "":
 		return "This API key is disabled, because " + why.Detail + "."
 	case why.Code == CodeMemberBlocked && why.Detail != "":
 		return "This call is refused, because " + why.Detail + "."
+	case why.Code == CodeEntityArchived && why.Detail != "":
+		return "This call is refused, because " + why.Detail + "."
 	case mayBeToken && why.Detail != "":
 		return "This token is refused: " + why.Detail + "."
 	case why.Code == CodeTooManySubjects && why.Detail != "":
-		return "Too many subjects to give this request a budget: " + why.Detail + "."
+		return "Too many tag values to give this request a budget: " + why.Detail + "."
 	case d == nil && why.Code == CodeModelUnpriced && why.Detail != "":
 		return why.Detail
 	case d == nil:
@@ -60,8 +74,8 @@ var reasons = map[Code]string{
 	CodeKeyExpired:     "This API key has expired.",
 	CodeKeyDisabled:    "This API key is disabled.",
 	CodeAccountFrozen:  "The account is frozen.",
-	CodeEntityArchived: "The entity that this request is for is archived.",
-	CodeEntityUnknown:  "None of the entities that this request names exists. Create the entity first, or name its customer beside it.",
+	CodeEntityArchived: "This call is refused, because it is charged to something that is archived.",
+	CodeEntityUnknown:  "Nothing that this request names exists. Create it first, or name its customer beside it.",
 	CodeModelBlocked:   "This API key may not use this model.",
 	CodeTierBlocked:    "This API key may not use this service tier.",
 	CodeToolBlocked:    "This API key may not use this tool.",
@@ -81,7 +95,7 @@ var budgetPeriods = map[string]string{
 func explainBudget(why *CheckResponse) string {
 	d := why.DeniedBy
 	if d.Capability == "usd" && len(why.Derived) > 0 { // who pays in credits does not learn the cost
-		return "A spending limit of this service has been reached."
+		return serviceLimitReached
 	}
 	if d.CreditRemaining != nil {
 		return explainCredits(why)
@@ -99,7 +113,7 @@ func explainBudget(why *CheckResponse) string {
 	}
 	// A stream that is cut has used what it holds.
 	used, reserved := d.Used+d.Own, d.Reserved-d.Own
-	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(used), why.limit(d.Limit))
+	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), why.used(used), why.limit(d.Limit))
 	if reserved > 0 {
 		s += ", and " + amount(reserved) + " reserved"
 	}
@@ -123,7 +137,7 @@ func explainBudget(why *CheckResponse) string {
 		return s + " " + why.Detail
 	}
 	if why.RequestURL != "" {
-		s += " Request more: " + why.RequestURL
+		s += " Ask for more: " + why.RequestURL
 	}
 	return s
 }
@@ -194,6 +208,19 @@ func roundedUp(capability string, n int64) int64 {
 	}
 	unit := dollarStep(n)
 	return max(n, (n-1)/unit*unit+unit) // the largest amounts would overflow
+}
+
+// used words what a budget has used. Dollars below the limit get the digits that keep them from rounding up to it.
+func (r *CheckResponse) used(n int64) string {
+	d := r.DeniedBy
+	rounded := roundedUp(d.Capability, n)
+	if n >= d.Limit || rounded < d.Limit {
+		return r.amount(rounded)
+	}
+	for step := max(1, dollarStep(n)/100); rounded >= d.Limit; step /= 10 { // a step of 1 gives n itself
+		rounded = (n + step - 1) / step * step
+	}
+	return r.limit(rounded)
 }
 
 // amount is FormatAmount, for the budget that has refused. Nodes of 0.6.0 give only a derived capability's decimals.

@@ -12,7 +12,7 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 	const cent = 10_000_000
 	midnight := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for want, change := range map[string]func(why *CheckResponse, d *Denial){
-		"Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.061. Request more: https://b.test/": func(why *CheckResponse, _ *Denial) {
+		"Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.061. Ask for more: https://b.test/": func(why *CheckResponse, _ *Denial) {
 			why.RequestURL = "https://b.test/"
 		},
 		"Monthly budget exceeded for cost center c-7: $19.94 of $20.00 used, and $0.0000011 reserved. It resets on 2027-01-01 at 00:00 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
@@ -36,7 +36,22 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 		"Daily budget exceeded for key laptop: 9.95 eur of 10 eur used. It resets at 00:00 UTC. This request needs 0.25 eur.": func(_ *CheckResponse, d *Denial) {
 			d.Capability, d.Decimals, d.Used, d.Limit, d.Requested = "eur", 2, 995, 1000, 25
 		},
-		"Too many subjects to give this request a budget: it is full.": func(why *CheckResponse, _ *Denial) {
+		"Daily budget exceeded for key laptop: $0.9932 of $1.00 used. It resets at 00:00 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
+			d.Used, d.Limit = 993_127_500, 100*cent
+		},
+		"Daily budget exceeded for key laptop: $19.999999999 of $20.00 used. It resets at 00:00 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
+			d.Used = d.Limit - 1
+		},
+		"A spending limit of this service has been reached.": func(why *CheckResponse, _ *Denial) {
+			why.AboveCustomer, why.RequestURL = true, "https://b.test/"
+		},
+		"This call is refused: it is full.": func(why *CheckResponse, _ *Denial) {
+			*why = CheckResponse{Code: CodeRateLimited, Policy: "vendor", Detail: "it is full", AboveCustomer: true}
+		},
+		"This key's rules refuse this call: it is full.": func(why *CheckResponse, _ *Denial) {
+			*why = CheckResponse{Code: CodeRateLimited, Policy: "rules-key_01", Detail: "it is full"}
+		},
+		"Too many tag values to give this request a budget: it is full.": func(why *CheckResponse, _ *Denial) {
 			*why = CheckResponse{Code: CodeTooManySubjects, Detail: "it is full"}
 		},
 	} {

@@ -173,7 +173,7 @@ type Decision struct {
 
 	// Of a call that a budget has refused; see advise.
 	DeniedName string `msgpack:",omitempty"` // of the budget's entity
-	RequestURL string `msgpack:",omitempty"` // where the key's member can request more
+	RequestURL string `msgpack:",omitempty"` // where the key's member can ask for more
 	Fallback   string `msgpack:",omitempty"` // the model that a policy names to try instead
 	Standing   int64  `msgpack:"-"`          // of a standing check: the part of Denied.Reserved that standing reservations hold
 	Own        int64  `msgpack:",omitempty"` // of a growth: the part of Denied.Reserved that its own reservation holds
@@ -189,6 +189,7 @@ type Decision struct {
 	ConcurrencyLimited bool `msgpack:",omitempty"` // the rate limit that has refused is a concurrency limit
 	EstimateLimited    bool `msgpack:",omitempty"` // it counts estimates, so a settlement may make room
 	Foreign            bool `msgpack:",omitempty"` // the budget or policy that has refused is outside the own part of the call's key
+	AboveCustomer      bool `msgpack:",omitempty"` // it is above a customer that the call is charged to
 	Ample              bool `msgpack:",omitempty"` // of an allowed call with OnExpiry: it has the most headroom
 
 	Padded bool `msgpack:"-"` // of an allowed check: its budgets have reserved its output limit

@@ -3,6 +3,8 @@ package enforcer
 import (
 	"cmp"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
@@ -189,12 +191,15 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 }
 
 // advise adds to a budget's refusal what its caller needs to go on: the name of the budget's entity, where
-// to request more, and a model to try instead. Every decision learns of its derived capabilities, and every
+// to ask for more, and a model to try instead. Every decision learns of its derived capabilities, and every
 // refusal of the account's help text, unless the caller is a stranger.
 func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	e.noteDerived(c, d, sc)
 	if !d.Allowed && d.Code != CodeKeyUnknown {
-		e.m.View(func(v *fsm.View) { d.Help = gateway.Of(v).Help(c.Account) })
+		e.m.View(func(v *fsm.View) {
+			d.Help = gateway.Of(v).Help(c.Account)
+			sc.noteCause(v, view(c.Account), d)
+		})
 	}
 	a := d.Denied.Assignment
 	if a == nil {
@@ -220,6 +225,58 @@ func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	if len(a.Models) > 0 {
 		d.Fallback = e.fallback(c, sc)
 	}
+}
+
+// noteCause notes whether a refusal comes from above a customer. Unless it does, it names what is archived.
+func (sc *scratch) noteCause(v *fsm.View, account string, d *Decision) {
+	if d.Code == CodeEntityArchived {
+		d.Detail = sc.archivedDetail(v, account)
+		return
+	}
+	holder := d.BoundTo
+	if a := d.Denied.Assignment; a != nil {
+		holder = a.Entity
+	}
+	d.AboveCustomer = holder != "" && sc.isAboveCustomer(v, account, holder)
+}
+
+// archivedDetail returns "the team Web is archived", or "" if the caller must not learn the name. Archiving
+// reaches everything below, so it names the highest entity.
+func (sc *scratch) archivedDetail(v *fsm.View, account string) string {
+	for _, at := range slices.Backward(sc.keyChain()) { // a further chain may be somebody else's
+		en := v.Entity(account, at.id)
+		if en != nil && en.Archived && !sc.isAboveCustomer(v, account, en.ID) {
+			return "the " + strings.ReplaceAll(en.Type, "_", " ") + " " + cmp.Or(en.Name, en.ID) + " is archived"
+		}
+	}
+	return ""
+}
+
+// isAboveCustomer reports whether an entity is above a customer of any chain that the call names.
+func (sc *scratch) isAboveCustomer(v *fsm.View, account, id string) bool {
+	return slices.ContainsFunc(sc.named, func(first int) bool { return IsAboveCustomer(v, account, sc.path[first].id, id) })
+}
+
+// IsAboveCustomer reports whether holder is above a customer that an entity belongs to. A reseller is above its own
+// customers.
+func IsAboveCustomer(v *fsm.View, account, entity, holder string) bool {
+	if entity == holder {
+		return false
+	}
+	customer := v.CustomerOf(account, entity)
+	if customer == nil {
+		return false
+	}
+	hasPassedCustomer := false
+	for en := v.Entity(account, entity); en != nil; en = v.Entity(account, en.Parent) {
+		if en.ID == holder {
+			return hasPassedCustomer
+		}
+		if en.ID == customer.ID || en.Type == fsm.TypeCustomer {
+			hasPassedCustomer = true
+		}
+	}
+	return false
 }
 
 // fallback returns the model that the first policy with a fallback for the call's model names, or "".

@@ -16,7 +16,7 @@ import (
 // chain, so they need no rule of their own. A foreign name that does join can only tighten; see mayLoosen.
 
 // foreignNameDetail explains CodeEntityBlocked. It repeats no name, and is the same whether or not the entity exists.
-const foreignNameDetail = "the call names an entity outside its key's own part of the tree"
+const foreignNameDetail = "the call names somebody whom its key may not charge"
 
 // addName adds an entity that a call or an event names, unless the call's key may not charge it.
 func (sc *scratch) addName(e *Enforcer, cat *catalog, ap *accountPlans, id []byte) {

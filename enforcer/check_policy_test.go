@@ -243,3 +243,39 @@ func TestAMembersOwnKeyStandsForHimWhomeverTheCallNames(t *testing.T) {
 }
 
 var oneRequest = []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
+
+func TestARefusalNamesWhatIsArchivedAndNothingAboveACustomer(t *testing.T) {
+	t.Parallel()
+	const own = "This call is refused, because the customer Shop Ltd is archived."
+	const budget = "A spending limit of this service has been reached."
+	empty := []fsm.Assignment{{Capability: fsm.CapRequests, Cadence: fsm.Cadence{Every: fsm.EveryDay, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap}}
+	for _, c := range []struct{ caller, cause, at, want string }{
+		{"alice", "archive", "team", "This call is refused, because the team team is archived."},
+		{"shop", "archive", "shop", own},
+		{"shop", "archive", "reseller", own},
+		{"shop", "archive", "team", own},
+		{"shop", "budget", "shop", "Daily budget exceeded for customer Shop Ltd"},
+		{"shop", "budget", "reseller", budget},
+		{"shop", "budget", "acme", budget},
+		{"alice", "budget", "team", "Daily budget exceeded for team team"},
+		{"shop", "policy", "team", "This call is refused: "},
+		{"alice", "policy", "team", `The policy \"p\" refuses this call: `},
+	} {
+		n := newSoloNode(t)
+		n.commit(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: fsm.TypeCustomer}}})
+		n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
+			{ID: "reseller", Type: fsm.TypeCustomer, Parent: "team"}, {ID: "shop", Name: "Shop Ltd", Type: fsm.TypeCustomer, Parent: "reseller"},
+		}})
+		switch bound := map[string][]string{"p": {c.at}}; c.cause {
+		case "archive":
+			n.commit(fsm.ArchiveEntity{Account: "acme", ID: c.at, Archived: true})
+		case "budget":
+			n.policies(bound, access.Policy{ID: "p", Budgets: slices.Clone(empty)})
+		case "policy":
+			n.policies(bound, access.Policy{ID: "p", IPs: access.Lists{Allow: []string{"10.0.0.0/8"}}})
+		}
+		if a := n.post("/v1/check", `{"account":"acme","entities":["`+c.caller+`"]}`); !strings.Contains(a.text, `"message":"`+c.want) {
+			t.Errorf("%+v: %s", c, a.text)
+		}
+	}
+}

@@ -119,7 +119,7 @@ func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, 
 		case !value.Known && value.Max > 0 && sc.trial && !value.Full && (sc.call.probe || p.name != fsm.SubjectMember || len(sc.member(nil)) == 0):
 			return // a question must not use up a place
 		case value.Full:
-			sc.full = fmt.Sprintf("%q has %d values of subject %s, the most that its default allows; raise the default's max, or lower its idle_days", under.id, value.Values, p.name)
+			sc.full = fmt.Sprintf("the tag %s has %d values, the most that its default allows; raise the default's max, or lower its idle_days", p.name, value.Values)
 			return
 		case value.IdleFrom <= now || v.Behind(ap.id, sp):
 			sc.ready, sc.behind = behind, append(sc.behind, sp)

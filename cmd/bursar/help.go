@@ -22,7 +22,7 @@ var firstCommands = []struct{ name, does string }{
 	{"key", "Create and revoke API keys."},
 	{"policy", "Allow or block models, and limit rates."},
 	{"run", "Run a coding agent or any command through the gateway."},
-	{"request", "Request more budget, or approve a request."},
+	{"request", "Ask for more budget, or approve a request."},
 	{"usage", "Show who has spent what."},
 	{"doctor", "Check a cluster, and say what to fix."},
 }

@@ -296,6 +296,9 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	if d.Foreign {
 		w.boolField("foreign", true)
 	}
+	if d.AboveCustomer {
+		w.boolField("above_customer", true)
+	}
 	if d.Policy != "" {
 		w.stringField("policy", d.Policy)
 		w.stringField("bound_to", d.BoundTo)

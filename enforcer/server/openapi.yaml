@@ -507,6 +507,7 @@ components:
         headroom: {type: integer, format: int64, description: 'If allowed with `on_expiry` and no limit is near: how many more such calls the budgets have left, up to 1,000. If the call ends within a minute, its event may be sent up to 200 ms later: a check that needs its amount waits for it, within its `wait_ms`.'}
         ample: {type: boolean, description: 'If allowed with `on_expiry`, the budgets have 1,000 such calls left: a larger reservation would refuse nobody.'}
         foreign: {type: boolean, description: 'The budget or policy that has refused belongs to a named entity outside the key''s own part of the tree. Show the key''s holder nothing of it.'}
+        above_customer: {type: boolean, description: 'The budget or policy that has refused is above the call''s customer, so `message` does not name it. Show the customer nothing of it.'}
         concurrency_limited: {type: boolean, description: The rate limit that has refused is a concurrency limit.}
         output_limit_reserved: {type: boolean, description: 'If allowed, the budgets have reserved `output_limit`, so they refuse no growth up to it.'}
         estimate_limited: {type: boolean, description: 'The rate limit that has refused counts estimates, such as tokens, so a settlement may make room before `retry_after_ms`.'}

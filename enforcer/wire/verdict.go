@@ -17,7 +17,7 @@ func Verdict(d *enforcer.Decision) client.CheckResponse {
 	}
 	out.Policy, out.BoundTo, out.Detail = d.Policy, d.BoundTo, d.Detail
 	out.RetryAfterMS, out.RequestURL, out.Fallback = d.RetryAfter, d.RequestURL, d.Fallback
-	out.Help = d.Help
+	out.Help, out.AboveCustomer = d.Help, d.AboveCustomer
 	out.DeniedBy, out.Foreign = denial(d), d.Foreign
 	for _, derived := range d.Derived {
 		if out.Derived == nil {

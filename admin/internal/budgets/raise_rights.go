@@ -29,14 +29,14 @@ func (h *Handlers) judgeRaise(ctx context.Context, in *createRaiseInput) (asLead
 	case refused == nil:
 		return false, nil
 	case strings.HasPrefix(in.ID, api.DuePrefix):
-		return false, api.Forbidden("none of your roles lets you raise this budget: a lead gives only to others in the team who have a key; request more instead")
+		return false, api.Forbidden("none of your roles lets you raise this budget: a lead gives only to others in the team who have a key; ask for more instead")
 	case in.Body.Amount < 0 && h.leadMay(ctx, in.Account, in.ID, request.MayLower):
 		return true, nil
 	case in.Body.Amount < 0, !h.leadMay(ctx, in.Account, in.ID, request.MayGive):
 		return false, refused
 	case !h.leadMay(ctx, in.Account, in.ID, hasApprovalLimit):
 		return false, api.Forbidden("a lead gives only within an approval limit, and this budget has none; " +
-			"request more, or ask an owner for bursar default set --approval-limit")
+			"ask for more, or ask an owner for bursar default set --approval-limit")
 	}
 	return true, nil
 }

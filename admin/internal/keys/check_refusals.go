@@ -91,20 +91,36 @@ func (h *Handlers) refusalsSeen(ctx context.Context, q enforcer.RefusalsRequest)
 }
 
 // hideForeignCause takes a budget or a policy out of a refusal if the reader would learn of it only because a call has
-// named its entity. What is above a key, or above an entity that the reader sees, limits the reader's own part.
+// named its entity, or if it is above the reader's customer. Anything else above a key, or above an entity that the reader
+// sees, limits the reader's own part.
 func hideForeignCause(v *fsm.View, account string, x *enforcer.Refusal, see func(entity string) bool) {
+	isUnseen := func(named string) bool { return !see(named) }
+	if x.Code == enforcer.CodeEntityArchived && slices.ContainsFunc(x.Entities, isUnseen) {
+		x.Detail = ""
+	}
 	holder := x.BoundTo
 	if x.DeniedBy != nil {
 		holder = x.DeniedBy.Assignment.Entity
 	}
-	if holder == "" || holder == account || see(holder) {
+	if holder == "" || see(holder) {
+		return
+	}
+	isAboveCustomer := func(entity string) bool { return see(entity) && enforcer.IsAboveCustomer(v, account, entity, holder) }
+	if isAboveCustomer(x.Key) || slices.ContainsFunc(x.Entities, isAboveCustomer) {
+		if x.DeniedBy != nil {
+			x.Detail = "A spending limit of this service has been reached."
+		}
+		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
+		return
+	}
+	if holder == account {
 		return
 	}
 	isAboveKey := x.Key != "" && v.Within(account, x.Key, holder)
 	isAboveSeen := slices.ContainsFunc(x.Entities, func(named string) bool { return see(named) && v.Within(account, named, holder) })
 	if !isAboveKey && !isAboveSeen {
 		x.DeniedBy, x.Policy, x.BoundTo = nil, "", ""
-		x.Detail = "A limit or a policy of an entity that the call named has refused it."
+		x.Detail = "The call named somebody else, whose budget or policy has refused it."
 	}
 }
 

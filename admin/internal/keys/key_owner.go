@@ -56,7 +56,7 @@ func (h *Handlers) allowBudgetsOfNew(ctx context.Context, account, entity string
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = api.Forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or request more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
+				err = api.Forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or ask for more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
 			}
 		}
 	})

@@ -24,7 +24,7 @@ const (
 	maxStatusInput  = 1 << 20
 	askFromPercent  = 75
 
-	askForMore = "request more on Home in the console, or with bursar request create"
+	askForMore = "ask for more on Home in the console, or with bursar request create"
 )
 
 // printLine succeeds without a balance, too, because a status line shows nothing of a command that fails.
@@ -88,7 +88,7 @@ func budgetLine(balance []client.Allowance, model string, inRun bool, now time.T
 	}
 	switch {
 	case tightest == nil || !runsLow(tightest):
-	case tightest == run: // a child key cannot request more
+	case tightest == run: // a child key cannot ask for more
 		parts = append(parts, "for more, run again with a larger --budget")
 	default:
 		parts = append(parts, askForMore)

@@ -26,7 +26,7 @@ var alertEvents = map[string]string{
 	"trust.unsafe":               "An upgrade finds a [trust whose tokens strangers can get](trusted-tokens.md#public-issuers).",
 	"member.invited":             "A member is invited.",
 	"member.locked":              "A member is locked out after failed sign-ins.",
-	"request.created":            "More budget is [requested](../raises.md#request-more).",
+	"request.created":            "More budget is [requested](../raises.md#ask-for-more).",
 	"request.approved":           "A request is approved.",
 	"request.denied":             "A request is denied.",
 	"provider.failing":           "Five requests in a row to a provider fail.",
