@@ -31,6 +31,7 @@ var irregularActions = map[string]string{
 	"put-entity-policies":     "entity.policies",
 	"put-invoice-settings":    "invoice.put",
 	"put-member-roles":        "member.roles",
+	"put-my-summary":          "channel.put",
 	"put-policy-bindings":     "policy.bind",
 	"put-prices":              "prices.put",
 	"put-retention":           "ledger.retention",

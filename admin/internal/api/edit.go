@@ -19,10 +19,15 @@ type revisionKey struct{}
 // CallEdit is Call for a PUT whose body was made from what the caller has read. It fails with a problem for which IsStale
 // is true if that has changed since. Before cluster version 8 the state machine cannot tell.
 func (a *API) CallEdit(ctx context.Context, read fsm.Revision, target string, body []byte) ([]byte, error) {
-	if a.machine.Version() >= fsm.Version8 {
-		ctx = context.WithValue(ctx, revisionKey{}, &read)
+	return a.Call(WithAllFields(a.IfUnchanged(ctx, read)), http.MethodPut, target, body)
+}
+
+// IfUnchanged returns a context in which a command fails as CallEdit does, if what was read has changed since.
+func (a *API) IfUnchanged(ctx context.Context, read fsm.Revision) context.Context {
+	if a.machine.Version() < fsm.Version8 {
+		return ctx
 	}
-	return a.Call(WithAllFields(ctx), http.MethodPut, target, body)
+	return context.WithValue(ctx, revisionKey{}, &read)
 }
 
 // revisionOf returns what the edit in progress has read, or nil.

@@ -77,6 +77,14 @@ func EntityName(v *fsm.View, account, id string) string {
 	return id
 }
 
+// RoleName returns what mails and sentences call a role. The API keeps the name that was released.
+func RoleName(r *people.Role) string {
+	if r.ID == people.ProjectAdmin && r.Account == "" {
+		return "Team admin"
+	}
+	return cmp.Or(r.Name, r.ID)
+}
+
 // WirePlace converts an entity at which a member may make keys.
 func WirePlace(e *fsm.Entity) client.KeyPlace {
 	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}

@@ -23,7 +23,7 @@ import (
 
 func (h *Handlers) auditRoutes() {
 	handleAudit(h, api.Route{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Tag: "audit",
-		Summary: "Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events", Reach: api.OfAny, Needs: "audit:read"}, h.listAudit)
+		Summary: "Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences", Reach: api.OfAny, Needs: "audit:read"}, h.listAudit)
 	api.Handle(h.API, api.Route{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Tag: "audit",
 		Summary: "Recompute the hash chains of the audit trail on this node, the cluster's and those of the accounts", Reach: api.OfAll},
 		func(context.Context, *api.Nothing) (*api.Response[client.AuditVerification], error) {
@@ -93,6 +93,7 @@ func handleAudit[I any](h *Handlers, rt api.Route, f func(context.Context, *I) (
 		Content: map[string]*huma.MediaType{
 			api.TypeJSON:   {Schema: api.SchemaOf[client.List[client.AuditEntry]](h.API)},
 			api.TypeNDJSON: {Schema: api.SchemaOf[client.AuditEntry](h.API)},
+			api.TypeCSV:    {Schema: &huma.Schema{Type: huma.TypeString}},
 		},
 	}
 	api.Register(h.API, &rt, op, f)
@@ -110,8 +111,11 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 	filter := fsm.AuditFilter{Account: account, Action: in.Action, Actor: in.Actor, Target: in.Target, Outcome: in.Outcome, From: from, To: to, OldestFirst: in.Order == "asc"}
 	who := api.Caller(ctx)
 	h.Machine().View(func(v *fsm.View) { filter.WithShared = account == people.Of(v).Operators() && !who.IsView() })
-	if streamed, profile := auditStream(in.Accept); streamed {
+	switch contentType, profile := auditFormat(in.Accept); contentType {
+	case api.TypeNDJSON:
 		return h.streamAudit(ctx, filter, after, profile, read)
+	case api.TypeCSV:
+		return h.streamAuditTable(ctx, filter, after, read)
 	}
 	index := h.Applied()
 	items, next, err := read(filter, after, in.Limit)
@@ -120,7 +124,7 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 	}
 	list := api.ListOf(items, api.SeqCursor(next), namedAudit(h.Machine()))
 	for i := range list.Items {
-		h.wordEntry(&list.Items[i])
+		h.wordEntry(&list.Items[i], account == "")
 	}
 	return api.NewStream(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", api.TypeJSON)
@@ -132,19 +136,19 @@ func (h *Handlers) answerAudit(ctx context.Context, account string, in *auditFil
 // profileOCSF is the parameter of the content type that asks for OCSF events.
 const profileOCSF = "ocsf"
 
-// auditStream reports whether an Accept header asks for a stream, and in which profile.
-func auditStream(accept string) (streamed bool, profile string) {
+// auditFormat returns the content type and the profile that an Accept header asks for.
+func auditFormat(accept string) (contentType, profile string) {
 	for part := range strings.SplitSeq(accept, ",") {
 		name, params, err := mime.ParseMediaType(part)
 		switch {
 		case err != nil:
-		case name == api.TypeNDJSON:
-			return true, strings.ToLower(params["profile"])
+		case name == api.TypeNDJSON, name == api.TypeCSV:
+			return name, strings.ToLower(params["profile"])
 		case name == api.TypeJSON, name == "application/*", name == "*/*":
-			return false, ""
+			return api.TypeJSON, ""
 		}
 	}
-	return false, ""
+	return api.TypeJSON, ""
 }
 
 // streamAudit answers with every matching entry, the one about this export included.
@@ -225,6 +229,11 @@ func namedAudit(m *fsm.Machine) func(*fsm.AuditEntry) client.AuditEntry {
 		}
 		e := wireAudit(stored)
 		e.Names = names[stored.Account].OfEntry(stored)
+		m.View(func(v *fsm.View) {
+			if isOutsideOperator(v, &e) {
+				delete(e.Names, e.Actor.Name)
+			}
+		})
 		addEmbedUser(m, &e)
 		return e
 	}

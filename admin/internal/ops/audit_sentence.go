@@ -17,20 +17,26 @@ import (
 )
 
 // A sentence is made when its entry is read, and never stored. So an erased name is gone from it too. Names are looked
-// up only in the entry's own account, because a refused write may name an id of another tenant.
+// up only in the entry's own account, because a refused write may name an id of another tenant. The one
+// exception is an operator who has acted; see audit_actor.go.
 
-// maxSentenceChanges bounds the settings that a sentence names.
-const maxSentenceChanges = 3
+const (
+	maxSentenceChanges    = 3   // the settings that a sentence names
+	maxSentenceValueBytes = 160 // of both values of one setting
+)
+
+// consequentSettings change because others do, so a sentence leaves them out. A budget leaves its default, for example.
+var consequentSettings = []string{"default", "bindings", "revision", "effective at"}
+
+const erasedPerson = "an erased person"
 
 var (
 	// phrasePart matches {part}, or [before {part} after].
-	phrasePart  = regexp.MustCompile(`(?:\[([^{]*))?\{([^}]+)\}(?:([^\[\]{]*)\])?`)
-	generatedID = regexp.MustCompile(`\b[a-z]+_[0-9A-Z]{26}\b`)
-	pseudonym   = regexp.MustCompile(`^~\d+$`)
+	phrasePart   = regexp.MustCompile(`(?:\[([^{]*))?\{([^}]+)\}(?:([^\[\]{]*)\])?`)
+	generatedID  = regexp.MustCompile(`\b[a-z]+_[0-9A-Z]{26}\b`)
+	pseudonym    = regexp.MustCompile(`^~\d+$`)
+	anyPseudonym = regexp.MustCompile(`~\d+`)
 )
-
-// firstTokenNames are the names that a node gives to the cluster's first root token.
-var firstTokenNames = []string{"first start", "BURSAR_ROOT_TOKEN"}
 
 // auditSubject is what an entry is about.
 type auditSubject struct {
@@ -39,6 +45,8 @@ type auditSubject struct {
 	before  change.Object  // nil: the resource is new, or nothing has changed
 	latest  change.Object  // the document after the change, or else the one before
 	budget  *change.Budget // nil: none, or it is gone
+
+	readsAll bool // the reader sees the trails of all accounts
 }
 
 // sentence says who did what to whom: "Ada Lovelace invited Grace Hopper as Member of Web."
@@ -90,41 +98,12 @@ func (s *auditSubject) phrase() string {
 	return creates
 }
 
-func (s *auditSubject) actor(v *fsm.View) string {
-	who := s.entry.Actor
-	stored := s.revealed(who.Name)
-	switch who.Type {
-	case fsm.ActorNode:
-		if s.isRefused() && !s.hasFailed() { // the node has only counted the attempts
-			return "Somebody"
-		}
-		return "Bursar"
-	case fsm.ActorToken:
-		token := cmp.Or(v.Token(who.ID), new(fsm.Token))
-		name := cmp.Or(stored, token.Name)
-		if token.Role == fsm.RoleRoot && slices.Contains(firstTokenNames, name) {
-			return "The root token"
-		}
-		return strings.TrimSpace("The access token " + name)
-	case fsm.ActorKey:
-		return strings.TrimSpace("The key " + cmp.Or(s.name(v, who.ID), stored))
-	case fsm.ActorEmbed:
-		if name := s.entry.Names[who.Name]; name != "" {
-			return name + " (in an embedded view)" // so nobody passes for a member
-		}
-		return "A user of an embedded view"
-	case fsm.ActorMember:
-		return cmp.Or(s.name(v, who.ID), stored, "A former member")
-	}
-	return cmp.Or(stored, who.ID, "Bursar")
-}
-
 // part returns a part of a phrase, or "" if the entry lacks it.
 func (s *auditSubject) part(v *fsm.View, part string) string {
 	if noun, isTarget := strings.CutPrefix(part, "the "); isTarget {
 		return s.namedTarget(v, noun)
 	}
-	if field, isOld := strings.CutPrefix(part, "old "); isOld {
+	if field, isOld := strings.CutPrefix(part, "old "); isOld && field != "roles" {
 		return s.name(v, change.Text(s.before[field]))
 	}
 	switch part {
@@ -140,13 +119,20 @@ func (s *auditSubject) part(v *fsm.View, part string) string {
 		}
 		return ""
 	case "roles":
-		return s.roles(v)
+		return s.roles(v, s.latest)
+	case "old roles":
+		return s.roles(v, s.before)
+	case "identity provider":
+		if s.isSignInOfTarget() && s.entry.Actor.Type == fsm.ActorProvider {
+			return s.entry.Actor.ID
+		}
+		return ""
 	case "budget":
 		return s.budgetWords(v)
 	case "amount", "limit":
 		return s.amount(v, part)
 	case "changes":
-		return s.changes()
+		return s.changes(v)
 	}
 	return s.name(v, change.Text(s.latest[part]))
 }
@@ -195,6 +181,11 @@ func (s *auditSubject) namedTarget(v *fsm.View, noun string) string {
 	name := s.target(v)
 	if e := v.Entity(s.account, s.entry.Target); noun == "entity" && name != "" && e != nil {
 		noun = change.Noun(e.Type)
+	} else if noun == "entity" {
+		noun = "part of the account"
+	}
+	if key := generatedID.FindString(s.entry.Target); noun == "policy" && name != "" && strings.HasPrefix(s.entry.Target, "rules-key_") {
+		return "the rules of the key " + cmp.Or(s.name(v, key), key) // the console keeps them as a policy
 	}
 	article := "a "
 	if strings.ContainsAny(noun[:1], "aeioM") { // M as in MCP
@@ -218,12 +209,12 @@ func (s *auditSubject) member(v *fsm.View) string {
 }
 
 // roles returns "Member of Web, Team lead of Web".
-func (s *auditSubject) roles(v *fsm.View) string {
+func (s *auditSubject) roles(v *fsm.View, member change.Object) string {
 	var held []string
-	for _, grant := range change.Objects(s.latest["roles"]) {
+	for _, grant := range change.Objects(member["roles"]) {
 		id := change.Text(grant["role"])
-		role := cmp.Or(people.Of(v).Role(s.account, id), new(people.Role))
-		held = append(held, cmp.Or(role.Name, id)+" of "+s.name(v, change.Text(grant["entity"])))
+		role := cmp.Or(people.Of(v).Role(s.account, id), &people.Role{ID: id})
+		held = append(held, api.RoleName(role)+" of "+s.name(v, change.Text(grant["entity"])))
 	}
 	return change.Some(held)
 }
@@ -244,7 +235,7 @@ func (s *auditSubject) budgetWords(v *fsm.View) string {
 	}
 	budget := *s.budget
 	if kind, value, hasSubject := strings.Cut(budget.Subject, ":"); hasSubject {
-		value = cmp.Or(s.revealed(value), "an erased person")
+		value = cmp.Or(s.revealed(value), erasedPerson)
 		if m := people.Of(v).MemberByAnyAddress(s.account, value); m != nil && kind == fsm.SubjectMember {
 			value = s.name(v, m.ID)
 		}
@@ -261,23 +252,37 @@ func (s *auditSubject) amount(v *fsm.View, field string) string {
 	return s.scope(v).Amount(s.budget.Capability, n)
 }
 
-// changes returns "limit from $20.00 to $50.00" for one plain change, and otherwise only the settings' names.
-func (s *auditSubject) changes() string {
-	all := s.entry.Changes
-	if len(all) == 1 {
-		c := all[0]
-		values := c.From + " " + c.To
-		isPlain := !strings.ContainsAny(values, "(~") && !generatedID.MatchString(values) // no object, pseudonym or id
-		if isPlain {
-			return fmt.Sprintf("%s from %s to %s", c.Setting, cmp.Or(c.From, "none"), cmp.Or(c.To, "none"))
+// changes returns "limit from $20.00 to $50.00; enforcement from hard to soft". Limits come first, so that no bound
+// drops them.
+func (s *auditSubject) changes(v *fsm.View) string {
+	var limits, others []string
+	for _, c := range s.entry.Changes {
+		switch {
+		case strings.HasPrefix(c.Setting, "limit"):
+			limits = append(limits, s.changeWords(v, c))
+		case slices.Contains(consequentSettings, c.Setting) && len(s.entry.Changes) > 1:
+		default:
+			others = append(others, s.changeWords(v, c))
 		}
 	}
-	var names []string
-	for _, c := range all[:min(len(all), maxSentenceChanges)] {
-		names = append(names, c.Setting)
+	all := slices.Concat(limits, others)
+	if more := len(all) - maxSentenceChanges; more > 0 {
+		all = append(all[:maxSentenceChanges], fmt.Sprintf("and %d more", more))
 	}
-	if more := len(all) - len(names); more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
+	return strings.Join(all, "; ")
+}
+
+// changeWords returns a setting with both values, or alone if they are too long for a sentence.
+func (s *auditSubject) changeWords(v *fsm.View, c client.ChangeWords) string {
+	setting, from, to := s.withNames(v, c.Setting), s.withNames(v, c.From), s.withNames(v, c.To)
+	if len(from)+len(to) > maxSentenceValueBytes {
+		return setting
 	}
-	return strings.Join(names, ", ")
+	return fmt.Sprintf("%s from %s to %s", setting, cmp.Or(from, "none"), cmp.Or(to, "none"))
+}
+
+// withNames replaces the pseudonyms in a text, and the generated ids that have a name.
+func (s *auditSubject) withNames(v *fsm.View, text string) string {
+	text = generatedID.ReplaceAllStringFunc(text, func(id string) string { return cmp.Or(s.name(v, id), id) })
+	return anyPseudonym.ReplaceAllStringFunc(text, func(stored string) string { return cmp.Or(s.revealed(stored), erasedPerson) })
 }

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -14,6 +15,9 @@ import (
 
 // maxAuditChanges bounds the changes that one entry words. Its documents have all.
 const maxAuditChanges = 100
+
+// titleFields are the fields of a budget that its title says in plain words.
+var titleFields = []string{"entity", "subject", "capability"}
 
 // auditedSettings has the declarations of the trail's documents, by the first word of their action.
 var auditedSettings = sync.OnceValue(func() map[string]*change.Setting {
@@ -43,7 +47,8 @@ type auditedAmounts struct {
 }
 
 // wordEntry gives an entry its sentence, its title and its changes. Pseudonyms stay in the last two, as in its documents.
-func (h *Handlers) wordEntry(e *client.AuditEntry) {
+// readsAll says that the reader sees the trails of all accounts.
+func (h *Handlers) wordEntry(e *client.AuditEntry, readsAll bool) {
 	noun, _, _ := strings.Cut(e.Action, ".")
 	account := api.OrEmpty(e.Account)
 	scope := h.ScopeOf(account)
@@ -60,7 +65,7 @@ func (h *Handlers) wordEntry(e *client.AuditEntry) {
 	if budget == nil {
 		budget = from
 	}
-	subject := auditSubject{entry: e, account: account, before: from, latest: budget}
+	subject := auditSubject{entry: e, account: account, before: from, latest: budget, readsAll: readsAll}
 	budgetID := cmp.Or(change.Text(budget["assignment"]), e.Target)
 	lacksBudget := noun != "assignment" || budget == nil // the document of a raise, a grant or a request; a refusal has none
 	if lacksBudget && strings.HasPrefix(budgetID, "asg_") {
@@ -75,7 +80,8 @@ func (h *Handlers) wordEntry(e *client.AuditEntry) {
 		e.Title = api.Shown(scope.BudgetWords(*subject.budget))
 	}
 	for _, d := range scope.Diff(cmp.Or(auditedSettings()[noun], auditedSettings()[""]), from, to) {
-		if !d.OnlyDefault() && len(e.Changes) < maxAuditChanges {
+		isInTitle := e.Title != "" && slices.Contains(titleFields, d.Path)
+		if !d.OnlyDefault() && !isInTitle && len(e.Changes) < maxAuditChanges {
 			e.Changes = append(e.Changes, api.ShownWords(scope.Describe(d)))
 		}
 	}

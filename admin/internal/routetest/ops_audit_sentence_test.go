@@ -114,7 +114,7 @@ func TestAnAuditEntrySaysWhoDidWhatToWhom(t *testing.T) {
 	p.Call(auditor, "DELETE", member, "")
 	says("tried to remove Ada from the account, and was refused.")
 	p.Call(auditor, "PUT", base+"/entities", `{"entities":[]}`)
-	says("tried to change an entity, and was refused.")
+	says("tried to change a part of the account, and was refused.")
 	p.Must("PUT", "/v1/accounts/other", `{"name":"Secret Ltd"}`)
 	p.Call(auditor, "PUT", "/v1/accounts/other/policies/p", `{}`)
 	says("tried to change a policy (other), and was refused.")
