@@ -200,6 +200,8 @@ var contract = []string{
 	"POST /v1/accounts/{account}/default-simulations",
 	"POST /v1/accounts/{account}/reconciliations",
 	"GET /v1/accounts/{account}/me",
+	"GET /v1/accounts/{account}/me/weekly-summary",
+	"PUT /v1/accounts/{account}/me/weekly-summary",
 	"POST /v1/accounts/{account}/explain",
 	"GET /v1/accounts/{account}/balances",
 	"GET /v1/accounts/{account}/tree",

@@ -136,6 +136,8 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/accounts/acme/check", `{"entities":["alice"]}`, 403, 200, 200, 200, 403, 200, 200, 404},
 	{"POST", "/v1/accounts/acme/explain", `{"token":"tok_nobody","action":"key:read","entity":"alice"}`, 403, 404, 404, 404, 403, 404, 404, 404},
 	{"GET", "/v1/accounts/acme/me", "", 403, 404, 404, 404, 403, 404, 404, 404}, // an access token is no member
+	{"GET", "/v1/accounts/acme/me/weekly-summary", "", 403, 404, 404, 404, 403, 404, 404, 404},
+	{"PUT", "/v1/accounts/acme/me/weekly-summary", `{"subscribed":true}`, 403, 403, 404, 404, 403, 403, 404, 404},
 	{"GET", "/v1/accounts/acme/roles", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/roles/{role}", `{"tier":"project","permissions":["key:read"]}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"DELETE", "/v1/accounts/acme/roles/{role}", "", 403, 403, 204, 204, 403, 403, 204, 404},

@@ -54,6 +54,13 @@ type Spike struct {
 	Usual int64  `json:"usual"`           // on a day
 
 	Driver string `json:"driver,omitempty"` // the id of the SpendDriver that has added most
+
+	New bool `json:"new,omitempty"` // they have no usual day yet, so Usual is that of the account's average spender
+}
+
+// SummarySubscription says whether a member gets the weekly summary.
+type SummarySubscription struct {
+	Subscribed bool `json:"subscribed" doc:"the account's weekly summary is mailed to the caller"`
 }
 
 // AlertFilter narrows Alerts; empty fields match all.

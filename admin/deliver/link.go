@@ -35,7 +35,7 @@ func pageOf(a *fsm.Alert, n Names) page {
 	case a.Event == fsm.EventRequestMade:
 		return pageAt("Approve or deny", "requests", "request", a.Target)
 	case n.Reader && a.Event == fsm.EventExhausted && a.Budget != nil:
-		return pageAt("Request more", "home", "budget", a.Budget.Assignment)
+		return pageAt("Ask for more", "home", "budget", a.Budget.Assignment)
 	case group == "cache" && n.Member != "" && !n.Reader:
 		return pageAt("See their cache misses", "members", "person", n.Member)
 	case group == "cache" && n.Reader:

@@ -75,7 +75,7 @@ func TestARequesterLearnsWhoHasDecidedAndWhatTheyGot(t *testing.T) {
 		Raise:   &fsm.Raise{Amount: tenDollars / 2, Until: until},
 	}
 	for event, want := range map[string]string{
-		fsm.EventRequestMade: "Cleo requests $10.00 more, until Wednesday 31 December 2098 at 13:00 UTC. Reason: launch",
+		fsm.EventRequestMade: "Cleo asks for $10.00 more, until Wednesday 31 December 2098 at 13:00 UTC. Reason: launch",
 		fsm.EventApproved:    "Lee approved your request for $10.00 more. The limit is $5.00 higher until Wednesday 31 December 2098 at 13:00 UTC.",
 		fsm.EventDenied:      "Lee denied your request for $10.00 more. The limit stays as it is. Reason: not today",
 	} {

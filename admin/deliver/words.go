@@ -77,14 +77,14 @@ func budgetWording(a *client.Alert, n Names) wording {
 			effect = "Until it is raised, " + calls + " are refused."
 		}
 	case fsm.EventSoftExceeded:
-		headline = is + " over " + their + " soft limit"
+		headline = is + " over " + their + " budget"
 	case fsm.EventPace:
 		headline, effect = is+" on pace to use up "+their+" budget on "+mail.Time(*a.ExhaustedAt, n.Zone), "After that, "+calls+" are refused."
 	default:
 		return wording{}
 	}
 	if a.Enforcement == string(fsm.Soft) || effect == "" {
-		effect = "A soft limit refuses no call."
+		effect = "This budget only warns, and refuses no call."
 	}
 	switch {
 	case a.ResetsAt == nil:
@@ -138,7 +138,7 @@ func requestWording(a *client.Alert, n Names) wording {
 		what += " for " + n.Entity
 	}
 	if a.Event == fsm.EventRequestMade {
-		w := say(asker+" requests "+what, ", until %s.", mail.Time(time.UnixMilli(x.Until), n.Zone))
+		w := say(asker+" asks for "+what, ", until %s.", mail.Time(time.UnixMilli(x.Until), n.Zone))
 		if x.ByCall {
 			w.rest += " Calls are waiting for the decision."
 		}
@@ -189,7 +189,7 @@ func accessWording(a *client.Alert, n Names) wording {
 	case fsm.EventMemberLocked:
 		return say(target+" is temporarily locked out", ", after too many failed attempts. Their API keys still work.")
 	case fsm.EventTrustUnsafe:
-		return say("Strangers can spend in "+n.Entity, ": the trust %s accepts tokens that anybody can get. Give it a claim that names your organization.", a.Target)
+		return say("Strangers can spend in "+n.Entity, ": the trust %s accepts tokens that anybody can get. Give it a claim that only your own tokens have.", a.Target)
 	}
 	return wording{}
 }
@@ -209,7 +209,11 @@ func spikeWording(a *client.Alert, n Names) wording {
 	if x.Driver != "" {
 		model += ". The main reason is " + client.SpendDriver{ID: x.Driver}.Reason()
 	}
-	return say(has+" spent "+dollars(x.Spent)+" today", ", against %s on a usual day%s. This stops no call. If it is a surprise, look for an agent in a loop.", dollars(x.Usual), model)
+	usual := "on a usual day"
+	if x.New {
+		usual = "on an average spender's day"
+	}
+	return say(has+" spent "+dollars(x.Spent)+" today", ", against %s %s%s. This stops no call. If it is a surprise, look for an agent in a loop or a leaked key.", dollars(x.Usual), usual, model)
 }
 
 var cacheRemedies = map[string]string{

@@ -23,6 +23,8 @@ import (
 
 // A spike is a day on which a member, a shared key or the whole account has spent far more than usual. The usual
 // spend is the mean of those of the 14 days before that had any, so that weekends do not make Mondays look odd.
+// A new member or key has no usual spend, and is compared with the account's average spender. On the day of a rollout
+// that would flag everybody, so only the new one that has spent most is checked.
 const (
 	spikeEvery   = 5 * time.Minute
 	spikeHistory = 14 // days
@@ -93,32 +95,119 @@ func (d *spendDays) highest(ctx context.Context, q fsm.UsageQuery, by fsm.Dimens
 	return ids[:min(len(ids), spikeChecked)], err
 }
 
-// spike returns today's spike of what a query selects, or nil.
-func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike, error) {
+// spending is what somebody has spent.
+type spending struct {
+	today int64
+	usual int64 // the mean of days
+	days  int   // of the history, that had spend
+}
+
+// spendingOf returns the spending that a query selects.
+func (d *spendDays) spendingOf(ctx context.Context, q fsm.UsageQuery) (spending, error) {
 	days, err := dollarsBy(ctx, d.source, slices.Concat(d.history, d.today), q, func(r *fsm.UsageRow) int64 { return r.Bucket })
-	x := &client.Spike{Spent: days[d.today[0].From]}
-	maps.DeleteFunc(days, func(day, n int64) bool { return day == d.today[0].From || n <= 0 })
-	if err != nil || len(days) < spikeDays {
-		return nil, err
+	x := spending{today: days[d.today[0].From]}
+	delete(days, d.today[0].From)
+	x.usual, x.days = meanOfPositive(days)
+	return x, err
+}
+
+// averageSpender returns what a member or a shared key has spent on a day of the history on which it spent anything.
+func (d *spendDays) averageSpender(ctx context.Context) (int64, error) {
+	type spenderDay struct {
+		member, key string
+		day         int64
 	}
-	for _, n := range days {
-		x.Usual += n / int64(len(days))
+	days := map[spenderDay]int64{}
+	for _, by := range []fsm.Dimension{fsm.ByMember, fsm.ByKey} {
+		q := fsm.UsageQuery{GroupBy: []fsm.Dimension{by}}
+		spent, err := dollarsBy(ctx, d.source, d.history, q, func(r *fsm.UsageRow) spenderDay { return spenderDay{r.Member, r.Key, r.Bucket} })
+		if err != nil {
+			return 0, err
+		}
+		maps.Copy(days, spent)
 	}
-	if x.Spent/spikeFactor < x.Usual || x.Spent-x.Usual < spikeLeast {
-		return nil, nil
-	}
-	change, err := ledger.NewSums(d.m, nil).Explain(ctx, d.m, ledger.Comparison{
-		Account: d.account.ID, Zone: d.m.ZoneRules().Zone(d.account.Timezone), Query: q, From: d.today[0].From, To: d.today[0].To,
-		BaseFrom: d.history[0].From, BaseTo: d.history[0].To, BaseDays: int64(len(days)),
+	d.m.View(func(v *fsm.View) {
+		maps.DeleteFunc(days, func(x spenderDay, _ int64) bool {
+			k := access.Of(v).Key(d.account.ID, x.key)
+			isSharedKey := k != nil && k.Member == ""
+			return x.member == "" && !isSharedKey
+		})
 	})
-	if err == nil { // the alert matters more than its reason
-		x.Driver = insight.LargestRise(change.Drivers)
+	mean, _ := meanOfPositive(days)
+	return mean, nil
+}
+
+// meanOfPositive returns the mean and the number of the amounts above zero. It deletes the others.
+func meanOfPositive[K comparable](amounts map[K]int64) (mean int64, count int) {
+	maps.DeleteFunc(amounts, func(_ K, n int64) bool { return n <= 0 })
+	for _, n := range amounts {
+		mean += n / int64(len(amounts))
 	}
-	models, err := d.highest(ctx, q, fsm.ByModel, 1)
+	return mean, len(amounts)
+}
+
+func (x spending) isNew() bool { return x.days < spikeDays }
+
+func (x spending) isSpike() bool {
+	return x.today/spikeFactor >= x.usual && x.today-x.usual >= spikeLeast
+}
+
+// spiking returns the spenders that have a spike and no alert yet, the largest last.
+func (d *spendDays) spiking(ctx context.Context, all []spender, raised map[string]bool) (found []spender, err error) {
+	var newcomer spender // the new one that has spent most
+	for _, sp := range all {
+		if sp.spending, err = d.spendingOf(ctx, sp.query); err != nil {
+			return nil, err
+		}
+		isAccount := sp.alert.Target == d.account.ID
+		switch {
+		case isAccount && sp.isNew(): // nothing is unusual yet
+			return nil, nil
+		case raised[sp.alert.Target] && !sp.isNew():
+		case !sp.isNew() && sp.isSpike():
+			found = append(found, sp)
+		case sp.isNew() && sp.today > newcomer.today:
+			newcomer = sp
+		}
+	}
+	if newcomer.isSpike() && !raised[newcomer.alert.Target] {
+		average, err := d.averageSpender(ctx)
+		if err != nil {
+			return nil, err
+		}
+		newcomer.byAverage = average > newcomer.usual
+		newcomer.usual = max(newcomer.usual, average)
+		if newcomer.isSpike() {
+			found = slices.Insert(found, 0, newcomer)
+		}
+	}
+	slices.SortStableFunc(found, func(a, b spender) int { return cmp.Compare(a.today, b.today) }) // lists show the latest first
+	return found, nil
+}
+
+// spike returns the details of a spender's alert.
+func (d *spendDays) spike(ctx context.Context, sp spender) (*client.Spike, error) {
+	x := &client.Spike{Who: cmp.Or(sp.name, d.account.Name, d.account.ID), Spent: sp.today, Usual: sp.usual, New: sp.byAverage}
+	if !sp.isNew() {
+		x.Driver = d.driver(ctx, sp)
+	}
+	models, err := d.highest(ctx, sp.query, fsm.ByModel, 1)
 	if len(models) > 0 {
 		x.Model = models[0]
 	}
 	return x, err
+}
+
+// driver returns the main reason of a spike, or "".
+func (d *spendDays) driver(ctx context.Context, sp spender) string {
+	change, err := ledger.NewSums(d.m, nil).Explain(ctx, d.m, ledger.Comparison{
+		Account: d.account.ID, Zone: d.m.ZoneRules().Zone(d.account.Timezone), Query: sp.query, From: d.today[0].From, To: d.today[0].To,
+		BaseFrom: d.history[0].From, BaseTo: d.history[0].To, BaseDays: int64(sp.days),
+	})
+	if err != nil { // the alert matters more than its reason
+		return ""
+	}
+	return insight.LargestRise(change.Drivers)
 }
 
 // find returns the alerts that an account has not had today.
@@ -141,22 +230,16 @@ func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alert
 	if err != nil {
 		return nil, err
 	}
-	spenders := s.spenders(account.ID, members, keys)
 	raised, err := s.raisedSince(account.ID, from)
-	explained := false // by one spender, so the account's own alert would say nothing new
-	for _, sp := range spenders {
-		if explained && sp.alert.Target == account.ID || err != nil {
-			break
-		}
-		var x *client.Spike
-		if x, err = d.spike(ctx, sp.query); x == nil {
-			continue
-		}
-		if explained = true; !raised[sp.alert.Target] {
-			x.Who = cmp.Or(sp.name, account.Name, account.ID)
-			sp.alert.Details, _ = json.Marshal(x) // numbers and strings
-			alerts = append(alerts, sp.alert)
-		}
+	if err != nil {
+		return nil, err
+	}
+	spiking, err := d.spiking(ctx, s.spenders(account.ID, members, keys), raised)
+	for _, sp := range spiking {
+		x, failed := d.spike(ctx, sp)
+		err = cmp.Or(failed, err)
+		sp.alert.Details, _ = json.Marshal(x) // numbers and strings
+		alerts = append(alerts, sp.alert)
 	}
 	return alerts, err
 }
@@ -166,12 +249,15 @@ type spender struct {
 	name  string
 	query fsm.UsageQuery
 	alert fsm.Alert
+
+	spending
+	byAverage bool // usual is that of the average spender
 }
 
 // spenders returns the members, the keys that are nobody's own, and last the account.
 func (s Spikes) spenders(account string, members, keys []string) (all []spender) {
 	add := func(name, target, entity string, q fsm.UsageQuery) {
-		all = append(all, spender{name, q, fsm.Alert{Event: fsm.EventSpike, Account: account, Entity: entity, Target: target}})
+		all = append(all, spender{name: name, query: q, alert: fsm.Alert{Event: fsm.EventSpike, Account: account, Entity: entity, Target: target}})
 	}
 	s.Machine.View(func(v *fsm.View) {
 		for _, email := range members {

@@ -6,7 +6,7 @@
 //	routes.go             the handlers and their routes
 //	home.go               a member's keys and budgets
 //	member_*.go           a member's activity and usable models; all members with their spend
-//	team_*.go             the report on teams, and its weekly summary as a duty of the leader
+//	team_*.go             the report on teams, its weekly summary as a duty of the leader, and who subscribes to that
 //	request.go            requests for more budget
 //	request_approval.go   who may approve or deny one; fsm/request/approvers.go has a lead's limit, and who is asked
 //	request_review.go     names, approvers and effects of a request, as the caller may see them

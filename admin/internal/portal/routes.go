@@ -34,4 +34,5 @@ func (h *Handlers) Register() {
 	h.requestRoutes()
 	h.embedRoutes()
 	h.nameRoutes()
+	h.summaryRoutes()
 }

@@ -56,6 +56,9 @@ func (s Summaries) Raise(ctx context.Context, now int64, propose func(context.Co
 		}
 		summary, err := w.read(ctx, now)
 		if err == nil {
+			err = s.updateSubscribers(ctx, place.Account, propose)
+		}
+		if err == nil {
 			w.alert.Details, _ = json.Marshal(summary) // numbers and strings
 			err = propose(ctx, notice.Body(notice.Command{Report: &notice.Report{Alert: w.alert}}))
 		}

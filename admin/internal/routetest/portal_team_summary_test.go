@@ -11,6 +11,8 @@ import (
 	"github.com/bursar-dev/bursar/admin/internal/portal"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
@@ -63,4 +65,35 @@ func TestAWeeklySummaryGoesOnceToEachChannelThatNamesIt(t *testing.T) {
 	if plan(now + 7*api.DayMS); len(planned) != 6 {
 		t.Errorf("a week later, %d more are proposed", len(planned)-4)
 	}
+}
+
+func TestFinanceGetsTheSummaryOnlyWhileItMayReadIt(t *testing.T) {
+	t.Parallel()
+	p := newPlane(t)
+	const mine, channel = "/v1/accounts/acme/me/weekly-summary", "/v1/accounts/acme/channels/weekly-summary-subscribers"
+	subscribe := func(token string) admintest.Reply { return p.Call(token, "PUT", mine, `{"subscribed":true}`) }
+	second := p.NewMember("acme", people.Grant{Role: people.Finance, Entity: "acme"})
+	ada, other := p.Ada(people.Finance, "acme"), p.TokenOf("acme", second)
+	address := p.Must("GET", "/v1/accounts/acme/members/"+second, "").JSON["email"].(string)
+	admintest.WantStatus(t, "support", subscribe(p.Holding(people.Support, "acme")), 403)
+	for _, token := range []string{ada, other, ada} {
+		admintest.WantStatus(t, "finance", subscribe(token), 200)
+	}
+	admintest.SameJSON(t, p.Call(ada, "GET", mine, ""), `{"subscribed":true}`)
+	if to := p.Must("GET", channel, "").JSON["to"]; fmt.Sprint(to) != "[ada@acme.test "+address+"]" {
+		t.Errorf("the subscribers are %v", to)
+	}
+
+	p.Must("POST", "/v1/accounts/acme/members/mem_test/suspend", "")
+	err := portal.Summaries{Machine: p.Machine}.Raise(t.Context(), api.Now(), func(_ context.Context, b fsm.Body) error {
+		p.Apply(b)
+		return nil
+	})
+	sent, _, _ := notice.List(p.Machine, "acme", "weekly-summary-subscribers", "", 9)
+	if err != nil || len(sent) != 1 || fmt.Sprint(sent[0].Left) != "["+address+"]" {
+		t.Errorf("after Ada's suspension, the deliveries are %+v, %v", sent, err)
+	}
+
+	p.Must("PUT", channel, `{"type":"email","to":["boss@acme.test"]}`)
+	admintest.WantStatus(t, "a channel with other alerts", subscribe(other), 409)
 }

@@ -482,6 +482,7 @@ export type Channel = {
 };
 
 export type CheckResponse = {
+  "above_customer"?: boolean;
   "account"?: string;
   "allow_unpriced"?: boolean;
   "allowed": boolean;
@@ -2995,6 +2996,10 @@ export type Summary = {
   "spend": Integer | null;
   "type": string;
   "utilization": number | null;
+};
+
+export type SummarySubscription = {
+  "subscribed": boolean;
 };
 
 export type TOTP = {

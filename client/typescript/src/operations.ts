@@ -246,12 +246,12 @@ export class Operations extends ControlPlane {
   }
 
   /** Streams the response as a file. An account's own audit trail, newest first; streams as /v1/audit does. */
-  downloadAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
+  downloadAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query, accept });
   }
 
-  /** Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
-  downloadAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
+  /** Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
+  downloadAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "after"?: string }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/audit", query, accept });
   }
 
@@ -580,6 +580,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/me/login-requests/{code}", ids: { "code": code }, query });
   }
 
+  /** Whether the caller has subscribed to the weekly summary; for members. */
+  getMySummary(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.SummarySubscription> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/me/weekly-summary", ids: { "account": account }, query });
+  }
+
   /** This document. */
   getOpenapi(): Promise<unknown> {
     return this._json({ method: "GET", path: "/openapi.json" });
@@ -765,7 +770,7 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, query });
   }
 
-  /** Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
+  /** Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
   iterAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.AuditEntry, void> {
     return this._iterate({ method: "GET", path: "/v1/audit", query });
   }
@@ -1120,7 +1125,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments", ids: { "account": account }, query });
   }
 
-  /** Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events. */
+  /** Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences. */
   listAudit(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
     return this._json({ method: "GET", path: "/v1/audit", query });
   }
@@ -1578,6 +1583,11 @@ export class Operations extends ControlPlane {
   /** Change your password; all other sessions, all logins and all personal tokens end. */
   putMyPassword(body: c.NewPassword): Promise<void> {
     return this._send({ method: "PUT", path: "/v1/me/password", body, once: true });
+  }
+
+  /** Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read. */
+  putMySummary(account: string, body: c.SummarySubscription): Promise<c.SummarySubscription> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/me/weekly-summary", ids: { "account": account }, body });
   }
 
   /** State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat. */

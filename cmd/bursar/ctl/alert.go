@@ -30,6 +30,9 @@ func (r alertRow) says() string {
 		if x.Driver != "" {
 			x.Model += ", " + client.SpendDriver{ID: x.Driver}.Reason()
 		}
+		if x.New {
+			x.Who += " (new, against the average spender)"
+		}
 		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
 	}
 	if x := new(client.CacheFailure); r.Event == fsm.EventCacheFailing && json.Unmarshal(r.Details, x) == nil {

@@ -205,12 +205,12 @@ class Operations(ControlPlane):
         """Disable a key until it is enabled again; a team's lead may, too."""
         return self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/disable", ids={"account": account, "id": id}, repeatable=False))
 
-    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> Iterator[bytes]:
+    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. An account's own audit trail, newest first; streams as /v1/audit does."""
         return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
-    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> Iterator[bytes]:
-        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
+        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> Iterator[bytes]:
@@ -473,6 +473,10 @@ class Operations(ControlPlane):
         """Get the login that waits for a code; five wrong codes lock you out temporarily."""
         return self._json(Operation("GET", "/v1/me/login-requests/{code}", ids={"code": code}, query={"consistency": consistency}))
 
+    def get_my_summary(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.SummarySubscription:
+        """Whether the caller has subscribed to the weekly summary; for members."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, query={"consistency": consistency}))
+
     def get_openapi(self) -> Any:
         """This document."""
         return self._json(Operation("GET", "/openapi.json"))
@@ -622,7 +626,7 @@ class Operations(ControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.AuditEntry]:
-        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Balance]:
@@ -906,7 +910,7 @@ class Operations(ControlPlane):
         return self._json(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
-        """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def list_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListBalance:
@@ -1272,6 +1276,10 @@ class Operations(ControlPlane):
     def put_my_password(self, body: c.NewPassword) -> None:
         """Change your password; all other sessions, all logins and all personal tokens end."""
         self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
+
+    def put_my_summary(self, account: str, body: c.SummarySubscription) -> c.SummarySubscription:
+        """Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, body=body))
 
     def put_period_total(self, account: str, id: str, body: c.PeriodPayment) -> c.PeriodTotal:
         """State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat."""
@@ -1731,12 +1739,12 @@ class AsyncOperations(AsyncControlPlane):
         """Disable a key until it is enabled again; a team's lead may, too."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/keys/{id}/disable", ids={"account": account, "id": id}, repeatable=False))
 
-    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> AsyncIterator[bytes]:
+    def download_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. An account's own audit trail, newest first; streams as /v1/audit does."""
         return self._download(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
-    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson"] = "application/x-ndjson") -> AsyncIterator[bytes]:
-        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+    def download_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
+        """Streams the response as a file. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._download(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "after": after}, accept=accept))
 
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
@@ -1999,6 +2007,10 @@ class AsyncOperations(AsyncControlPlane):
         """Get the login that waits for a code; five wrong codes lock you out temporarily."""
         return await self._json(Operation("GET", "/v1/me/login-requests/{code}", ids={"code": code}, query={"consistency": consistency}))
 
+    async def get_my_summary(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.SummarySubscription:
+        """Whether the caller has subscribed to the weekly summary; for members."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, query={"consistency": consistency}))
+
     async def get_openapi(self) -> Any:
         """This document."""
         return await self._json(Operation("GET", "/openapi.json"))
@@ -2148,7 +2160,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._iterate(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     def iter_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.AuditEntry]:
-        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Iterates over the items of all pages. Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return self._iterate(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     def iter_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Balance]:
@@ -2432,7 +2444,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("GET", "/v1/accounts/{account}/assignments", ids={"account": account}, query={"consistency": consistency, "entity": entity, "capability": capability, "subject": subject, "limit": limit, "after": after}))
 
     async def list_audit(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
-        """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events."""
+        """Who changed what, newest first; a token of one account sees that account's, and the operators' account also the changes of shared providers, prices and nodes. Accept: application/x-ndjson streams all of it, and with profile=ocsf as OCSF events; text/csv streams the times and sentences."""
         return await self._json(Operation("GET", "/v1/audit", query={"consistency": consistency, "account": account, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
 
     async def list_balances(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, capability: str | None = None, subject: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListBalance:
@@ -2798,6 +2810,10 @@ class AsyncOperations(AsyncControlPlane):
     async def put_my_password(self, body: c.NewPassword) -> None:
         """Change your password; all other sessions, all logins and all personal tokens end."""
         await self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
+
+    async def put_my_summary(self, account: str, body: c.SummarySubscription) -> c.SummarySubscription:
+        """Have the account's weekly summary mailed to the caller, or stop that; for members, who also need ledger:read and assignment:read."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/me/weekly-summary", ids={"account": account}, body=body))
 
     async def put_period_total(self, account: str, id: str, body: c.PeriodPayment) -> c.PeriodTotal:
         """State what a customer has paid for a period; it moves no credits, books the difference in the present month, and is safe to repeat."""

@@ -838,6 +838,7 @@ Warning = TypedDict("Warning", {
 })
 
 CheckResponse = TypedDict("CheckResponse", {
+    "above_customer": NotRequired[bool],
     "account": NotRequired[str],
     "allow_unpriced": NotRequired[bool],
     "allowed": bool,
@@ -3217,6 +3218,10 @@ StoredPrices = TypedDict("StoredPrices", {
     "unpriced": int,
     "version": int | None,
     "without_price": NotRequired[list[str] | None],
+})
+
+SummarySubscription = TypedDict("SummarySubscription", {
+    "subscribed": bool,
 })
 
 TOTP = TypedDict("TOTP", {
