@@ -40,6 +40,11 @@ test("the audit trail names people, is filtered by actor and exported, and its c
   await page.getByRole("button", { name: "Export" }).click();
   await page.getByRole("menuitem", { name: "NDJSON" }).click();
   expect(JSON.parse(readFileSync(await (await saved).path(), "utf8"))).toMatchObject({ action: "invitation.accept", actor: { id: invited.person } });
+  const table = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Export" }).click();
+  await page.getByRole("menuitem", { name: "This table, as CSV" }).click();
+  const rows = readFileSync(await (await table).path(), "utf8").trim().split("\n");
+  expect(rows.map((row) => row.split(",")[1])).toEqual(["What happened", ...(await sentences.allTextContents())]);
   await page.getByRole("button", { name: "Verify" }).click();
   await expect(page.getByText("entries are intact")).toBeVisible();
 });

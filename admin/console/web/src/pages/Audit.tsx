@@ -19,7 +19,14 @@ import { usePaged } from "../parts/usePaged";
 
 type Entry = Schemas["AuditEntry"];
 
-const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "person.erase": "Erasures", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "provider.": "Providers", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
+const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "person.erase": "Erasures", "policy.": "Policies", "entity.": "Teams and structure", "token.": "Tokens", "account.": "The account", "provider.": "Providers", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
+
+const formats = [
+  { label: "This table, as CSV", accept: "text/csv", file: "audit.csv" },
+  { label: "NDJSON", accept: "application/x-ndjson", file: "audit.ndjson" },
+  { label: "OCSF events, for a SIEM", accept: "application/x-ndjson; profile=ocsf", file: "audit-ocsf.ndjson" },
+];
+type Format = (typeof formats)[number];
 
 export function Audit() {
   const { query, set, account } = useAddress();
@@ -33,7 +40,7 @@ export function Audit() {
     select: (d) => d.pages.flatMap((p) => p.items.map(namedEntry)), refetchInterval: live * 3,
   });
   const verify = useChange(() => (query.all === "yes" ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
-  const save = useChange((profile: string) => download(`/v1/audit?${new URLSearchParams(tidy(filter))}`, `application/x-ndjson${profile && `; profile=${profile}`}`, `${account}-audit${profile && `-${profile}`}.ndjson`));
+  const save = useChange((to: Format) => download(`/v1/audit?${new URLSearchParams(tidy(filter))}`, to.accept, `${account}-${to.file}`));
   const open = trail.data?.find((e) => String(e.seq) === query.entry);
   return (
     <div className="page fill">
@@ -47,8 +54,7 @@ export function Audit() {
           <Menu.Target><Button variant="default" leftSection={<IconDownload size={15} />} loading={save.isPending}>Export</Button></Menu.Target>
           <Menu.Dropdown>
             <Menu.Label>Every entry that matches the filters</Menu.Label>
-            <Menu.Item onClick={() => save.mutate("")}>NDJSON</Menu.Item>
-            <Menu.Item onClick={() => save.mutate("ocsf")}>OCSF events, for a SIEM</Menu.Item>
+            {formats.map((to) => <Menu.Item key={to.file} onClick={() => save.mutate(to)}>{to.label}</Menu.Item>)}
           </Menu.Dropdown>
         </Menu>
       </Head>

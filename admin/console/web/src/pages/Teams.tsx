@@ -10,6 +10,7 @@ import { Name } from "../parts/Name";
 import { Table, type Filter, type TableColumn } from "../parts/Table";
 import { Tasks } from "../tasks";
 import { Team } from "./teams/Team";
+import { WeeklySummary } from "./teams/WeeklySummary";
 import { KnownBills } from "../parts/KnownBills";
 
 /** The remainder has no id. */
@@ -37,6 +38,7 @@ function List() {
         <Tasks only="team" />
       </Head>
       <KnownBills />
+      <WeeklySummary />
       <div className="split">
         <Table<Row>
           label="Teams"

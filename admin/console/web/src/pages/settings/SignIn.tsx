@@ -73,6 +73,8 @@ function Providers() {
   );
 }
 
+const follows = "When a group takes somebody to another team, their own keys and their spend follow at their next sign-in. In several groups, the first one counts.";
+
 function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const { id: account } = useAccount();
   const roles = useRoles();
@@ -84,8 +86,11 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const [claim, setClaim] = useState(p?.groups_claim ?? "groups");
   const [groups, setGroups] = useState<GroupRole[]>(p?.roles ?? []);
   const change = (i: number, to: Partial<GroupRole>) => setGroups(groups.map((g, at) => (at === i ? { ...g, ...to } : g)));
-  const [moves, setMoves] = useState(groups.some((g) => g.move_keys));
-  const body: Provider = { issuer, client_id: client, client_secret: secret || undefined, domains, groups_claim: claim, roles: groups.map((g) => ({ ...g, move_keys: moves || undefined })) };
+  // Spend follows a person's group, unless the stored groups say otherwise.
+  const stored = p?.roles ?? [];
+  const moves = groups.length ? groups.some((g) => g.move_keys) : true;
+  const setMoves = (on: boolean) => setGroups(groups.map((g) => ({ ...g, move_keys: on || undefined })));
+  const body: Provider = { issuer, client_id: client, client_secret: secret || undefined, domains, groups_claim: claim, roles: groups };
   const form = useEdit(!!p, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "identity-providers", id]), close);
   return (
@@ -103,7 +108,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
           {p?.redirect_uri && <div><Text size="sm" fw={500}>Redirect URI</Text><Copyable text={p.redirect_uri} /></div>}
           <TagsInput label="Allowed email domains" placeholder={domains.length ? "" : "acme.test"} value={domains} onChange={setDomains} />
           <div>
-            <Group justify="space-between" mb={4}><Text size="sm" fw={500}>Roles by group</Text><Button variant="light" size="compact-xs" onClick={() => setGroups([...groups, { group: "", role: "member", entity: account }])}>Add</Button></Group>
+            <Group justify="space-between" mb={4}><Text size="sm" fw={500}>Roles by group</Text><Button variant="light" size="compact-xs" onClick={() => setGroups([...groups, { group: "", role: "member", entity: account, move_keys: moves || undefined }])}>Add</Button></Group>
             {groups.map((g, i) => (
               <Group key={i} gap={8} mb={6} wrap="nowrap">
                 <TextInput size="xs" aria-label="Group" placeholder="group" value={g.group} onChange={(e) => change(i, { group: e.currentTarget.value })} flex={1} />
@@ -112,12 +117,13 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
                 <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove the role of ${g.group || "this group"}`} onClick={() => setGroups(groups.filter((_, at) => at !== i))}>×</Button>
               </Group>
             ))}
-            {groups.length > 0 && <Checkbox my="xs" label="Keys move with their member" description="When a group takes somebody to another team, their own keys and logins follow." checked={moves} onChange={(e) => setMoves(e.currentTarget.checked)} />}
+            {groups.length > 0 && stored.length > 0 && <Checkbox my="xs" label="Spend follows the group" description={follows} checked={moves} onChange={(e) => setMoves(e.currentTarget.checked)} />}
+            {groups.length > 0 && stored.length === 0 && <Text size="xs" c="dimmed" my="xs">{follows}</Text>}
             {groups.length > 0 && <TextInput size="xs" label="Groups claim" value={claim} onChange={(e) => setClaim(e.currentTarget.value)} w={220} />}
           </div>
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !issuer || !client}>{p ? "Save" : "Create"}</Button></Group>
-          <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
+          <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, "move-keys": moves && groups.length > 0, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
             call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, from: form.from, body: { ...body, client_secret: secret ? "…" : undefined } }} />
         </Stack>
       </form>
