@@ -114,7 +114,7 @@ func (r *AgentsReport) WriteText(w io.Writer) error {
 	say("Added wait    %s ms (p50) and %s ms (p99) until the first byte; a direct call takes %s and %s ms",
 		millis(r.Through.P50-r.Direct.P50), millis(r.Through.P99-r.Direct.P99), millis(r.Direct.P50), millis(r.Direct.P99))
 	say("A check       %s ms (p50) and %s ms (p99) by HTTP, beside these calls", millis(r.Check.P50), millis(r.Check.P99))
-	say("Local share   %.1f%% of the gateways' checks needed no other node", 100*r.LocalShare)
+	say("Local share   %.1f%% of the gateways' admissions needed no other node", 100*r.LocalShare)
 	say("Refused       %d of the whole run's %d calls by a budget; %d calls or checks were not decided in time", r.Refused, r.Sent, r.Undecided)
 	say("Ledger        %d calls for $%.6f; the provider billed %d for $%.6f", b.LedgerCalls, dollars(b.LedgerUSD), b.BilledCalls, dollars(b.BilledUSD))
 	if b.Unmatched > 0 {

@@ -48,6 +48,7 @@
 //	overload.go      more than a cluster can do
 //	scenes.go        checks while something else goes on in the cluster
 //	agents*.go       three nodes under the calls of a company's coding agents
+//	budget*.go       what a small budget buys from a gateway
 //	gateway*.go      what one gateway adds to calls of fixed shapes
 //	compare.go       Bursar and others in alternating rounds; store.go: what the others can do; compare_report.go: ratios with their spread;
 //	                 compare_books.go: whether the ledger equals the load

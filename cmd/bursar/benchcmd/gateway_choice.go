@@ -33,6 +33,13 @@ func (c *benchGatewayCmd) chosen(k *kong.Context) (agents, oneNode bool) {
 
 // Run runs the chosen benchmarks. It writes what was measured also if a ledger is wrong.
 func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) {
+	if len(c.Budget) > 0 {
+		report, err := c.runBudget(ctx, k)
+		if err != nil {
+			return err
+		}
+		return c.write(k.Stdout, report)
+	}
 	agents, oneNode := c.chosen(k)
 	var reports gatewayReports
 	if agents {

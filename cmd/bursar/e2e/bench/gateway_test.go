@@ -70,3 +70,34 @@ func TestACompanysAgentsEndInTheLedger(t *testing.T) {
 		t.Errorf("the flags of one node added nothing: %s", out)
 	}
 }
+
+func TestADollarBuysWhatItPaysFor(t *testing.T) {
+	t.Parallel()
+	mock, err := sandbox.FreeAddr()
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := []string{"gateway", "--mock-addr", mock, "--other", "http://" + mock + "/v1"}
+	runBench(t, nil, e2e.ExitUsage, append(other, "--budget", "kill")...)
+	runBench(t, nil, e2e.ExitUsage, append(other, "--budget", "all", "--other-key", "one")...)
+	if !suite.Full() { // a response takes seconds
+		return
+	}
+	run := func(args ...string) bench.BudgetRow {
+		var r bench.BudgetReport
+		out := runBench(t, nil, e2e.ExitDone, append(args, "-o", "json")...)
+		if err := json.NewDecoder(strings.NewReader(out)).Decode(&r); err != nil || len(r.Budget) != 1 {
+			t.Fatalf("%v in %s", err, out)
+		}
+		return r.Budget[0]
+	}
+	// The mock itself is a gateway without a budget: 20 short calls, and 200 of 420 and 200 tokens.
+	const bill = 20*(20*2_500+100*10_000) + 200*(420*2_500+200*10_000)
+	if r := run(append(other, "--budget", "generous")...); r.Answered != 200 || r.BilledUSD != bill || r.LedgerUSD != nil {
+		t.Errorf("without a budget: %+v, want 200 answers for %d", r, bill)
+	}
+	r := run("gateway", "--budget", "burst")
+	if r.Answered < r.PaidFor*85/100 || r.BilledUSD > bench.CaseBudget || *r.LedgerUSD != r.BilledUSD {
+		t.Errorf("a burst: %+v, with a ledger of %d", r, *r.LedgerUSD)
+	}
+}
