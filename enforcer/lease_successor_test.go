@@ -54,8 +54,10 @@ func TestABudgetThatMovesToAnotherDayKeepsItsReservations(t *testing.T) {
 				request := plan.Request{Choice: plan.Choice{Plan: "pro", Quantity: 1}, Anchor: &anchor}
 				s.commit(fsm.PutPlans{Account: simAccount, Items: []fsm.PlanPut{{Entity: "team", Request: request}}})
 			}
-			if d, err := s.node(1).check(left+1, 60_000); seed%3 != 0 && err == nil && d.Allowed {
-				t.Fatalf("seed %d: %d are granted, and %d are left", seed, left+1, left)
+			if isLate || restarts {
+				if d, err := s.node(1).check(left+1, 60_000); err == nil && d.Allowed {
+					t.Fatalf("seed %d: %d are granted, and %d are left", seed, left+1, left)
+				}
 			}
 			odd.set(&odd.late, false)
 			if restarts {
@@ -65,6 +67,15 @@ func TestABudgetThatMovesToAnotherDayKeepsItsReservations(t *testing.T) {
 			s.settle()
 			if limit().Num == before {
 				t.Fatalf("seed %d: the limit has not moved", seed)
+			}
+			var slices []hold.ID // of the new limit, so that no call finds a lease short and makes the budget tight
+			for _, nd := range s.all() {
+				id, _ := nd.reserveFor(100, time.Minute)
+				slices = append(slices, id)
+			}
+			s.node(1).mustRefuse(left - 299)
+			for _, id := range slices {
+				s.node(id.Node).mustRelease(id)
 			}
 			s.wantRoom(limit().Num, left)
 			for i, id := range calls {
