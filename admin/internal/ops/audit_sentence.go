@@ -182,7 +182,7 @@ func (s *auditSubject) namedTarget(v *fsm.View, noun string) string {
 	if e := v.Entity(s.account, s.entry.Target); noun == "entity" && name != "" && e != nil {
 		noun = change.Noun(e.Type)
 	} else if noun == "entity" {
-		noun = "part of the account"
+		noun = cmp.Or(change.Noun(change.Text(s.latest["type"])), "part of the account")
 	}
 	if key := generatedID.FindString(s.entry.Target); noun == "policy" && name != "" && strings.HasPrefix(s.entry.Target, "rules-key_") {
 		return "the rules of the key " + cmp.Or(s.name(v, key), key) // the console keeps them as a policy

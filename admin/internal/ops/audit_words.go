@@ -2,7 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"sync"
 
@@ -15,9 +14,6 @@ import (
 
 // maxAuditChanges bounds the changes that one entry words. Its documents have all.
 const maxAuditChanges = 100
-
-// titleFields are the fields of a budget that its title says in plain words.
-var titleFields = []string{"entity", "subject", "capability"}
 
 // auditedSettings has the declarations of the trail's documents, by the first word of their action.
 var auditedSettings = sync.OnceValue(func() map[string]*change.Setting {
@@ -80,8 +76,7 @@ func (h *Handlers) wordEntry(e *client.AuditEntry, readsAll bool) {
 		e.Title = api.Shown(scope.BudgetWords(*subject.budget))
 	}
 	for _, d := range scope.Diff(cmp.Or(auditedSettings()[noun], auditedSettings()[""]), from, to) {
-		isInTitle := e.Title != "" && slices.Contains(titleFields, d.Path)
-		if !d.OnlyDefault() && !isInTitle && len(e.Changes) < maxAuditChanges {
+		if !d.OnlyDefault() && len(e.Changes) < maxAuditChanges {
 			e.Changes = append(e.Changes, api.ShownWords(scope.Describe(d)))
 		}
 	}

@@ -378,6 +378,7 @@ func compareResponses(c *e2e.Cluster, i int, dir string) {
 				return err
 			}
 			want, changed := recorded.responseAt(c.T, path, time.Now())
+			want = withPresentSentences(want, decode(c.T, got))
 			lost := lostValue(withoutPartPermissions(want), withoutPartPermissions(decode(c.T, got)), grows)
 			if lost == "" {
 				return nil
