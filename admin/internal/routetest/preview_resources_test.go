@@ -105,6 +105,7 @@ var withoutSample = map[string]string{
 	"put-period-total":   "it is a payment, and no setting",
 	"put-entity-plans":   "it is put-entity-plan for many, and has no list to read back",
 	"put-my-password":    "it is no setting",
+	"put-my-summary":     "it is one member's choice, and no setting of the account",
 	"put-credit-grant":   "a grant never changes",
 	"put-credit-debit":   "a debit never changes",
 	"put-subject-value":  "it has no body",
