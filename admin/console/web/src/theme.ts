@@ -15,7 +15,7 @@ export const theme = createTheme({
     Button: { defaultProps: { size: "xs" } },
     Badge: { defaultProps: { tt: "none", fw: 550, radius: "sm" } },
     TextInput: { defaultProps: { size: "sm" } },
-    Modal: { defaultProps: { centered: false, overlayProps: { backgroundOpacity: 0.35 } } },
+    Modal: { defaultProps: { centered: false, closeButtonProps: { "aria-label": "Close" }, overlayProps: { backgroundOpacity: 0.35 } } },
   },
 });
 

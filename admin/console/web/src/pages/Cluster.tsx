@@ -168,7 +168,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
   const cli = what === "remove" ? `cluster remove ${m.id}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${m.id}` : `cluster forfeit ${m.id}${charge === "true" ? " --charge" : " --free"}`;
   const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}${acceptLoss ? "?accept_loss=true" : ""}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };
   return (
-    <Modal opened onClose={close} title={`${says[0]}: ${m.id}`} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`${says[0]}: ${m.id}`}>
       <Stack gap="sm">
         <Text size="sm">{says[1]}</Text>
         {what === "forfeit" && (

@@ -1,5 +1,5 @@
 // Policies: which models, addresses and members pass, how fast, and how many at once; and what applies to an entity, with its source.
-import { Alert, Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
+import { Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
@@ -126,7 +126,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
     <Beside title={<>{p.name || p.id}<Mode of={p} /></>} sub={<code>{p.id}</code>} close={close}>
       <ul className="says">{says.map((s) => <li key={s}>{s}</li>)}{!says.length && <li className="dim">No rules.</li>}</ul>
       {isAccountWide && !!p.budgets?.length && <OnePot />}
-      {p.warnings?.map((w) => <Alert key={w} color="orange" variant="light" p="xs">{w}</Alert>)}
+      <Warnings of={p.warnings} />
       <div className="section"><h3>Applies to</h3></div>
       {p.default && <Text size="sm">Every call in the account, after all other policies.</Text>}
       <Failure error={bound.error ?? unbind.error ?? add.error} />
@@ -145,12 +145,12 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       </dl>
       {bound.data && !all.length && !p.default && <Text size="sm" c="dimmed">{me.holds("policy:read") ? `Nothing. It has no effect until ${p.allowance ? "you set it as a customer’s plan" : "it is bound"}.` : "Nothing that you can see."}</Text>}
       {binds && (
-        <form onSubmit={(e) => { e.preventDefault(); add.submit(); }}>
-          <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team, a project or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.pending} disabled={!who}>Bind</Button></Group>
+        <form onSubmit={(e) => { e.preventDefault(); (add.objection ? add.anyway : add.submit)(); }}>
+          <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="A team, a project or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={add.isPending} disabled={!who}>{add.objection ? "Bind anyway" : "Bind"}</Button></Group>
         </form>
       )}
       <Warnings of={warnings} />
-      {add.objection && <><Objected to={add.objection} /><Group><Button variant="default" onClick={add.anyway}>Bind anyway</Button></Group></>}
+      {add.objection && <Objected to={add.objection} />}
       {bound.data && <Replay id={p.id!} policy={p} bindings={bound.data} />}
       {edits && (
         <Group gap={8}>

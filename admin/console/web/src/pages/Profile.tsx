@@ -9,6 +9,7 @@ import { permissions } from "../api/roles";
 import { date, fromNow, moment } from "../api/time";
 import { Card, Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
+import { Form, SaveButtons } from "../parts/Form";
 import { Logins } from "../parts/Logins";
 import { ConfirmEmail, NameAndEmail } from "../parts/NameAndEmail";
 import { Empty, Failure, Waiting } from "../parts/Say";
@@ -43,19 +44,17 @@ function Password() {
   const save = useChange((_: void) => take(api.PUT("/v1/me/password", { body: { old: old || undefined, new: next } })), () => { setOld(""); setNext(""); });
   return (
     <Card title="Password">
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <input type="hidden" autoComplete="username" value={me.person?.email} readOnly />
-          <Group grow align="start">
-            <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
-            <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
-          </Group>
-          <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions, all logins and all personal tokens end.</Text>
-          <Failure error={save.error} />
-          {save.isSuccess && <Text size="sm" role="status">Password changed.</Text>}
-          <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>
-        </Stack>
-      </form>
+      <Form submit={() => save.mutate()}>
+        <input type="hidden" autoComplete="username" value={me.person?.email} readOnly />
+        <Group grow align="start">
+          <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
+          <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
+        </Group>
+        <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions, all logins and all personal tokens end.</Text>
+        <Failure error={save.error} />
+        {save.isSuccess && <Text size="sm" role="status">Password changed.</Text>}
+        <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>
+      </Form>
     </Card>
   );
 }
@@ -165,19 +164,16 @@ function Tokens() {
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
       <dl className="parts">{data?.items.map((t) => <div key={t.id}><dt><b>{t.name}</b> <small>{t.account}: {t.permissions.map((p) => permissions[p] ?? p).join(", ")}{t.expires_at ? `; expires ${fromNow(t.expires_at)}` : ""}{t.created_at ? `; created ${date(t.created_at, zone)}` : ""}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Revoke ${t.name}`} onClick={() => end.mutate(t.id!)}>Revoke</Button></dd></div>)}</dl>
       {making && (
-        <Modal opened onClose={close} title={make.data ? `The token “${make.data.name}”` : "New token"} closeOnClickOutside={!make.data} closeButtonProps={{ "aria-label": "Close" }}>
+        <Modal opened onClose={close} title={make.data ? `The token “${make.data.name}”` : "New token"} closeOnClickOutside={!make.data}>
           {make.data ? (
             <Stack gap="sm"><Text size="sm">Copy it now. It is not shown again.</Text><Copyable text={make.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
           ) : (
-            <form onSubmit={(e) => { e.preventDefault(); make.mutate(); }}>
-              <Stack gap="sm">
-                <TextInput label="Name" placeholder="e.g. nightly-export" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-                <MultiSelect label="Permissions" searchable value={may} onChange={setMay} data={Object.entries(permissions).filter(([p]) => me.can(p)).map(([value, label]) => ({ value, label }))} />
-                <Select label="Expires" value={hours} allowDeselect={false} onChange={(v) => setHours(v ?? "")} data={lives} />
-                <Failure error={make.error} />
-                <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={make.isPending} disabled={!name || !may.length}>Create</Button></Group>
-              </Stack>
-            </form>
+            <Form submit={() => make.mutate()}>
+              <TextInput label="Name" placeholder="e.g. nightly-export" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+              <MultiSelect label="Permissions" searchable value={may} onChange={setMay} data={Object.entries(permissions).filter(([p]) => me.can(p)).map(([value, label]) => ({ value, label }))} />
+              <Select label="Expires" value={hours} allowDeselect={false} onChange={(v) => setHours(v ?? "")} data={lives} />
+              <SaveButtons save={make} label="Create" disabled={!name || !may.length} close={close} />
+            </Form>
           )}
         </Modal>
       )}

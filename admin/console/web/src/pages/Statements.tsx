@@ -106,7 +106,7 @@ export function Statements() {
       {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
       {data && <Sheet of={data} month={month} />}
       {editing && entity && <BuyerForm entity={entity} close={() => setEditing(false)} />}
-      {editing && !entity && <Modal opened size="xl" onClose={() => setEditing(false)} title="Invoice settings" closeButtonProps={{ "aria-label": "Close" }}><Invoice /></Modal>}
+      {editing && !entity && <Modal opened size="xl" onClose={() => setEditing(false)} title="Invoice settings"><Invoice /></Modal>}
       {closing && data && <Finalize of={data} settings={settings.data} month={month} close={() => setClosing(false)} />}
     </div>
   );
@@ -184,7 +184,7 @@ function Finalize({ of: s, settings, month, close }: { of: Statement; settings?:
   const rows = entity_type ? `each ${entity_type}` : depth ? `each part of the account at level ${depth}` : "the account";
   const save = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/statements", { params: { path: { account: a } }, body })), close);
   return (
-    <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`}>
       <Stack gap="sm">
         <Text size="sm">It comes to <b><Billed of={s.invoice} /></b>{s.invoice.exchange_rate && ` at ${exchangeRate(s.invoice)},`} from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
         <Text size="sm">It keeps the layout on screen: <b>{group_by ? `grouped by ${groupName(group_by)}, ` : ""}rows for {rows}{merge_models ? "" : " and model"}</b>. The layout, markups and tax cannot be changed afterwards.</Text>

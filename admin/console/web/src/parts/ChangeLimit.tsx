@@ -1,6 +1,6 @@
 // One form for the limit of a person, a team or a key. It asks how much and for how long, and chooses between a raise, an
 // exception to a default, a changed budget and a new one.
-import { Box, Button, Modal, SegmentedControl, Select, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Box, Button, Modal, SegmentedControl, Select, SimpleGrid, Text } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { show, typed } from "../api/amount";
 import { put, send, type Write } from "../api/edit";
@@ -12,7 +12,8 @@ import { bucketAt, fromNow, periodOf } from "../api/time";
 import { dollarLimit } from "../api/words";
 import { cadenceIn, useDollars } from "../tasks/fields";
 import { perPeriod } from "../tasks/steps";
-import { SaveButtons, useCheckedSave } from "./CheckedSave";
+import { useCheckedSave } from "./CheckedSave";
+import { SaveButtons } from "./Form";
 import { WritePreview } from "./Preview";
 import { Failure, Waiting } from "./Say";
 import { usualThresholds } from "../api/thresholds";
@@ -39,7 +40,7 @@ function ChangeLimit({ of, eachMember, close }: Subject & { close: () => void })
   const [whose, setWhose] = useState("shared");
   const { found, place, error } = useLimits(of);
   return (
-    <Modal opened onClose={close} title={`Change the limit of ${of.name}`} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Change the limit of ${of.name}`}>
       {eachMember && <SegmentedControl fullWidth mb="sm" aria-label="Whose limit" value={whose} onChange={setWhose} data={whoseLimit} />}
       {whose === "each" && eachMember?.(close)}
       <Failure error={error} />
@@ -104,20 +105,18 @@ function Form({ own, others, place, usual, close }: Props) {
   const ready = !!amount && (!main || targets.length > 0);
   const periodChoices = (periods.length ? periods : ["day", "month"]).map((p) => ({ value: p, label: perPeriod(p) }));
   return (
-    <form onSubmit={(e) => { e.preventDefault(); if (ready) save.submit(); }}>
-      <Stack gap="sm">
-        <Text size="sm">
-          {main ? <>Now <b>{dollarLimit(main.total, cadence)}</b>, {main.default ? `like everybody in ${name(main.team ?? main.entity)}` : "a limit of their own"}. {show("usd", main.used)} is used.</> : `There is no dollar limit of their own yet.${fresh.backfill ? "" : " A first one counts calls from now on."}`}
-        </Text>
-        <SimpleGrid cols={periodChoices.length > 1 ? 2 : 1}>
-          {dollars.field("New limit", perPeriod(cadence))}
-          {periodChoices.length > 1 && <Select label="Period" allowDeselect={false} value={period} onChange={(v) => v && setPeriod(v)} data={periodChoices} />}
-        </SimpleGrid>
-        {main && <SegmentedControl aria-label="For how long" value={duration} onChange={(v) => setDuration(v as Duration)} data={durations} />}
-        {!!amount && <Outcome limits={targets.length ? targets : alike.slice(0, 1)} amount={amount} duration={duration} cadence={cadence} rest={rest} changes={ready} write={ready && duration === "always" && write} />}
-        <SaveButtons save={save} label="Save" disabled={!ready} close={close} />
-      </Stack>
-    </form>
+    <Form submit={() => ready && save.submit()}>
+      <Text size="sm">
+        {main ? <>Now <b>{dollarLimit(main.total, cadence)}</b>, {main.default ? `like everybody in ${name(main.team ?? main.entity)}` : "a limit of their own"}. {show("usd", main.used)} is used.</> : `There is no dollar limit of their own yet.${fresh.backfill ? "" : " A first one counts calls from now on."}`}
+      </Text>
+      <SimpleGrid cols={periodChoices.length > 1 ? 2 : 1}>
+        {dollars.field("New limit", perPeriod(cadence))}
+        {periodChoices.length > 1 && <Select label="Period" allowDeselect={false} value={period} onChange={(v) => v && setPeriod(v)} data={periodChoices} />}
+      </SimpleGrid>
+      {main && <SegmentedControl aria-label="For how long" value={duration} onChange={(v) => setDuration(v as Duration)} data={durations} />}
+      {!!amount && <Outcome limits={targets.length ? targets : alike.slice(0, 1)} amount={amount} duration={duration} cadence={cadence} rest={rest} changes={ready} write={ready && duration === "always" && write} />}
+      <SaveButtons save={save} label="Save" disabled={!ready} close={close} />
+    </Form>
   );
 }
 

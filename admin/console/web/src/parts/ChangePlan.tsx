@@ -21,7 +21,7 @@ export function ChangePlan({ of: k, close }: { of: Kin; close: () => void }) {
   const change = useChange((_: void, a) => form.save(["accounts", a, "entities", k.id, "policies"]), (stored) => stored.warnings?.length || close());
   const budgets = all.data?.items.filter((p) => body.policies.includes(p.id!)).flatMap((p) => p.budgets ?? []) ?? [];
   return (
-    <Modal opened onClose={close} title={`Policies of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Policies of ${k.name || k.id}`}>
       {change.data?.warnings && <SavedWith warnings={change.data.warnings} close={close} />}
       <form hidden={!!change.data?.warnings} onSubmit={(e) => { e.preventDefault(); change.mutate(); }}>
         <Stack gap="sm">

@@ -1,11 +1,10 @@
 // One rule for every form whose change can hurt: a check runs first, and what it objects to is shown before anything is
 // saved. The user may then save anyway. A connection test and a look at who would be stopped are such checks.
-import { Alert, Button, Group, Text } from "@mantine/core";
-import { IconAlertTriangle } from "@tabler/icons-react";
-import { useEffect, useRef, type ReactNode } from "react";
+import { Anchor, Text } from "@mantine/core";
+import { type ReactNode } from "react";
 import { toJSON } from "../api/amount";
 import { useChange } from "../api/queries";
-import { Failure } from "./Say";
+import { Warning } from "./Warning";
 
 export type Objection = { title: string; says: ReactNode };
 
@@ -29,39 +28,19 @@ export function useCheckedSave({ of, check, save, then }: Options) {
     anyway: () => change.mutate({ checked: false, inputs }),
     cancel: change.reset,
     objection: change.variables?.inputs === inputs ? change.data : undefined,
-    pending: change.isPending, saved: change.isSuccess && !change.data, error: change.error,
+    isPending: change.isPending, saved: change.isSuccess && !change.data, error: change.error,
   };
 }
 
 export type CheckedSave = ReturnType<typeof useCheckedSave>;
 
-export function Objected({ to: { title, says } }: { to: Objection }) {
-  const box = useRef<HTMLDivElement>(null);
-  useEffect(() => { box.current?.scrollIntoView({ block: "center" }); }, [title]); // the buttons of a long form stay in view without it
+/** retry: for a cause outside the form, such as a server that was down. */
+export function Objected({ to: { title, says }, retry }: { to: Objection; retry?: () => void }) {
   return (
-    <Alert ref={box} role="alert" className="objection" color="orange" variant="light" p="sm" icon={<IconAlertTriangle size={18} />}>
+    <Warning role="alert">
       <Text size="sm" fw={600}>{title}</Text>
       <Text size="sm" component="div">{says}</Text>
-    </Alert>
+      {retry && <Anchor component="button" type="button" size="sm" c="inherit" underline="always" onClick={retry}>Check again</Anchor>}
+    </Warning>
   );
-}
-
-/** The end of such a form: the objection or the error, and the buttons. */
-export function SaveButtons({ save, label, disabled, close }: { save: CheckedSave; label: string; disabled?: boolean; close: () => void }) {
-  return (
-    <>
-      {save.objection && <Objected to={save.objection} />}
-      {save.error && <div ref={bringIntoSight}><Failure error={save.error} /></div>}
-      <Group justify="end" gap="xs" className="form-buttons">
-        <Button variant="default" onClick={close}>Cancel</Button>
-        {save.objection && <Button variant="default" onClick={save.anyway}>Save anyway</Button>}
-        <Button type="submit" loading={save.pending} disabled={disabled}>{label}</Button>
-      </Group>
-    </>
-  );
-}
-
-/** In a long form the buttons stay in view, and the place of the error does not. */
-function bringIntoSight(element: HTMLElement | null) {
-  element?.scrollIntoView({ block: "center" });
 }

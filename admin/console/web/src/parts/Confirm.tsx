@@ -18,7 +18,7 @@ type Props = {
 
 export function Confirm({ title, action, calm, disabled, close, change, same, children }: Props) {
   return (
-    <Modal opened onClose={close} title={title} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={title}>
       <Stack gap="sm">
         <Text size="sm" component="div">{children}</Text>
         <Failure error={change.error} />

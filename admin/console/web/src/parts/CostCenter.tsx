@@ -1,10 +1,11 @@
 // An entity's cost center: a key of its metadata, by which statements group.
-import { Button, Group, Modal, Stack, TextInput } from "@mantine/core";
+import { Button, Group, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
 import { edit } from "../api/edit";
 import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
+import { FormDialog } from "./Form";
 import { Failure } from "./Say";
 
 /** For those who keep the books, and change nothing else of an entity. */
@@ -30,15 +31,11 @@ export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const having = (costCenter?: string) => ({ entities: [{ id: k.id, metadata: { [key]: costCenter || undefined } }] });
   const save = useChange((_: void, a) => edit(["accounts", a, "entities"], having(data?.metadata?.[key]), having(value.trim())), close);
   return (
-    <Modal opened onClose={close} title={`Cost center of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <TextInput label="Cost center" description="Entities below inherit it. Leave it empty to inherit from above." value={value} onChange={(e) => setTyped(e.currentTarget.value)} data-autofocus />
-          {choosesKey && <TextInput label="Metadata key" required value={key} onChange={(e) => setKey(e.currentTarget.value.trim())} />}
-          <Failure error={error ?? save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={typed === undefined}>Save</Button></Group>
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Cost center of ${k.name || k.id}`} close={close} submit={() => save.mutate()}>
+      <TextInput label="Cost center" description="Entities below inherit it. Leave it empty to inherit from above." value={value} onChange={(e) => setTyped(e.currentTarget.value)} data-autofocus />
+      {choosesKey && <TextInput label="Metadata key" required value={key} onChange={(e) => setKey(e.currentTarget.value.trim())} />}
+      <Failure error={error ?? save.error} />
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={typed === undefined}>Save</Button></Group>
+    </FormDialog>
   );
 }

@@ -1,5 +1,5 @@
 // Creates or changes a cost report. Saving starts a run.
-import { Button, Checkbox, Group, Modal, PasswordInput, SegmentedControl, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Checkbox, Group, PasswordInput, SegmentedControl, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
@@ -7,8 +7,8 @@ import { accountFlag, pathOf, type CostReport } from "../api/costReports";
 import { useMe } from "../api/me";
 import { useProviders } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
+import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
-import { Failure } from "./Say";
 
 export function CostReportForm({ of: r, close }: { of?: CostReport; close: () => void }) {
   const me = useMe();
@@ -28,28 +28,23 @@ export function CostReportForm({ of: r, close }: { of?: CostReport; close: () =>
   const flags = Object.entries({ kind, "admin-key-file": key && "FILE", "base-url": url, providers: providers.join(","), models: models.join(","), tolerance });
   const cli = `cost-report set ${quote(id || "ID")}${accountFlag(own, account)}${flags.map(([name, value]) => (value ? ` --${name} ${quote(value)}` : "")).join("")}`;
   return (
-    <Modal opened onClose={close} title={r ? `Edit “${r.id}”` : "New cost report"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <Text size="sm">
-            Bursar compares the provider’s cost report with the ledger every day, and alerts you to spend that bypassed
-            it.
-          </Text>
-          {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
-          {!r && <TextInput label="Name" placeholder={kind} value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
-          <PasswordInput label="Admin key" description="The organization’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
-          {!r && me.operates && <Checkbox label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
-          <TagsInput label="Providers" description="Whose requests this organization is billed for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
-          <TagsInput label="Models" description="Also count events of these models that did not go through a gateway." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
-          <Group grow align="start">
-            <TextInput label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={(e) => setTolerance(e.currentTarget.value)} />
-            <TextInput label="Base URL" placeholder="The provider’s public API" value={url} onChange={(e) => setURL(e.currentTarget.value)} />
-          </Group>
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || (!r && !key)}>{r ? "Save" : "Create"}</Button></Group>
-          <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), from: form.from, body: { ...body, admin_key: key ? "…" : undefined } }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={r ? `Edit “${r.id}”` : "New cost report"} size="lg" close={close} submit={() => save.mutate()}>
+      <Text size="sm">
+        Bursar compares the provider’s cost report with the ledger every day, and alerts you to spend that bypassed
+        it.
+      </Text>
+      {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
+      {!r && <TextInput label="Name" placeholder={kind} value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+      <PasswordInput label="Admin key" description="The organization’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "Leave empty to keep the stored one"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
+      {!r && me.operates && <Checkbox label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+      <TagsInput label="Providers" description="Whose requests this organization is billed for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
+      <TagsInput label="Models" description="Also count events of these models that did not go through a gateway." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
+      <Group grow align="start">
+        <TextInput label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={(e) => setTolerance(e.currentTarget.value)} />
+        <TextInput label="Base URL" placeholder="The provider’s public API" value={url} onChange={(e) => setURL(e.currentTarget.value)} />
+      </Group>
+      <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || (!r && !key)} close={close} />
+      <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), from: form.from, body: { ...body, admin_key: key ? "…" : undefined } }} />
+    </FormDialog>
   );
 }

@@ -92,7 +92,7 @@ function Results({ of: { own, id = "" }, close }: { of: CostReport; close: () =>
   const [number, setNumber] = useState("");
   const run = data?.items.find((r) => String(r.number) === number) ?? data?.items[0];
   return (
-    <Modal opened onClose={close} title={`Results of “${id}”`} size="xl" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Results of “${id}”`} size="xl">
       <Failure error={error} />
       {!data && !error && <Waiting rows={7} />}
       {data && run && (

@@ -1,5 +1,5 @@
 // What is done to an entity itself: something new below it, another name or place, and its end.
-import { ActionIcon, Button, Group, Menu, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
+import { ActionIcon, Group, Menu, Select, Text, TextInput } from "@mantine/core";
 import { IconArchive, IconArrowsMove, IconDots, IconPencil, IconShield, IconTag } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
@@ -10,11 +10,11 @@ import { useAccount, useChange, type Kin } from "../api/queries";
 import { stoppedByMove } from "../api/stops";
 import { slug } from "../api/words";
 import { ChangePlan } from "./ChangePlan";
-import { SaveButtons, useCheckedSave } from "./CheckedSave";
+import { useCheckedSave } from "./CheckedSave";
 import { Confirm, WhatStops } from "./Confirm";
 import { CostCenter } from "./CostCenter";
 import { EntityField } from "./EntityField";
-import { Failure } from "./Say";
+import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { useTypes } from "./useTypes";
 
@@ -74,20 +74,15 @@ export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" |
   const body = { entities: [{ id, type, parent: parent.id, name }] };
   const create = useChange((_: void) => take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body })), () => { set({ entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
   return (
-    <Modal opened onClose={close} title={`New entity below ${parent.name || parent.id}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
-        <Stack gap="sm">
-          <Group grow align="start">
-            <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-            <Select label="Type" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
-          </Group>
-          <TextInput label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
-          <Failure error={create.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || !type}>Create</Button></Group>
-          <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities`, body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`New entity below ${parent.name || parent.id}`} close={close} submit={() => create.mutate()}>
+      <Group grow align="start">
+        <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+        <Select label="Type" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
+      </Group>
+      <TextInput label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
+      <SaveButtons save={create} label="Create" disabled={!id || !type} close={close} />
+      <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities`, body }} />
+    </FormDialog>
   );
 }
 
@@ -95,15 +90,10 @@ function Rename({ of: k, close }: { of: Kin; close: () => void }) {
   const [name, setName] = useState(k.name);
   const save = useChange((_: void, a) => edit(["accounts", a, "entities"], { entities: [{ id: k.id, name: k.name }] }, { entities: [{ id: k.id, name }] }), close);
   return (
-    <Modal opened onClose={close} title={`Rename ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <TextInput label="Name" description={`Its ID stays “${k.id}”.`} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={name === k.name}>Save</Button></Group>
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Rename ${k.name || k.id}`} close={close} submit={() => save.mutate()}>
+      <TextInput label="Name" description={`Its ID stays “${k.id}”.`} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+      <SaveButtons save={save} label="Save" disabled={name === k.name} close={close} />
+    </FormDialog>
   );
 }
 
@@ -115,15 +105,11 @@ function Move({ of: k, close }: { of: Kin; close: () => void }) {
     save: () => take(api.POST("/v1/accounts/{account}/entities/{id}/move", { params: { path: { account, id: k.id } }, body: { parent } })),
   });
   return (
-    <Modal opened onClose={close} title={`Move ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); move.submit(); }}>
-        <Stack gap="sm">
-          <EntityField label="New parent" value={parent} onChange={setParent} required data-autofocus />
-          <Text size="sm">Everything below it moves too. Later calls are charged to the budgets of its new parents; past spend stays where it was.</Text>
-          <SaveButtons save={move} label="Move" disabled={!parent} close={close} />
-          <Same cli={`entity move ${quote(account)} ${quote(k.id)} ${quote(parent || "PARENT")}`} call={{ method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/move`, body: { parent } }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Move ${k.name || k.id}`} close={close} submit={move.submit}>
+      <EntityField label="New parent" value={parent} onChange={setParent} required data-autofocus />
+      <Text size="sm">Everything below it moves too. Later calls are charged to the budgets of its new parents; past spend stays where it was.</Text>
+      <SaveButtons save={move} label="Move" disabled={!parent} close={close} />
+      <Same cli={`entity move ${quote(account)} ${quote(k.id)} ${quote(parent || "PARENT")}`} call={{ method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/move`, body: { parent } }} />
+    </FormDialog>
   );
 }

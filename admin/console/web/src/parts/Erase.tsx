@@ -5,6 +5,7 @@ import { useAddress } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
+import { Form, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { Failure } from "./Say";
 
@@ -34,7 +35,7 @@ function Erase({ firstKind, close }: { firstKind: string; close: () => void }) {
   const same = <Same cli={`erase ${quote(id)} ${quote(value ? subject : `${kind}:VALUE`)}${preview.data ? "" : " --dry-run"}`} call={{ method: "POST", path: `/v1/accounts/${id}/erasures`, body: { subject, dry_run: !preview.data } }} />;
   const title = erase.data ? `${value} is erased` : preview.data ? `Erase ${value}?` : "Erase a person";
   return (
-    <Modal opened onClose={close} title={title} closeButtonProps={{ "aria-label": "Close" }} styles={{ title: { overflowWrap: "anywhere" } }}>
+    <Modal opened onClose={close} title={title} styles={{ title: { overflowWrap: "anywhere" } }}>
       {erase.data ? (
         <Stack gap="sm">
           <Text size="sm" role="status">Each node now removes the name from its files. A node that is down does so when it returns.</Text>
@@ -42,33 +43,25 @@ function Erase({ firstKind, close }: { firstKind: string; close: () => void }) {
           <Group justify="end"><Button onClick={close}>Done</Button></Group>
         </Stack>
       ) : preview.data ? (
-        <form onSubmit={(e) => { e.preventDefault(); erase.mutate(); }}>
-          <Stack gap="sm">
-            <Effects of={preview.data} />
-            <TextInput label={`This cannot be undone. To confirm, type ${value}`} autoFocus autoComplete="off" value={repeated} onChange={(e) => setRepeated(e.currentTarget.value)} styles={{ label: { overflowWrap: "anywhere" } }} />
-            <Failure error={erase.error} />
-            <Group justify="end">
-              <Button variant="default" onClick={close}>Cancel</Button>
-              <Button type="submit" color="red" disabled={repeated !== value} loading={erase.isPending}>Erase</Button>
-            </Group>
-            {same}
-          </Stack>
-        </form>
+        <Form submit={() => erase.mutate()}>
+          <Effects of={preview.data} />
+          <TextInput label={`This cannot be undone. To confirm, type ${value}`} autoFocus autoComplete="off" value={repeated} onChange={(e) => setRepeated(e.currentTarget.value)} styles={{ label: { overflowWrap: "anywhere" } }} />
+          <Failure error={erase.error} />
+          <Group justify="end">
+            <Button variant="default" onClick={close}>Cancel</Button>
+            <Button type="submit" color="red" disabled={repeated !== value} loading={erase.isPending}>Erase</Button>
+          </Group>
+          {same}
+        </Form>
       ) : (
-        <form onSubmit={(e) => { e.preventDefault(); preview.mutate(); }}>
-          <Stack gap="sm">
-            <Text size="sm">Removes a name from {name}, on every node. Amounts, statements and hashes stay. You see what changes before you confirm.</Text>
-            <Select label="Who" allowDeselect={false} value={kind} onChange={(v) => setKind(v ?? kind)} data={[{ value: "member", label: "A former member" }, { value: "end_user", label: "An end user" }]} />
-            <TextInput label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "Remove the member first." : "Exactly as calls send it, such as u-17."}
-              data-autofocus required withAsterisk={false} autoComplete="off" value={value} onChange={(e) => setValue(e.currentTarget.value)} />
-            <Failure error={preview.error} />
-            <Group justify="end">
-              <Button variant="default" onClick={close}>Cancel</Button>
-              <Button type="submit" loading={preview.isPending}>Review</Button>
-            </Group>
-            {same}
-          </Stack>
-        </form>
+        <Form submit={() => preview.mutate()}>
+          <Text size="sm">Removes a name from {name}, on every node. Amounts, statements and hashes stay. You see what changes before you confirm.</Text>
+          <Select label="Who" allowDeselect={false} value={kind} onChange={(v) => setKind(v ?? kind)} data={[{ value: "member", label: "A former member" }, { value: "end_user", label: "An end user" }]} />
+          <TextInput label={kind === "member" ? "Email" : "End user"} description={kind === "member" ? "Remove the member first." : "Exactly as calls send it, such as u-17."}
+            data-autofocus required withAsterisk={false} autoComplete="off" value={value} onChange={(e) => setValue(e.currentTarget.value)} />
+          <SaveButtons save={preview} label="Review" close={close} />
+          {same}
+        </Form>
       )}
     </Modal>
   );

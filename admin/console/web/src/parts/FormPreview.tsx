@@ -23,7 +23,7 @@ function hasPreview({ method, path }: Call): boolean {
 
 /** The row with a form's submit button, or that of a dialog's buttons. */
 function buttonsNear(footer: HTMLElement): Element | undefined {
-  const submit = footer.closest("form")?.querySelector("[type=submit]");
+  const submit = footer.closest("form")?.querySelector(".form-buttons > button, [type=submit]");
   const ofDialog = footer.closest(".mantine-Modal-body") && footer.previousElementSibling;
   const row = submit?.parentElement ?? ofDialog;
   return row?.matches(".mantine-Group-root") ? row : undefined;

@@ -11,6 +11,7 @@ import { usePlacesOfType } from "../api/teams";
 import { fromNow, startOfTyped } from "../api/time";
 import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
 import { EntityField } from "./EntityField";
+import { FormDialog } from "./Form";
 import { Failure, Warnings } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
@@ -71,7 +72,7 @@ export function Invite({ close }: { close: () => void }) {
   if (made) {
     const link = made.invitation?.link;
     return (
-      <Modal opened onClose={done} title={made.invitation ? `${made.name || made.email} is invited` : `${made.name || made.email} has the role`} closeButtonProps={{ "aria-label": "Close" }}>
+      <Modal opened onClose={done} title={made.invitation ? `${made.name || made.email} is invited` : `${made.name || made.email} has the role`}>
         <Stack gap="sm">
           {link ? (
             <>
@@ -88,21 +89,17 @@ export function Invite({ close }: { close: () => void }) {
     );
   }
   return (
-    <Modal opened onClose={close} title="Invite a member" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); (several ? many : invite).mutate(); }}>
-        <Stack gap="sm">
-          <Group grow align="start">
-            <TextInput label="Email" inputMode="email" placeholder="ada@acme.test, bob@acme.test" value={email} onChange={(e) => setEmail(e.currentTarget.value)} required data-autofocus
-              error={emails.length > maxInvited && `Invite at most ${maxInvited} at once`} />
-            {!several && <TextInput label="Name" placeholder="Ada" value={name} onChange={(e) => setName(e.currentTarget.value)} />}
-          </Group>
-          {fields}
-          <Failure error={invite.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={invite.isPending || many.isPending} disabled={!email || !ready || emails.length > maxInvited}>{several ? `Invite ${emails.length}` : "Invite"}</Button></Group>
-          {!several && <Same cli={`member invite ${quote(account)} ${quote(email || "EMAIL")}${name ? ` --name ${quote(name)}` : ""} --role ${quote(`${grant.role}=${grant.entity || "ENTITY"}`)}`} call={{ method: "POST", path: `/v1/accounts/${account}/members`, body }} />}
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title="Invite a member" close={close} submit={() => (several ? many : invite).mutate()}>
+      <Group grow align="start">
+        <TextInput label="Email" inputMode="email" placeholder="ada@acme.test, bob@acme.test" value={email} onChange={(e) => setEmail(e.currentTarget.value)} required data-autofocus
+          error={emails.length > maxInvited && `Invite at most ${maxInvited} at once`} />
+        {!several && <TextInput label="Name" placeholder="Ada" value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      </Group>
+      {fields}
+      <Failure error={invite.error} />
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={invite.isPending || many.isPending} disabled={!email || !ready || emails.length > maxInvited}>{several ? `Invite ${emails.length}` : "Invite"}</Button></Group>
+      {!several && <Same cli={`member invite ${quote(account)} ${quote(email || "EMAIL")}${name ? ` --name ${quote(name)}` : ""} --role ${quote(`${grant.role}=${grant.entity || "ENTITY"}`)}`} call={{ method: "POST", path: `/v1/accounts/${account}/members`, body }} />}
+    </FormDialog>
   );
 }
 
@@ -124,7 +121,7 @@ export function GiveRole({ name, mayEnd, give, error, close }: GiveRoleProps) {
     void give({ ...grant, ends_at: end ?? undefined }).then(close, () => {});
   };
   return (
-    <Modal opened onClose={close} title={`Give ${name} a role`} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Give ${name} a role`}>
       <form onSubmit={submit}>
         <Stack gap="sm">
           {fields}

@@ -1,4 +1,4 @@
-import { Button, Checkbox, Group, Modal, Stack, Text } from "@mantine/core";
+import { Checkbox, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
 import { parseAmount, show, typed } from "../api/amount";
@@ -10,10 +10,10 @@ import { place } from "../place";
 import { AlreadyUsed } from "./AlreadyUsed";
 import { blank, BudgetFields, budgetOf, thresholdsOf, type Draft } from "./BudgetFields";
 import { EntityField } from "./EntityField";
+import { FormDialog, SaveButtons } from "./Form";
 import { Name } from "./Name";
 import { allocatable, Available, measures, useBudgetAbove, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
-import { Failure } from "./Say";
 import { makeStrict, StrictBox, strictCommands } from "./Strict";
 import { WhatIf } from "./WhatIf";
 import { FollowsPeriod } from "./FollowsPeriod";
@@ -55,34 +55,29 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
     every: draft.every, timezone: (timezone !== "UTC" || zone !== "UTC") && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: wanted, "no-backfill": mayBackfill && !wanted, "alert-thresholds": budget.alert_thresholds?.join(),
   })}`;
   return (
-    <Modal opened onClose={close} title="New budget" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
-        <Stack gap="sm">
-          <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
-          <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
-          {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
-          {pool && <Available pool={pool} most={most!} asked={limit} />}
-          {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
-            description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
-          <Checkbox
-            label="Count usage so far this period"
-            description={!mayBackfill && "A budget for some models counts calls from now on."}
-            checked={wanted}
-            disabled={!mayBackfill}
-            onChange={(e) => setBackfill(e.currentTarget.checked)}
-          />
-          {offersStrict && <StrictBox checked={strict} onChange={setStrict} />}
-          {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
-          {limit !== undefined && <AlreadyUsed entity={entity} budgets={[budget]} backfill={wanted} />}
-          <Failure error={create.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)}>Create</Button></Group>
-          <Text size="xs" c="dimmed">
-            Everything below the entity shares this budget, and budgets above it apply too.
-            To give each {place.root ? "user" : "member, key"} or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.
-          </Text>
-          <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title="New budget" size="lg" close={close} submit={() => create.mutate()}>
+      <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
+      <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
+      {!pool && !had && !allocation && <FollowsPeriod entity={entity} budgets={[budget]} />}
+      {pool && <Available pool={pool} most={most!} asked={limit} />}
+      {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
+        description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
+      <Checkbox
+        label="Count usage so far this period"
+        description={!mayBackfill && "A budget for some models counts calls from now on."}
+        checked={wanted}
+        disabled={!mayBackfill}
+        onChange={(e) => setBackfill(e.currentTarget.checked)}
+      />
+      {offersStrict && <StrictBox checked={strict} onChange={setStrict} />}
+      {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
+      {limit !== undefined && <AlreadyUsed entity={entity} budgets={[budget]} backfill={wanted} />}
+      <SaveButtons save={create} label="Create" disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)} close={close} />
+      <Text size="xs" c="dimmed">
+        Everything below the entity shares this budget, and budgets above it apply too.
+        To give each {place.root ? "user" : "member, key"} or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.
+      </Text>
+      <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
+    </FormDialog>
   );
 }

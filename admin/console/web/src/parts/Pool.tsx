@@ -72,7 +72,7 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
   return (
     <>
-      <Switch size="xs" my={8} label="Guarantee allocations" description={says} checked={!!b.guarantee_allocations} disabled={save.pending} onChange={save.submit} />
+      <Switch size="xs" my={8} label="Guarantee allocations" description={says} checked={!!b.guarantee_allocations} disabled={save.isPending} onChange={save.submit} />
       {save.objection && <><Objected to={save.objection} /><Group gap={8} my={8}><Button variant="default" onClick={save.cancel}>Cancel</Button><Button color="red.9" onClick={save.anyway}>Guarantee anyway</Button></Group></>}
       <Failure error={save.error} />
     </>

@@ -1,7 +1,6 @@
 // What a write would do, as the node says it. No form works that out by itself.
-import { Alert, Stack, Table, Text } from "@mantine/core";
+import { Stack, Table, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import { IconAlertTriangle } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { toJSON } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
@@ -9,6 +8,7 @@ import type { Write } from "../api/edit";
 import { parseExact } from "../api/json";
 import { place } from "../place";
 import type { Objection } from "./CheckedSave";
+import { Warning } from "./Warning";
 
 type Preview = Schemas["Preview"];
 
@@ -36,7 +36,7 @@ export function Effects({ of }: { of: Preview }) {
   if (!changes.length && !of.warnings.length) return null;
   return (
     <Stack gap="xs" aria-label="What this changes" role="group">
-      {unexpected.length > 0 && <Alert role="note" aria-live="polite" color="orange" variant="light" p="sm" icon={<IconAlertTriangle size={18} />}><Details of={unexpected} /></Alert>}
+      {unexpected.length > 0 && <Warning role="note"><Details of={unexpected} /></Warning>}
       {changes.length > 0 && (
         <Table fz="sm" verticalSpacing={2} layout="fixed" style={{ overflowWrap: "anywhere" }}>
           <Table.Thead>

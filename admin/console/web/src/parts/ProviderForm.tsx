@@ -6,8 +6,9 @@ import { useMe } from "../api/me";
 import { isCloud, prefixFor, presetGroups, presets, type Kind } from "../api/presets";
 import { useProviders, type Provider } from "../api/providers";
 import { useAccount } from "../api/queries";
-import { SaveButtons, useCheckedSave } from "./CheckedSave";
+import { useCheckedSave } from "./CheckedSave";
 import { ConnectionTest, objectionOf, testConnection } from "./ConnectionTest";
+import { Form, SaveButtons } from "./Form";
 import { useCredential } from "./ProviderCredential";
 import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
 import { flags, quote, Same } from "./Same";
@@ -33,7 +34,7 @@ const aliasOf = (text: string) => text.split("=").map((s) => s.trim()) as [strin
 export function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const [preset, setPreset] = useState("openai");
   return (
-    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg">
       {!p && <Select label="Provider" mb="sm" value={preset} allowDeselect={false} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
       {/* Another preset starts from nothing, so that no credential goes to another provider. */}
       <Fields key={preset} of={p} preset={p ? "other" : preset} close={close} />
@@ -126,67 +127,65 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
     </Group>
   );
   return (
-    <form onSubmit={(e) => { e.preventDefault(); save.submit(); }}>
-      <Stack gap="sm">
-        {asksAddress && address}
-        {asked.length > 0 && (
-          <Group grow align="start">
-            {asked.map((f) => <TextInput key={f.name} label={f.label} placeholder={f.placeholder} required={f.required && !url} value={place[f.name]} onChange={(e) => setPlace({ ...place, [f.name]: e.currentTarget.value })} />)}
-          </Group>
-        )}
-        {credential.fields}
-        {asksModels && modelList}
-        <details className="proof" open={!!p}>
-          <summary>More options</summary>
-          <Stack gap="sm" mt={6}>
-            {!asksAddress && address}
-            {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
-            {!asksModels && modelList}
-            <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
-              error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />
-            <Checkbox label="Serve only these names" checked={aliasesOnly} onChange={(e) => setAliasesOnly(e.currentTarget.checked)}
-              description="They then reach no provider that serves all models. A name may end with a star, as in groq/* = *" />
-            {isHosted && (
-              <Checkbox
-                label="Serve new models before their price is known"
-                description="They are charged as their nearest relative, and corrected when their price arrives"
-                checked={standIns}
-                onChange={(e) => setStandIns(e.currentTarget.checked)}
-              />
-            )}
-            {kind !== "demo" && (
-              <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
-                description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
-            )}
-            {translate && (
-              <TagsInput label="Quirks" description="What this server needs of a translated call, if Bursar does not know its models" splitChars={[]}
-                placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
-                error={incomplete(quirkPairs) && "Write the quirk, =, and its value"} />
-            )}
-            {(kind === "openai" || kind === "azure") && (
-              <Group grow align="start">
-                <Select label="APIs that it speaks" value={apis} allowDeselect={false} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
-                <Checkbox.Group label="Over WebSockets" value={sockets} onChange={setSockets}>
-                  <Group mt={8}><Checkbox value="responses" label="Responses" /><Checkbox value="realtime" label="Realtime" /></Group>
-                </Checkbox.Group>
-              </Group>
-            )}
+    <Form submit={save.submit}>
+      {asksAddress && address}
+      {asked.length > 0 && (
+        <Group grow align="start">
+          {asked.map((f) => <TextInput key={f.name} label={f.label} placeholder={f.placeholder} required={f.required && !url} value={place[f.name]} onChange={(e) => setPlace({ ...place, [f.name]: e.currentTarget.value })} />)}
+        </Group>
+      )}
+      {credential.fields}
+      {asksModels && modelList}
+      <details className="proof" open={!!p}>
+        <summary>More options</summary>
+        <Stack gap="sm" mt={6}>
+          {!asksAddress && address}
+          {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
+          {!asksModels && modelList}
+          <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
+            error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />
+          <Checkbox label="Serve only these names" checked={aliasesOnly} onChange={(e) => setAliasesOnly(e.currentTarget.checked)}
+            description="They then reach no provider that serves all models. A name may end with a star, as in groq/* = *" />
+          {isHosted && (
+            <Checkbox
+              label="Serve new models before their price is known"
+              description="They are charged as their nearest relative, and corrected when their price arrives"
+              checked={standIns}
+              onChange={(e) => setStandIns(e.currentTarget.checked)}
+            />
+          )}
+          {kind !== "demo" && (
+            <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
+              description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
+          )}
+          {translate && (
+            <TagsInput label="Quirks" description="What this server needs of a translated call, if Bursar does not know its models" splitChars={[]}
+              placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
+              error={incomplete(quirkPairs) && "Write the quirk, =, and its value"} />
+          )}
+          {(kind === "openai" || kind === "azure") && (
             <Group grow align="start">
-              <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
-              <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-              <Select label="On disconnect" description="Drain if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
-                data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
+              <Select label="APIs that it speaks" value={apis} allowDeselect={false} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
+              <Checkbox.Group label="Over WebSockets" value={sockets} onChange={setSockets}>
+                <Group mt={8}><Checkbox value="responses" label="Responses" /><Checkbox value="realtime" label="Realtime" /></Group>
+              </Checkbox.Group>
             </Group>
-            <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />
-            {options.fields}
-          </Stack>
-        </details>
-        {!tested && <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />}
-        {start.selfHosted && <Text size="sm">Its models need a price. On the Prices page, set one for <Code>{start.prefix}/*</Code>, even if it is 0. Otherwise a model with a vendor’s name is charged that vendor’s price.</Text>}
-        <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
-        {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}
-        <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, from: form.from, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
-      </Stack>
-    </form>
+          )}
+          <Group grow align="start">
+            <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
+            <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
+            <Select label="On disconnect" description="Drain if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
+              data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
+          </Group>
+          <NumberInput label="First byte timeout (ms)" placeholder="900000" min={1} max={7200000} allowDecimal={false} value={timeout} onChange={setFirstByteTimeout} />
+          {options.fields}
+        </Stack>
+      </details>
+      {!tested && <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />}
+      {start.selfHosted && <Text size="sm">Its models need a price. On the Prices page, set one for <Code>{start.prefix}/*</Code>, even if it is 0. Otherwise a model with a vendor’s name is charged that vendor’s price.</Text>}
+      <SaveButtons save={save} label={tested ? "Test and save" : "Save"} disabled={!ready} close={close} />
+      {asksAddress && <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>}
+      <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, from: form.from, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
+    </Form>
   );
 }

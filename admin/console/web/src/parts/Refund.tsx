@@ -30,7 +30,7 @@ export function Refund({ line, later, capability }: { line: Line; later: Line[];
   if (lapsed) {
     const warning = `${quantity(capability, lapsed)} went to a grant that has ended, and cannot be spent. Grant new credits to make up for that.`;
     return (
-      <Modal opened title="Refunded" onClose={change.reset} closeButtonProps={{ "aria-label": "Close" }}>
+      <Modal opened title="Refunded" onClose={change.reset}>
         <Warnings of={[warning]} />
       </Modal>
     );

@@ -1,5 +1,5 @@
 // What each role allows: the built-in ones, and those of the account.
-import { Badge, Button, Group, Modal, MultiSelect, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Group, MultiSelect, Select, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
 import { useEdit } from "../api/edit";
@@ -7,7 +7,7 @@ import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, oneOf, permissions, permissionsAt, useRoles, type Role } from "../api/roles";
 import { Confirm } from "./Confirm";
-import { Failure } from "./Say";
+import { FormDialog, SaveButtons } from "./Form";
 import { quote, Same } from "./Same";
 import { useTypes } from "./useTypes";
 
@@ -62,20 +62,15 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
   const form = useEdit(!!r, body);
   const save = useChange((_: void, a) => form.save(["accounts", a, "roles", id]), close);
   return (
-    <Modal opened onClose={close} title={r ? `Edit “${r.name}”` : "New role"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <Group grow align="start">
-            <TextInput label="Name" placeholder="Key manager" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-            <Select label="Held at" value={tier} allowDeselect={false} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
-          </Group>
-          <MultiSelect label="Permissions" description="A permission includes seeing what it acts on: who may approve requests also sees them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
-            data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !chosen.length}>{r ? "Save" : "Create"}</Button></Group>
-          <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${tier} --allow ${chosen.join(",")}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, from: form.from, body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={r ? `Edit “${r.name}”` : "New role"} size="lg" close={close} submit={() => save.mutate()}>
+      <Group grow align="start">
+        <TextInput label="Name" placeholder="Key manager" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+        <Select label="Held at" value={tier} allowDeselect={false} onChange={(v) => { if (v) { setTier(v); setChosen(chosen.filter((p) => permissionsAt(v).includes(p))); } }} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: oneOf(t.name || t.id) }))]} />
+      </Group>
+      <MultiSelect label="Permissions" description="A permission includes seeing what it acts on: who may approve requests also sees them." searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen}
+        data={[...new Set([...permissionsAt(tier), ...chosen])].map((value) => ({ value, label: permissions[value] ?? value }))} />
+      <SaveButtons save={save} label={r ? "Save" : "Create"} disabled={!id || !chosen.length} close={close} />
+      <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${tier} --allow ${chosen.join(",")}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, from: form.from, body }} />
+    </FormDialog>
   );
 }

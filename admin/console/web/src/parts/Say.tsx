@@ -4,6 +4,7 @@ import { IconAlertTriangle } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import type { Problem } from "../api/client";
 import { explain } from "../api/problems";
+import { Warning } from "./Warning";
 
 /** An error, with what to do next. */
 export function Failure({ error, retry }: { error: Problem | null | undefined; retry?: () => void }) {
@@ -20,11 +21,8 @@ export function Failure({ error, retry }: { error: Problem | null | undefined; r
 
 /** What the response to a write has warned of. */
 export function Warnings({ of: warnings }: { of?: string[] | null }) {
-  return warnings?.map((w) => (
-    <Alert key={w} role="status" color="orange" variant="light" p="xs" flex="none">
-      {w.replace(/^./, (first) => first.toUpperCase()).replaceAll("`", "")}
-    </Alert>
-  ));
+  const sentence = (w: string) => w.replace(/^./, (first) => first.toUpperCase()).replaceAll("`", "");
+  return !!warnings?.length && <Warning>{warnings.map((w) => <p key={w}>{sentence(w)}</p>)}</Warning>;
 }
 
 /** Stands in for a form whose write has succeeded with warnings. */

@@ -114,7 +114,7 @@ function Keys({ opened, close }: { opened: boolean; close: () => void }) {
     [["J"], "Next row"], [["K"], "Previous row"], [["Enter"], "Open a row"], [["→", "←"], "Open and close a branch of the tree"], [["Esc"], "Close the panel or dialog"],
   ];
   return (
-    <Modal opened={opened} onClose={close} title="Keyboard shortcuts" size="sm" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened={opened} onClose={close} title="Keyboard shortcuts" size="sm">
       <Table verticalSpacing={6} withRowBorders={false}>
         <Table.Tbody>{rows.map(([keys, what]) => <Table.Tr key={what}><Table.Td w={110}>{keys.map((k) => <Kbd key={k} mr={4} size="xs">{k}</Kbd>)}</Table.Td><Table.Td>{what}</Table.Td></Table.Tr>)}</Table.Tbody>
       </Table>

@@ -1,5 +1,5 @@
 // Who hears of the account's calls. Nothing of a prompt or an answer leaves unless somebody says so here.
-import { Badge, Button, Checkbox, Group, Modal, SegmentedControl, Slider, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Badge, Button, Checkbox, Group, SegmentedControl, Slider, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../api/client";
 import { useEdit } from "../api/edit";
@@ -8,6 +8,7 @@ import { useAccount, useAsk, useChange } from "../api/queries";
 import { Card } from "./Card";
 import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
+import { FormDialog } from "./Form";
 import { Failure, Waiting } from "./Say";
 import { quote, Same } from "./Same";
 
@@ -71,24 +72,20 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const save = useChange((_: void, a) => form.save(["accounts", a, "sinks", id]), close);
   const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
   return (
-    <Modal opened onClose={close} title={s ? `Edit “${s.id}”` : "New export"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
-          <Group grow align="start">
-            {!s && <TextInput label="Name" placeholder="langfuse" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
-            <TextInput label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />
-          </Group>
-          <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
-            description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
-          <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
-          <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
-          <Checkbox label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={(e) => setContent(e.currentTarget.checked)} color="orange" />
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, from: form.from, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={s ? `Edit “${s.id}”` : "New export"} size="lg" close={close} submit={() => save.mutate()}>
+      <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
+      <Group grow align="start">
+        {!s && <TextInput label="Name" placeholder="langfuse" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+        <TextInput label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />
+      </Group>
+      <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
+        description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
+      <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
+      <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
+      <Checkbox label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={(e) => setContent(e.currentTarget.checked)} color="orange" />
+      <Failure error={save.error} />
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
+      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, from: form.from, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />
+    </FormDialog>
   );
 }

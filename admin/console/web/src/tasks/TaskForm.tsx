@@ -5,7 +5,8 @@ import { useState, type ReactNode } from "react";
 import { node } from "../api/client";
 import { count } from "../api/words";
 import { inviteAll, type Invited } from "../pages/members/InviteMany";
-import { SaveButtons, useCheckedSave, type Objection } from "../parts/CheckedSave";
+import { useCheckedSave, type Objection } from "../parts/CheckedSave";
+import { Form, SaveButtons } from "../parts/Form";
 import { Copyable, Same } from "../parts/Same";
 import { useAddress } from "../address";
 import { inviteSteps, run, type Invitees, type Step } from "./steps";
@@ -36,7 +37,7 @@ export function TaskForm({ title, about, action, valid, steps, invitees, check, 
     },
   });
   return (
-    <Modal opened onClose={result ? done : close} title={title} size="lg" closeOnClickOutside={false} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={result ? done : close} title={title} size="lg" closeOnClickOutside={false}>
       {result ? (
         <Stack gap="sm">
           <Alert role="status" color="teal" variant="light" p="sm" icon={<IconCircleCheck size={18} />}>{result.outcome}</Alert>
@@ -45,14 +46,12 @@ export function TaskForm({ title, about, action, valid, steps, invitees, check, 
           <Group justify="end"><Button onClick={done} autoFocus>Done</Button></Group>
         </Stack>
       ) : (
-        <form onSubmit={(e) => { e.preventDefault(); if (valid) save.submit(); }}>
-          <Stack gap="sm">
-            <Text size="sm" c="dimmed">{about}</Text>
-            {children}
-            <SaveButtons save={save} label={action} disabled={!valid} close={close} />
-            {valid && <SameSteps steps={all} />}
-          </Stack>
-        </form>
+        <Form submit={() => valid && save.submit()}>
+          <Text size="sm" c="dimmed">{about}</Text>
+          {children}
+          <SaveButtons save={save} label={action} disabled={!valid} close={close} />
+          {valid && <SameSteps steps={all} />}
+        </Form>
       )}
     </Modal>
   );

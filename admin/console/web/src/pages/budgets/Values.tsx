@@ -1,5 +1,5 @@
 // The members, end users, sessions or tags that a default covers: find one, see its use, make an exception.
-import { Button, Group, Modal, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Group, Text, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { IconSearch } from "@tabler/icons-react";
 import { useState } from "react";
@@ -18,6 +18,7 @@ import { Holder, valueOf } from "../../parts/BudgetCells";
 import { useBudgetList } from "../../parts/BudgetFields";
 import { tightest } from "../../parts/BudgetTree";
 import { Confirm } from "../../parts/Confirm";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { lastArgument, quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 
@@ -67,16 +68,11 @@ function Exception({ of: d, value, close }: { of: Default; value: string; close:
   const body = { assignments: list.budgets.map((b) => ({ ...b, entity: d.under ?? account, subject })) };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account: a } }, body })), () => set({ subject }));
   return (
-    <Modal opened onClose={close} title={`Exception for ${value}`} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          {list.fields}
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!list.valid}>Save</Button></Group>
-          <Same call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Exception for ${value}`} size="lg" close={close} submit={() => save.mutate()}>
+      {list.fields}
+      <SaveButtons save={save} label="Save" disabled={!list.valid} close={close} />
+      <Same call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
+    </FormDialog>
   );
 }
 

@@ -58,7 +58,7 @@ export function Allowances({ all, others }: { all: Allowance[]; others?: boolean
 
 export function RequestMore({ of: a, close }: { of: Allowance; close: () => void }) {
   return (
-    <Modal opened onClose={close} title="Request more" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title="Request more">
       <Text size="sm"><b>{budgetName(a)}</b> · {whose(a)}</Text>
       <Text size="sm" c="dimmed">{quantity(a.capability, a.remaining ?? 0)} remaining. <Resets at={a.resets_at} />.</Text>
       <RaiseForm budget={{ ...a, assignment: a.assignment ?? "" }} give={false} close={close} />

@@ -119,7 +119,7 @@ export function GiveKeyMore({ of: k, budget }: { of: Key; budget: Balance }) {
         Give more
       </Button>
       {open && (
-        <Modal opened onClose={close} title={`Give “${k.name}” more`} closeButtonProps={{ "aria-label": "Close" }}>
+        <Modal opened onClose={close} title={`Give “${k.name}” more`}>
           <Text size="sm" fw={600}>
             {budgetName(budget)}
           </Text>

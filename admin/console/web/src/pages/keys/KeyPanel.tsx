@@ -15,6 +15,7 @@ import { Beside } from "../../parts/Beside";
 import { BudgetCard } from "../../parts/BudgetCard";
 import { ChangeLimitButton } from "../../parts/ChangeLimit";
 import { Confirm } from "../../parts/Confirm";
+import { Form, SaveButtons } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { useSpan } from "../../parts/RangePicker";
 import { quote, Same } from "../../parts/Same";
@@ -150,17 +151,14 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
   const body = { overlap_ms: Number(hours) * 3_600_000 };
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys/{id}/rotate", { params: { path: { account: a, id: k.id! } }, body })));
   return (
-    <Modal opened onClose={close} title={`Rotate “${k.name}”`} size={rotate.data ? "xl" : "md"} closeOnClickOutside={!rotate.data} closeOnEscape={!rotate.data} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Rotate “${k.name}”`} size={rotate.data ? "xl" : "md"} closeOnClickOutside={!rotate.data} closeOnEscape={!rotate.data}>
       {rotate.data ? <Secret secret={rotate.data.secret} expires={rotate.data.expires_at} close={close} /> : (
-        <form onSubmit={(e) => { e.preventDefault(); rotate.mutate(); }}>
-          <Stack gap="sm">
-            <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " It also gets a new expiry."}</Text>
-            <Select label="Current secret expires" value={hours} allowDeselect={false} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
-            <Failure error={rotate.error} />
-            <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={rotate.isPending}>Rotate</Button></Group>
-            <Same cli={`key rotate ${quote(account)} ${k.id}${hours === "0" ? "" : ` --overlap ${hours}h`}`} call={{ method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/rotate`, body }} />
-          </Stack>
-        </form>
+        <Form submit={() => rotate.mutate()}>
+          <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.{k.rotation_renews && " It also gets a new expiry."}</Text>
+          <Select label="Current secret expires" value={hours} allowDeselect={false} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
+          <SaveButtons save={rotate} label="Rotate" close={close} />
+          <Same cli={`key rotate ${quote(account)} ${k.id}${hours === "0" ? "" : ` --overlap ${hours}h`}`} call={{ method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/rotate`, body }} />
+        </Form>
       )}
     </Modal>
   );
@@ -171,7 +169,7 @@ function Revoke({ of: k, calls, close }: { of: Key; calls?: number; close: () =>
   const nodes = useHealth().data;
   const revoke = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/keys/{id}", { params: { path: { account: a, id: k.id! } } })).then(() => true));
   return (
-    <Modal opened onClose={close} title={revoke.data ? "Revoked" : `Revoke “${k.name}”?`} size="md" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={revoke.data ? "Revoked" : `Revoke “${k.name}”?`} size="md">
       <Stack gap="sm">
         {revoke.data ? (
           <>

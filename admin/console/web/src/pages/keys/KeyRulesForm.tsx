@@ -1,11 +1,12 @@
 // A key's own models and rate limits are a policy that is bound to that key alone. The form never changes a policy that
 // other callers meet, or one that was set from above: it adds another, and both apply.
-import { Modal, Stack, TagsInput, Text } from "@mantine/core";
+import { Modal, TagsInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useAccount, useAsk } from "../../api/queries";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
+import { Form, SaveButtons } from "../../parts/Form";
 import { flags, quote } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 import { pathOf, put, run } from "../../tasks/steps";
@@ -41,7 +42,7 @@ const readOnce = { refetchInterval: false, refetchOnWindowFocus: false, gcTime: 
 export function KeyRulesForm({ of: k, close }: Props) {
   const { data, error } = useAsk(["own policy", k.id], (account) => findOwnPolicy(account, k.id!), readOnce);
   return (
-    <Modal opened onClose={close} title={`Rules of “${k.name}”`} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={`Rules of “${k.name}”`} size="lg">
       <Failure error={error} />
       {!data && !error && <Waiting rows={4} />}
       {data && <Fields key={data.id} of={k} close={close} {...data} />}
@@ -69,30 +70,23 @@ function Fields({ of: k, close, id, stored }: Props & OwnPolicy) {
   }
   const save = useCheckedSave({ of: body, save: write, then: close });
   return (
-    <form
-      onSubmit={(e) => {
-        e.preventDefault();
-        save.submit();
-      }}
-    >
-      <Stack gap="sm">
-        <Text size="sm">For this key alone. Other policies still apply, and so do rules that were set from above.</Text>
-        <TagsInput
-          label="Allowed models"
-          placeholder={allow.length ? "" : "All, or e.g. openai/*"}
-          value={allow}
-          onChange={setAllow}
-        />
-        <TagsInput
-          label="Blocked models"
-          placeholder={block.length ? "" : "e.g. gpt-4o"}
-          value={block}
-          onChange={setBlock}
-        />
-        {rates.fields}
-        <SaveButtons save={save} label="Save" disabled={!rates.valid} close={close} />
-        {rates.valid && <SameSteps steps={steps} />}
-      </Stack>
-    </form>
+    <Form submit={save.submit}>
+      <Text size="sm">For this key alone. Other policies still apply, and so do rules that were set from above.</Text>
+      <TagsInput
+        label="Allowed models"
+        placeholder={allow.length ? "" : "All, or e.g. openai/*"}
+        value={allow}
+        onChange={setAllow}
+      />
+      <TagsInput
+        label="Blocked models"
+        placeholder={block.length ? "" : "e.g. gpt-4o"}
+        value={block}
+        onChange={setBlock}
+      />
+      {rates.fields}
+      <SaveButtons save={save} label="Save" disabled={!rates.valid} close={close} />
+      {rates.valid && <SameSteps steps={steps} />}
+    </Form>
   );
 }

@@ -1,4 +1,4 @@
-import { Alert, Button, Checkbox, Group, Modal, MultiSelect, Select, Stack, TextInput } from "@mantine/core";
+import { Alert, Checkbox, Group, Modal, MultiSelect, Select, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../../api/client";
 import { useHome } from "../../api/home";
@@ -7,8 +7,8 @@ import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
 import { EntityField } from "../../parts/EntityField";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
-import { Failure } from "../../parts/Say";
 import { isFromSetup, usePolicies } from "../policies/rules";
 import { ownPolicyPrefix } from "./KeyRulesForm";
 import { useKeyLife } from "./useKeyLife";
@@ -37,52 +37,47 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
   const made = create.data, budget = budgetOptions(list.budgets);
   if (made) {
     return (
-      <Modal opened onClose={() => close(made.id)} title={`Key “${made.name}”`} size="xl" closeOnClickOutside={false} closeOnEscape={false} closeButtonProps={{ "aria-label": "Close" }}>
+      <Modal opened onClose={() => close(made.id)} title={`Key “${made.name}”`} size="xl" closeOnClickOutside={false} closeOnEscape={false}>
         <Secret secret={made.secret} expires={made.expires_at} close={() => close(made.id)} />
       </Modal>
     );
   }
   return (
-    <Modal opened onClose={() => close()} title={chooses || fixed ? "New key" : "New personal key"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
-        <Stack gap="sm">
-          <Group grow align="start">
-            <TextInput label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-            <Select label="Expires" value={hours} onChange={(v) => setHours(v ?? "")} allowDeselect={false} data={lives} />
-          </Group>
-          {own
-            ? <Select
-              {...longPicker}
-              searchable={places.length > 8}
-              label="Charged to"
-              description="Its calls also count toward your own budgets."
-              value={entity || null}
-              onChange={setPicked}
-              allowDeselect={false}
-              data={places.map((p) => ({ value: p.id, label: p.name || p.id }))}
-            />
-            : <EntityField label="Charged to" description="A team, a project, a user or an agent." value={text} onChange={setText} required />}
-          {chooses && me.sees("home") && <Checkbox label="This is my personal key" checked={personal} onChange={(e) => setPersonal(e.currentTarget.checked)} />}
-          {chooses && bindable.length > 0 && <MultiSelect
-            {...longPicker}
-            label="Policies"
-            placeholder={policies.length ? "" : "None"}
-            value={policies}
-            onChange={setPolicies}
-            data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))}
-          />}
-          {!chooses && !fixed && (
-            <Alert variant="light" p="xs">
-              This key stops at your own limit, whatever its budget. A service needs a key from an owner or the team’s admin.
-            </Alert>
-          )}
-          {list.fields}
-          <Failure error={create.error} />
-          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name || !entity || !list.valid}>Create</Button></Group>
-          {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, ...budget })}`}
-            call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body: body(opened) }} />}
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={chooses || fixed ? "New key" : "New personal key"} size="lg" close={() => close()} submit={() => create.mutate()}>
+      <Group grow align="start">
+        <TextInput label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+        <Select label="Expires" value={hours} onChange={(v) => setHours(v ?? "")} allowDeselect={false} data={lives} />
+      </Group>
+      {own
+        ? <Select
+          {...longPicker}
+          searchable={places.length > 8}
+          label="Charged to"
+          description="Its calls also count toward your own budgets."
+          value={entity || null}
+          onChange={setPicked}
+          allowDeselect={false}
+          data={places.map((p) => ({ value: p.id, label: p.name || p.id }))}
+        />
+        : <EntityField label="Charged to" description="A team, a project, a user or an agent." value={text} onChange={setText} required />}
+      {chooses && me.sees("home") && <Checkbox label="This is my personal key" checked={personal} onChange={(e) => setPersonal(e.currentTarget.checked)} />}
+      {chooses && bindable.length > 0 && <MultiSelect
+        {...longPicker}
+        label="Policies"
+        placeholder={policies.length ? "" : "None"}
+        value={policies}
+        onChange={setPolicies}
+        data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))}
+      />}
+      {!chooses && !fixed && (
+        <Alert variant="light" p="xs">
+          This key stops at your own limit, whatever its budget. A service needs a key from an owner or the team’s admin.
+        </Alert>
+      )}
+      {list.fields}
+      <SaveButtons save={create} label="Create" disabled={!name || !entity || !list.valid} close={() => close()} />
+      {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, ...budget })}`}
+        call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body: body(opened) }} />}
+    </FormDialog>
   );
 }

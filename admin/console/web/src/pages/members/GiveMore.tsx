@@ -23,7 +23,7 @@ export function GiveMoreButton({ name, email, budgets }: Props) {
         Give more
       </Button>
       {open && (
-        <Modal opened onClose={close} title={`Give ${name} more`} closeButtonProps={{ "aria-label": "Close" }}>
+        <Modal opened onClose={close} title={`Give ${name} more`}>
           {givable.length > 1 && (
             <Select
               label="Budget"

@@ -41,7 +41,6 @@ export function Import({ close }: { close: () => void }) {
       title="Import members"
       size="xl"
       closeOnClickOutside={false}
-      closeButtonProps={{ "aria-label": "Close" }}
     >
       {result ? <Imported result={result} close={close} /> : <Form done={setResult} close={close} />}
     </Modal>

@@ -29,7 +29,7 @@ export function ManyInvited({ all, close }: { all: Invited[]; close: () => void 
   const failed = all.filter((i) => i.failure !== undefined);
   const links = all.flatMap(({ email, member }) => (member?.invitation?.link ? [`${email}\t${new URL(member.invitation.link, `${node}/`).href}`] : []));
   return (
-    <Modal opened onClose={close} size="lg" title={`${count(all.length - failed.length, "person", "people")} invited`} closeOnClickOutside={false} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} size="lg" title={`${count(all.length - failed.length, "person", "people")} invited`} closeOnClickOutside={false}>
       <Stack gap="sm">
         {failed.length > 0 && <Alert color="red" variant="light" p="sm">{failed.map((f) => <div key={f.email}><b>{f.email}</b>: {f.failure}</div>)}</Alert>}
         {links.length > 0

@@ -1,5 +1,5 @@
 // Moves a member to another team or project.
-import { Button, Modal, Select, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Button, Select, SimpleGrid, Text } from "@mantine/core";
 import { useState } from "react";
 import { useRoleChoices } from "../../api/choices";
 import type { Schemas } from "../../api/client";
@@ -8,7 +8,8 @@ import { useChain, useMe } from "../../api/me";
 import { useNames } from "../../api/names";
 import { useAccount } from "../../api/queries";
 import { homesOf, moveMember, nameOfMember, usePlacesOfType } from "../../api/teams";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { WritePreview } from "../../parts/Preview";
 import { Same } from "../../parts/Same";
 import { SharedLimits } from "../../tasks/limits";
@@ -45,30 +46,26 @@ function Move({ member, homes, close }: Props & { homes: string[]; close: () => 
   const step = moveStep(account, member, from, to ?? "TEAM");
   const save = useCheckedSave({ of: step, then: close, save: (a) => moveMember(a, member.id!, { from, to: to! }) });
   return (
-    <Modal opened onClose={close} title={`Move ${nameOfMember(member)}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); if (to) save.submit(); }}>
-        <Stack gap="sm">
-          <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
-            <Select label="From" allowDeselect={false} readOnly={homes.length < 2} value={from} onChange={(v) => v && setFrom(v)} data={homes.map((id) => ({ value: id, label: name(id) }))} />
-            <Select
-              {...longPicker}
-              label="To"
-              placeholder="A team or a project"
-              allowDeselect={false}
-              value={to}
-              onChange={setTo}
-              data={groups}
-              nothingFoundMessage="No other team or project"
-            />
-          </SimpleGrid>
-          <Text size="sm">Their own keys and logins go along, with the same secrets. What they have used today still counts for them. Past calls stay with {name(from)}.</Text>
-          {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">A group gives them a role in {name(from)}, so they can still create keys there. Change the group, too.</Text>}
-          {chain && <div><SharedLimits chain={chain} /></div>}
-          <WritePreview write={!!to && writeOf(step)} without={["changes_models"]} />
-          <SaveButtons save={save} label="Move" disabled={!to} close={close} />
-          <Same previewed cli={step.cli} call={step.call} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Move ${nameOfMember(member)}`} close={close} submit={() => to && save.submit()}>
+      <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+        <Select label="From" allowDeselect={false} readOnly={homes.length < 2} value={from} onChange={(v) => v && setFrom(v)} data={homes.map((id) => ({ value: id, label: name(id) }))} />
+        <Select
+          {...longPicker}
+          label="To"
+          placeholder="A team or a project"
+          allowDeselect={false}
+          value={to}
+          onChange={setTo}
+          data={groups}
+          nothingFoundMessage="No other team or project"
+        />
+      </SimpleGrid>
+      <Text size="sm">Their own keys and logins go along, with the same secrets. What they have used today still counts for them. Past calls stay with {name(from)}.</Text>
+      {member.roles?.some((r) => r.entity === from && r.source) && <Text size="sm" className="warm">A group gives them a role in {name(from)}, so they can still create keys there. Change the group, too.</Text>}
+      {chain && <div><SharedLimits chain={chain} /></div>}
+      <WritePreview write={!!to && writeOf(step)} without={["changes_models"]} />
+      <SaveButtons save={save} label="Move" disabled={!to} close={close} />
+      <Same previewed cli={step.cli} call={step.call} />
+    </FormDialog>
   );
 }

@@ -1,12 +1,13 @@
 // Everything that `bursar guardrail set` takes.
-import { Checkbox, JsonInput, Modal, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Checkbox, JsonInput, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useAccount } from "../../api/queries";
 import { testGuardrail } from "../../api/services";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { useCredential } from "../../parts/ProviderCredential";
 import { flags, quote, Same } from "../../parts/Same";
 
@@ -67,41 +68,37 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(Object.keys(body.headers).map((name) => [name, "…"])) };
   return (
-    <Modal opened onClose={close} title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.submit(); }}>
-        <Stack gap="sm">
-          <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
-          {!was && <TextInput label="Name" placeholder="pii" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a guardrail with this name"} required data-autofocus />}
-          {bedrock ? (
-            <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
-              <TextInput label="Guardrail ID or ARN" required {...text("guardrail_id")} />
-              <TextInput label="Version" placeholder="1, or DRAFT" required {...text("guardrail_version")} />
-              <TextInput label="Region" placeholder="us-east-1" required {...text("region")} />
-            </SimpleGrid>
-          ) : <TextInput label="URL" description="It gets the texts of calls, in LiteLLM’s generic guardrail API." placeholder="https://scan.example.com/check" required {...text("url")} />}
-          {credential.fields}
-          <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-            <Select label="Scans" value={g.scan} allowDeselect={false} onChange={(v) => change({ scan: v as Guardrail["scan"] })} data={Object.entries(scans).map(([value, label]) => ({ value, label }))} />
-            <Select label="On a finding" value={g.mode} allowDeselect={false} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
-          </SimpleGrid>
-          <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streams arrive in steps of about 1 KB of text."}</Text>
-          {g.mode !== "observe" && <Checkbox label="Fail open" description="While the service fails, calls pass unscanned. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(e) => change({ fail_open: e.currentTarget.checked })} />}
-          <details className="proof">
-            <summary>More options</summary>
-            <Stack gap="sm" mt="xs">
-              <TagsInput label="Only for these providers" description="It scans the calls that may go to one of them, and no MCP calls." placeholder={g.providers ? "" : "All calls"}
-                value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
-              <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
-              <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
-                value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write a name, a colon and the value"} />
-              {bedrock ? <TextInput label="Endpoint" placeholder="The region’s" {...text("url")} />
-                : <JsonInput label="Parameters for the service" description="Sent as additional_provider_specific_params. Not secret." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object"} />}
-            </Stack>
-          </details>
-          <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, from: form.from, body: shown }} />
+    <FormDialog title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" close={close} submit={save.submit}>
+      <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
+      {!was && <TextInput label="Name" placeholder="pii" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a guardrail with this name"} required data-autofocus />}
+      {bedrock ? (
+        <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
+          <TextInput label="Guardrail ID or ARN" required {...text("guardrail_id")} />
+          <TextInput label="Version" placeholder="1, or DRAFT" required {...text("guardrail_version")} />
+          <TextInput label="Region" placeholder="us-east-1" required {...text("region")} />
+        </SimpleGrid>
+      ) : <TextInput label="URL" description="It gets the texts of calls, in LiteLLM’s generic guardrail API." placeholder="https://scan.example.com/check" required {...text("url")} />}
+      {credential.fields}
+      <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
+        <Select label="Scans" value={g.scan} allowDeselect={false} onChange={(v) => change({ scan: v as Guardrail["scan"] })} data={Object.entries(scans).map(([value, label]) => ({ value, label }))} />
+        <Select label="On a finding" value={g.mode} allowDeselect={false} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
+      </SimpleGrid>
+      <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streams arrive in steps of about 1 KB of text."}</Text>
+      {g.mode !== "observe" && <Checkbox label="Fail open" description="While the service fails, calls pass unscanned. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(e) => change({ fail_open: e.currentTarget.checked })} />}
+      <details className="proof">
+        <summary>More options</summary>
+        <Stack gap="sm" mt="xs">
+          <TagsInput label="Only for these providers" description="It scans the calls that may go to one of them, and no MCP calls." placeholder={g.providers ? "" : "All calls"}
+            value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
+          <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
+          <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
+            value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write a name, a colon and the value"} />
+          {bedrock ? <TextInput label="Endpoint" placeholder="The region’s" {...text("url")} />
+            : <JsonInput label="Parameters for the service" description="Sent as additional_provider_specific_params. Not secret." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object"} />}
         </Stack>
-      </form>
-    </Modal>
+      </details>
+      <SaveButtons save={save} label="Test and save" disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null} close={close} />
+      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, from: form.from, body: shown }} />
+    </FormDialog>
   );
 }

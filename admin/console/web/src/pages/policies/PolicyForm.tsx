@@ -1,5 +1,5 @@
 // Everything that `bursar policy set` takes.
-import { Alert, Checkbox, Modal, MultiSelect, NumberInput, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Checkbox, MultiSelect, NumberInput, Select, SimpleGrid, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState, type ReactNode } from "react";
 import { To, useAddress } from "../../address";
 import type { Schemas } from "../../api/client";
@@ -12,10 +12,12 @@ import { stoppedByPolicy } from "../../api/stops";
 import { usePlacesOfType } from "../../api/teams";
 import { slug } from "../../api/words";
 import { budgetOptions, useBudgetList } from "../../parts/BudgetFields";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
 import { objectionOf } from "../../parts/ConnectionTest";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { Replay } from "../../parts/Replay";
 import { flags, quote } from "../../parts/Same";
+import { Warning } from "../../parts/Warning";
 import { complete, Fallbacks } from "./Fallbacks";
 import { GuardrailField, useGuardrails } from "./Guardrails";
 import { RuleGroup } from "./RuleGroup";
@@ -85,118 +87,114 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
     <Checkbox label={label} description={description} checked={!!checked} onChange={(e) => change(to(e.currentTarget.checked))} />
   );
   return (
-    <Modal opened onClose={close} title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.submit(); }}>
-        <Stack gap="sm">
-          <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-            <TextInput label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} required={!was} data-autofocus />
-            <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Enforce" }, { value: "observe", label: "Observe: only list what it would refuse" }]} />
-          </SimpleGrid>
-          {was?.default && box(
-            "Default policy",
-            "Applies to every call in the account, after all other policies.",
-            p.default,
-            (on) => ({ default: on }),
+    <FormDialog title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" close={close} submit={save.submit}>
+      <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
+        <TextInput label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} required={!was} data-autofocus />
+        <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Enforce" }, { value: "observe", label: "Observe: only list what it would refuse" }]} />
+      </SimpleGrid>
+      {was?.default && box(
+        "Default policy",
+        "Applies to every call in the account, after all other policies.",
+        p.default,
+        (on) => ({ default: on }),
+      )}
+      {applies.fields}
+      <div className="rule-groups">
+        <RuleGroup id="models" title="Models" hint="All models"
+          of={{ models: p.models, models_except: p.models_except, providers: p.providers, forbid_premium_tiers: p.forbid_premium_tiers }}>
+          <Pair>
+            {tags("Allowed models", "All, or e.g. openai/*", p.models?.allow, (allow) => ({ models: { ...p.models, allow } }))}
+            {tags("Blocked models", "e.g. gpt-4o", p.models?.block, (block) => ({ models: { ...p.models, block } }))}
+            {tags("Allowed providers", "All, or e.g. azure-eu", p.providers?.allow, (allow) => ({ providers: { ...p.providers, allow } }))}
+            {tags("Blocked providers", "e.g. openrouter", p.providers?.block, (block) => ({ providers: { ...p.providers, block } }))}
+          </Pair>
+          {teams.length > 0 && (
+            <MultiSelect {...longPicker} label="Exempt teams" description="The lists of models do not apply to their members and shared keys."
+              data={teams} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
           )}
-          {applies.fields}
-          <div className="rule-groups">
-            <RuleGroup id="models" title="Models" hint="All models"
-              of={{ models: p.models, models_except: p.models_except, providers: p.providers, forbid_premium_tiers: p.forbid_premium_tiers }}>
-              <Pair>
-                {tags("Allowed models", "All, or e.g. openai/*", p.models?.allow, (allow) => ({ models: { ...p.models, allow } }))}
-                {tags("Blocked models", "e.g. gpt-4o", p.models?.block, (block) => ({ models: { ...p.models, block } }))}
-                {tags("Allowed providers", "All, or e.g. azure-eu", p.providers?.allow, (allow) => ({ providers: { ...p.providers, allow } }))}
-                {tags("Blocked providers", "e.g. openrouter", p.providers?.block, (block) => ({ providers: { ...p.providers, block } }))}
-              </Pair>
-              {teams.length > 0 && (
-                <MultiSelect {...longPicker} label="Exempt teams" description="The lists of models do not apply to their members and shared keys."
-                  data={teams} value={p.models_except ?? []} onChange={(ids) => change({ models_except: ids })} />
-              )}
-              {box(
-                "Forbid premium service tiers",
-                "Refuses priority, ultrafast and fast mode, which cost about twice as much or more.",
-                p.forbid_premium_tiers,
-                (on) => ({ forbid_premium_tiers: on || undefined }),
-              )}
-            </RuleGroup>
-            <RuleGroup id="tools" title="MCP tools" hint="All tools" of={{ tools: p.tools }}>
-              <ToolChoices value={p.tools} onChange={(tools) => change({ tools })} />
-              <HostedMCP tools={p.tools} onChange={(tools) => change({ tools })} />
-            </RuleGroup>
-            <RuleGroup id="callers" title="Callers" hint="All members, addresses and child keys" of={{ ips: p.ips, members: p.members, forbid_child_keys: p.forbid_child_keys, named_entities: p.named_entities }}>
-              <Pair>
-                {tags("Allowed members", "All, or e.g. *@acme.test", p.members?.allow, (allow) => ({ members: { ...p.members, allow } }))}
-                {tags("Blocked members", "e.g. intern@acme.test", p.members?.deny, (deny) => ({ members: { ...p.members, deny } }))}
-                {tags("Allowed IPs", "All, or e.g. 10.0.0.0/8", p.ips?.allow, (allow) => ({ ips: { ...p.ips, allow } }))}
-                {tags("Blocked IPs", "e.g. 203.0.113.7", p.ips?.block, (block) => ({ ips: { ...p.ips, block } }))}
-              </Pair>
-              {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
-              {box("Keys spend only their own", "Refuse a call that names an entity outside its key’s part of the tree.", !!p.named_entities, (on) => ({ named_entities: on ? "own" : undefined }))}
-            </RuleGroup>
-            <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
-              <NumberInput
-                label="Longest life of a secret, in days"
-                description="For new keys and rotations. Older keys keep working: the filter “Outlives its policy” under Keys lists them."
-                placeholder="Unlimited"
-                min={1}
-                max={3650}
-                allowDecimal={false}
-                value={p.max_key_days ?? ""}
-                onChange={(days) => change({ max_key_days: Number(days) || undefined })}
-              />
-            </RuleGroup>
-            <RuleGroup id="limits" title="Limits" hint="No budget, rate limit or concurrency limit"
-              of={{ default: isAccountWide, budgets: body.budgets, rate_limits: body.rate_limits, concurrent: p.concurrent, strict: p.strict, holds: p.holds }}>
-              {isAccountWide && list.budgets.length > 0 && <OnePot />}
-              {list.fields}
-              {rates.fields}
-              <Pair>
-                <NumberInput
-                  label="Concurrency"
-                  description={applies.everybody && "Calls in progress, in the whole account together."}
-                  placeholder="Unlimited"
-                  min={1}
-                  allowDecimal={false}
-                  value={p.concurrent ?? ""}
-                  onChange={(v) => change({ concurrent: Number(v) || null })}
-                />
-              </Pair>
-              <Pair>
-                {box("Strict limits", STRICT, p.strict, (on) => ({ strict: on || undefined }))}
-                {box("Reserve the maximum cost", "Calls reserve their whole output limit, not their usual cost.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
-              </Pair>
-            </RuleGroup>
-            <RuleGroup id="exceeded" title="When a budget is exceeded" hint="The call is refused at once" of={{ wait_for_approval_ms: p.wait_for_approval_ms, fallbacks: p.fallbacks }}>
-              <Pair>
-                <NumberInput label="Wait for approval" placeholder="No: a budget refuses at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
-                  onChange={(v) => change({ wait_for_approval_ms: Math.round(Number(v) * 60_000) || undefined })} />
-                {!!p.wait_for_approval_ms && box("Only members wait", "Shared keys, such as an application’s, are refused at once.", p.wait_own_keys_only, (on) => ({ wait_own_keys_only: on || undefined }))}
-              </Pair>
-              <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
-            </RuleGroup>
-            <RuleGroup id="content" title="Content" hint="No guardrails, and stored objects are shared" of={{ guardrails: p.guardrails, confine_objects: p.confine_objects }}>
-              <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
-              {box("Keep stored objects private", "Only the project that made a file, batch or stored response can use it.", p.confine_objects, (on) => ({ confine_objects: on || undefined }))}
-            </RuleGroup>
-            <RuleGroup id="unpriced" title="Calls without a price" hint="The gateway refuses them under a hard dollar limit"
-              of={{ refuse_unpriced: p.refuse_unpriced, refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
-              {box("Refuse models without a price", "Under a hard dollar limit, for every caller. Otherwise only the gateway does.", p.refuse_unpriced, (on) => ({ refuse_unpriced: on || undefined }))}
-              {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
-              {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
-            </RuleGroup>
-            {showsPlan && (
-              <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
-                {plan.fields}
-              </RuleGroup>
-            )}
-          </div>
-          {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
-          {valid && rules(body).length > 0 && <Replay id={id || "new"} policy={body} bindings={applies.bindings} />}
-          <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
-          {valid && <SameSteps steps={steps} />}
-        </Stack>
-      </form>
-    </Modal>
+          {box(
+            "Forbid premium service tiers",
+            "Refuses priority, ultrafast and fast mode, which cost about twice as much or more.",
+            p.forbid_premium_tiers,
+            (on) => ({ forbid_premium_tiers: on || undefined }),
+          )}
+        </RuleGroup>
+        <RuleGroup id="tools" title="MCP tools" hint="All tools" of={{ tools: p.tools }}>
+          <ToolChoices value={p.tools} onChange={(tools) => change({ tools })} />
+          <HostedMCP tools={p.tools} onChange={(tools) => change({ tools })} />
+        </RuleGroup>
+        <RuleGroup id="callers" title="Callers" hint="All members, addresses and child keys" of={{ ips: p.ips, members: p.members, forbid_child_keys: p.forbid_child_keys, named_entities: p.named_entities }}>
+          <Pair>
+            {tags("Allowed members", "All, or e.g. *@acme.test", p.members?.allow, (allow) => ({ members: { ...p.members, allow } }))}
+            {tags("Blocked members", "e.g. intern@acme.test", p.members?.deny, (deny) => ({ members: { ...p.members, deny } }))}
+            {tags("Allowed IPs", "All, or e.g. 10.0.0.0/8", p.ips?.allow, (allow) => ({ ips: { ...p.ips, allow } }))}
+            {tags("Blocked IPs", "e.g. 203.0.113.7", p.ips?.block, (block) => ({ ips: { ...p.ips, block } }))}
+          </Pair>
+          {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
+          {box("Keys spend only their own", "Refuse a call that names an entity outside its key’s part of the tree.", !!p.named_entities, (on) => ({ named_entities: on ? "own" : undefined }))}
+        </RuleGroup>
+        <RuleGroup id="keys" title="Key expiry" hint="Keys may last forever" of={{ max_key_days: p.max_key_days }}>
+          <NumberInput
+            label="Longest life of a secret, in days"
+            description="For new keys and rotations. Older keys keep working: the filter “Outlives its policy” under Keys lists them."
+            placeholder="Unlimited"
+            min={1}
+            max={3650}
+            allowDecimal={false}
+            value={p.max_key_days ?? ""}
+            onChange={(days) => change({ max_key_days: Number(days) || undefined })}
+          />
+        </RuleGroup>
+        <RuleGroup id="limits" title="Limits" hint="No budget, rate limit or concurrency limit"
+          of={{ default: isAccountWide, budgets: body.budgets, rate_limits: body.rate_limits, concurrent: p.concurrent, strict: p.strict, holds: p.holds }}>
+          {isAccountWide && list.budgets.length > 0 && <OnePot />}
+          {list.fields}
+          {rates.fields}
+          <Pair>
+            <NumberInput
+              label="Concurrency"
+              description={applies.everybody && "Calls in progress, in the whole account together."}
+              placeholder="Unlimited"
+              min={1}
+              allowDecimal={false}
+              value={p.concurrent ?? ""}
+              onChange={(v) => change({ concurrent: Number(v) || null })}
+            />
+          </Pair>
+          <Pair>
+            {box("Strict limits", STRICT, p.strict, (on) => ({ strict: on || undefined }))}
+            {box("Reserve the maximum cost", "Calls reserve their whole output limit, not their usual cost.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
+          </Pair>
+        </RuleGroup>
+        <RuleGroup id="exceeded" title="When a budget is exceeded" hint="The call is refused at once" of={{ wait_for_approval_ms: p.wait_for_approval_ms, fallbacks: p.fallbacks }}>
+          <Pair>
+            <NumberInput label="Wait for approval" placeholder="No: a budget refuses at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
+              onChange={(v) => change({ wait_for_approval_ms: Math.round(Number(v) * 60_000) || undefined })} />
+            {!!p.wait_for_approval_ms && box("Only members wait", "Shared keys, such as an application’s, are refused at once.", p.wait_own_keys_only, (on) => ({ wait_own_keys_only: on || undefined }))}
+          </Pair>
+          <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
+        </RuleGroup>
+        <RuleGroup id="content" title="Content" hint="No guardrails, and stored objects are shared" of={{ guardrails: p.guardrails, confine_objects: p.confine_objects }}>
+          <GuardrailField value={p.guardrails ?? []} onChange={(ids) => change({ guardrails: ids })} />
+          {box("Keep stored objects private", "Only the project that made a file, batch or stored response can use it.", p.confine_objects, (on) => ({ confine_objects: on || undefined }))}
+        </RuleGroup>
+        <RuleGroup id="unpriced" title="Calls without a price" hint="The gateway refuses them under a hard dollar limit"
+          of={{ refuse_unpriced: p.refuse_unpriced, refuse_unpriced_tools: p.refuse_unpriced_tools, allow_unpriced: p.allow_unpriced }}>
+          {box("Refuse models without a price", "Under a hard dollar limit, for every caller. Otherwise only the gateway does.", p.refuse_unpriced, (on) => ({ refuse_unpriced: on || undefined }))}
+          {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
+          {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
+        </RuleGroup>
+        {showsPlan && (
+          <RuleGroup id="plan" title="Plan" hint="No allowance of credits" of={{ allowance: plan.allowance }}>
+            {plan.fields}
+          </RuleGroup>
+        )}
+      </div>
+      {!valid && <Text size="sm" c="dimmed" role="status">Complete or remove what you have added under “{plan.valid ? incomplete : "Plan"}”.</Text>}
+      {valid && rules(body).length > 0 && <Replay id={id || "new"} policy={body} bindings={applies.bindings} />}
+      <SaveButtons save={save} label={was ? "Save" : "Create"} disabled={!id || !valid} close={close} />
+      {valid && <SameSteps steps={steps} />}
+    </FormDialog>
   );
 }
 
@@ -217,15 +215,10 @@ function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange:
 /** The budget of a policy for everybody is easily taken for one each. */
 export function OnePot() {
   return (
-    <Alert role="status" color="orange" variant="light" p="xs" flex="none">
-      <Text size="sm">
-        <b>The whole account shares this policy’s budget.</b> To give each member or key its own, use a{" "}
-        <To page="budgets" q={{ view: "defaults" }}>
-          default budget
-        </To>
-        .
-      </Text>
-    </Alert>
+    <Warning>
+      <b>The whole account shares this policy’s budget.</b> To give each member or key its own, use a{" "}
+      <To page="budgets" q={{ view: "defaults" }} c="inherit" underline="always">default budget</To>.
+    </Warning>
   );
 }
 

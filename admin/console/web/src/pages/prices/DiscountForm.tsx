@@ -1,12 +1,13 @@
 // The discounts that providers give, and a form that sets one.
-import { Autocomplete, Button, Group, Modal, Stack, Text, TextInput } from "@mantine/core";
+import { Autocomplete, Button, Group, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../../api/client";
 import { parseDecimal } from "../../api/decimal";
 import { useMe } from "../../api/me";
 import { useProviders } from "../../api/providers";
 import { useAccount, useAsk, useChange } from "../../api/queries";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { discountsOf, discountWrite, needsFactor, saveDiscount, type Discount } from "./discounts";
@@ -38,45 +39,36 @@ export function DiscountForm({ close }: { close: () => void }) {
   const save = useCheckedSave({ of: discount, save: (a) => saveDiscount(discount, a), then: close });
   const cli = discount.provider ? undefined : `prices discount ${quote(name)} ${percent}`;
   return (
-    <Modal opened onClose={close} title="Discounts" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form
-        onSubmit={(e) => {
-          e.preventDefault();
-          save.submit();
-        }}
-      >
-        <Stack gap="sm">
-          <Failure error={error ?? layers.error ?? asFactor.error} />
-          {all.map((d) => (
-            <Stored key={`${d.name} ${d.provider?.own}`} of={d} />
-          ))}
-          <Group grow align="start">
-            <Autocomplete
-              label="Provider"
-              placeholder="e.g. openai"
-              data={[...new Set(providers.map((p) => p.id!))]}
-              value={name}
-              onChange={(to) => setName(to.trim())}
-            />
-            <TextInput
-              label="Discount"
-              rightSection="%"
-              inputMode="decimal"
-              value={text}
-              onChange={(e) => setText(e.currentTarget.value)}
-              error={text !== "" && !hasPercent && "Enter a number between 0 and 100"}
-            />
-          </Group>
-          {valid && (
-            <Text size="sm">
-              From now on, {percent}% comes off {reachOf(discount)}.
-            </Text>
-          )}
-          <SaveButtons save={save} label="Save" disabled={!valid} close={close} />
-          {valid && <Same cli={cli} call={asCall(account, discount)} />}
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title="Discounts" size="lg" close={close} submit={save.submit}>
+      <Failure error={error ?? layers.error ?? asFactor.error} />
+      {all.map((d) => (
+        <Stored key={`${d.name} ${d.provider?.own}`} of={d} />
+      ))}
+      <Group grow align="start">
+        <Autocomplete
+          label="Provider"
+          placeholder="e.g. openai"
+          data={[...new Set(providers.map((p) => p.id!))]}
+          value={name}
+          onChange={(to) => setName(to.trim())}
+        />
+        <TextInput
+          label="Discount"
+          rightSection="%"
+          inputMode="decimal"
+          value={text}
+          onChange={(e) => setText(e.currentTarget.value)}
+          error={text !== "" && !hasPercent && "Enter a number between 0 and 100"}
+        />
+      </Group>
+      {valid && (
+        <Text size="sm">
+          From now on, {percent}% comes off {reachOf(discount)}.
+        </Text>
+      )}
+      <SaveButtons save={save} label="Save" disabled={!valid} close={close} />
+      {valid && <Same cli={cli} call={asCall(account, discount)} />}
+    </FormDialog>
   );
 }
 

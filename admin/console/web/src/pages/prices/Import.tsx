@@ -24,7 +24,7 @@ export function Import({ close }: { close: () => void }) {
   };
   const faults = error && (error instanceof Error ? [error.message] : (error.detail || error.title).split(/; (?=line \d)/));
   return (
-    <Modal opened onClose={close} title="Import prices" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title="Import prices" size="lg">
       <Stack gap="sm">
         <Text size="sm">Choose a JSON file in the format of LiteLLM’s <Code>model_prices_and_context_window.json</Code>, at most 32 MiB. Its models are added or updated for all accounts. Other models keep their prices, and overrides still win.</Text>
         {faults && (

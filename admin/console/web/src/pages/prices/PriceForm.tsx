@@ -1,5 +1,5 @@
 // Sets an override. An override replaces a model's whole entry, so the form starts from the prices in force.
-import { Button, Checkbox, Group, Modal, SegmentedControl, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, SegmentedControl, SimpleGrid, TagsInput, Text, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useState } from "react";
 import { useAddress } from "../../address";
@@ -9,6 +9,7 @@ import { byMillion, exactly, numbersOf, otherNumbers, overridePath, perMillion, 
 import { useAccount, useChange } from "../../api/queries";
 import { isoDay, span } from "../../api/time";
 import { count } from "../../api/words";
+import { FormDialog } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { OtherPrices } from "./PricePanel";
@@ -75,33 +76,29 @@ export function PriceForm({ of, close }: { of?: string; close: () => void }) {
   const noCommand = keeps && fields.some((f) => !f.price && f.key in base); // --keep would bring a cleared price back
   const options = isAlias ? { "alias-of": alias.trim() || "MODEL" } : { ...Object.fromEntries(fields.map((f) => [f.flag, f.price])), price: further.map((f) => `${f.key}=${f.price ?? "USD"}`), keep: keeps };
   return (
-    <Modal opened onClose={close} title={of ? `Set the price of “${of}”` : "Set a price"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); if (ready) save.mutate(); }}>
-        <Stack gap="sm">
-          {!of && <TextInput label="Model" description="A star matches any text, as in ollama/*" placeholder="my-llama" maxLength={256} required data-autofocus value={name} onChange={(e) => setName(e.currentTarget.value)} />}
-          <SegmentedControl aria-label="Pricing" value={isAlias ? "alias" : "own"} onChange={setMode} data={[{ value: "own", label: "Its own prices" }, { value: "alias", label: "Same as another model" }]} />
-          {isAlias ? <TextInput label="Use the prices of" placeholder="gpt-4o" value={alias} onChange={(e) => setAlias(e.currentTarget.value)} />
-            : <Fields fields={fields} focus={!!of} change={(key, text) => setTyped({ ...typed, [key]: text })} />}
-          {!isAlias && others > 0 && (
-            <div>
-              <Checkbox label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={(e) => setKeep(e.currentTarget.checked)} />
-              <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
-            </div>
-          )}
-          {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
-            value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number"} />}
-          <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
-            description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : "Optional. Empty means now; choose an earlier day to reprice past calls."} />
-          <Text size="sm" c="dimmed">
-            The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
-            {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}
-          </Text>
-          <Failure error={error ?? save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!ready}>Save</Button></Group>
-          <Same cli={noCommand ? undefined : `prices set ${quote(model || "MODEL")}${flags({ ...options, "effective-at": from })}`} call={{ method: "PUT", path: overridePath(model || "MODEL") + (from ? `?effective_at=${from}` : ""), body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={of ? `Set the price of “${of}”` : "Set a price"} size="lg" close={close} submit={() => ready && save.mutate()}>
+      {!of && <TextInput label="Model" description="A star matches any text, as in ollama/*" placeholder="my-llama" maxLength={256} required data-autofocus value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      <SegmentedControl aria-label="Pricing" value={isAlias ? "alias" : "own"} onChange={setMode} data={[{ value: "own", label: "Its own prices" }, { value: "alias", label: "Same as another model" }]} />
+      {isAlias ? <TextInput label="Use the prices of" placeholder="gpt-4o" value={alias} onChange={(e) => setAlias(e.currentTarget.value)} />
+        : <Fields fields={fields} focus={!!of} change={(key, text) => setTyped({ ...typed, [key]: text })} />}
+      {!isAlias && others > 0 && (
+        <div>
+          <Checkbox label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={(e) => setKeep(e.currentTarget.checked)} />
+          <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
+        </div>
+      )}
+      {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
+        value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number"} />}
+      <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
+        description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : "Optional. Empty means now; choose an earlier day to reprice past calls."} />
+      <Text size="sm" c="dimmed">
+        The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
+        {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}
+      </Text>
+      <Failure error={error ?? save.error} />
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!ready}>Save</Button></Group>
+      <Same cli={noCommand ? undefined : `prices set ${quote(model || "MODEL")}${flags({ ...options, "effective-at": from })}`} call={{ method: "PUT", path: overridePath(model || "MODEL") + (from ? `?effective_at=${from}` : ""), body }} />
+    </FormDialog>
   );
 }
 

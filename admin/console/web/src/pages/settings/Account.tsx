@@ -1,11 +1,12 @@
 // The account itself: its name, and whether its calls pass.
-import { Button, Group, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Group, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
 import { Confirm, WhatStops } from "../../parts/Confirm";
+import { Form } from "../../parts/Form";
 import { Failure } from "../../parts/Say";
 import { quote } from "../../parts/Same";
 import { AlignBudgets } from "./AlignBudgets";
@@ -26,14 +27,12 @@ export function Account() {
   const freeze = useChange((_: void, account) => take(api.POST(frozen ? "/v1/accounts/{account}/unfreeze" : "/v1/accounts/{account}/freeze", { params: { path: { account } } })));
   return (
     <Box>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <TextInput label="Name" value={text} onChange={(e) => setText(e.currentTarget.value)} readOnly={!me.can("account:write")} required />
-          <TextInput label="Time zone" description="Usage is summed by its days and months. It is fixed once there are calls." value={zone} readOnly />
-          <Failure error={save.error} />
-          {me.can("account:write") && <Group><Button type="submit" loading={save.isPending} disabled={!text || text === name}>Save</Button></Group>}
-        </Stack>
-      </form>
+      <Form submit={() => save.mutate()}>
+        <TextInput label="Name" value={text} onChange={(e) => setText(e.currentTarget.value)} readOnly={!me.can("account:write")} required />
+        <TextInput label="Time zone" description="Usage is summed by its days and months. It is fixed once there are calls." value={zone} readOnly />
+        <Failure error={save.error} />
+        {me.can("account:write") && <Group><Button type="submit" loading={save.isPending} disabled={!text || text === name}>Save</Button></Group>}
+      </Form>
       {me.can("account:read") && <HelpForm />}
       {me.can("account:read") && <AlignBudgets />}
       {me.can("account:read") && <UnknownEntities />}

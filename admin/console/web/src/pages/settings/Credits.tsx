@@ -6,6 +6,7 @@ import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useCapabilities, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
+import { Form } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { FeatureRates } from "./FeatureRates";
@@ -38,26 +39,24 @@ function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) 
   const save = useChange(() => form.save(["capabilities"]), () => saved(c.id));
   const cli = `metric set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "feature-rate": featureFlags, "not-derived": !rate })}`;
   return (
-    <form onSubmit={(e) => { e.preventDefault(); save.mutate(undefined); }}>
-      <Stack gap="sm">
-        <Group grow align="start">
-          <TextInput label="ID" required disabled={!!of} value={c.id} onChange={(e) => setC({ ...c, id: e.currentTarget.value })} />
-          <TextInput label="Unit" required disabled={!!of} value={c.unit} onChange={(e) => setC({ ...c, unit: e.currentTarget.value })} />
-          <NumberInput label="Decimals" min={0} max={18} allowDecimal={false} disabled={!!of} value={c.decimals} onChange={(v) => setC({ ...c, decimals: Number(v) })} />
-          <TextInput label="Units per dollar" placeholder="Not derived" inputMode="decimal" value={rate} onChange={(e) => setRate(e.currentTarget.value.trim())} />
+    <Form submit={() => save.mutate(undefined)}>
+      <Group grow align="start">
+        <TextInput label="ID" required disabled={!!of} value={c.id} onChange={(e) => setC({ ...c, id: e.currentTarget.value })} />
+        <TextInput label="Unit" required disabled={!!of} value={c.unit} onChange={(e) => setC({ ...c, unit: e.currentTarget.value })} />
+        <NumberInput label="Decimals" min={0} max={18} allowDecimal={false} disabled={!!of} value={c.decimals} onChange={(v) => setC({ ...c, decimals: Number(v) })} />
+        <TextInput label="Units per dollar" placeholder="Not derived" inputMode="decimal" value={rate} onChange={(e) => setRate(e.currentTarget.value.trim())} />
+      </Group>
+      {rate && exceptions.map((x, i) => (
+        <Group key={i} align="end" role="group" aria-label={`Exception ${i + 1}`}>
+          <TagsInput flex={1} label="Models" placeholder="claude-opus-*" value={x.models} onChange={(models) => setExceptions(exceptions.with(i, { ...x, models }))} />
+          <TextInput label="Units per dollar" required inputMode="decimal" value={x.rate} onChange={(e) => setExceptions(exceptions.with(i, { ...x, rate: e.currentTarget.value.trim() }))} />
+          <Button variant="subtle" color="gray" onClick={() => setExceptions(exceptions.toSpliced(i, 1))}>Remove</Button>
         </Group>
-        {rate && exceptions.map((x, i) => (
-          <Group key={i} align="end" role="group" aria-label={`Exception ${i + 1}`}>
-            <TagsInput flex={1} label="Models" placeholder="claude-opus-*" value={x.models} onChange={(models) => setExceptions(exceptions.with(i, { ...x, models }))} />
-            <TextInput label="Units per dollar" required inputMode="decimal" value={x.rate} onChange={(e) => setExceptions(exceptions.with(i, { ...x, rate: e.currentTarget.value.trim() }))} />
-            <Button variant="subtle" color="gray" onClick={() => setExceptions(exceptions.toSpliced(i, 1))}>Remove</Button>
-          </Group>
-        ))}
-        <FeatureRates metric={c.id} rates={features} change={setFeatures} />
-        <Failure error={save.error} />
-        {operates && <Group><Button type="submit" loading={save.isPending}>Save</Button>{rate && <Button variant="default" onClick={() => setExceptions([...exceptions, { models: [], rate }])}>Add exception</Button>}</Group>}
-        <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", from: form.from, body }} />
-      </Stack>
-    </form>
+      ))}
+      <FeatureRates metric={c.id} rates={features} change={setFeatures} />
+      <Failure error={save.error} />
+      {operates && <Group><Button type="submit" loading={save.isPending}>Save</Button>{rate && <Button variant="default" onClick={() => setExceptions([...exceptions, { models: [], rate }])}>Add exception</Button>}</Group>}
+      <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", from: form.from, body }} />
+    </Form>
   );
 }

@@ -8,6 +8,7 @@ import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
 import { costUnit, InvoiceWarnings } from "../../parts/Billed";
 import { Box } from "../../parts/Card";
+import { Form } from "../../parts/Form";
 import { quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 import { GroupPicker } from "../../parts/StatementGroups";
@@ -30,34 +31,32 @@ export function Invoice() {
   if (!data) return <Box>{error ? <Failure error={error} /> : <Waiting rows={6} />}</Box>;
   return (
     <Box>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <Text size="sm">These settings apply to the next statements. Finalized ones stay as they are.</Text>
-          <SimpleGrid cols={{ base: 1, sm: 2 }}>
-            <Party legend="Seller" of={s.seller} may={may} change={(seller) => change({ seller })} />
-            <Party legend="Buyer" of={s.buyer} may={may} change={(buyer) => change({ buyer })} />
-            <TextInput label="Invoice number prefix" placeholder={s.numbers ? "" : "not numbered"} readOnly={!may} value={s.numbers?.prefix ?? ""}
-              onChange={({ currentTarget: { value } }) => change({ numbers: value || data.numbers ? { digits: 4, ...data.numbers, prefix: value } : undefined })} />
-            <NumberInput label="Days until due" placeholder="no due date" min={0} max={3650} allowDecimal={false} hideControls readOnly={!may} value={s.due_days || ""} onChange={(v) => change({ due_days: Number(v) })} />
-            <TextInput label="Currency" placeholder="USD" maxLength={3} readOnly={!may} value={s.currency ?? ""}
-              onChange={(e) => change({ currency: e.currentTarget.value.toUpperCase(), exchange_rate: undefined })} />
-            <TextInput label={`Exchange rate (${currency} for 1 ${costUnit(s.capability)})`} placeholder="not converted" inputMode="decimal"
-              readOnly={!may} disabled={currency === costUnit(s.capability)} value={s.exchange_rate ?? ""}
-              onChange={(e) => change({ exchange_rate: e.currentTarget.value.trim() || undefined })} />
-            <TextInput label="Tax rate (%)" placeholder="no tax line" readOnly={!may} value={s.tax?.percent ?? ""}
-              onChange={({ currentTarget: { value } }) => change({ tax: value.trim() ? { ...s.tax, percent: value.trim() } : undefined })} />
-            <TextInput label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(e) => change({ tax: s.tax && { ...s.tax, name: e.currentTarget.value } })} />
-          </SimpleGrid>
-          <InvoiceWarnings of={data} />
-          <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
-          <Checkbox label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(e) => change({ show_cost: e.currentTarget.checked })} />
-          <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
-          <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
-          <Failure error={save.error} />
-          {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}
-          <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, from: form.from, body }} />
-        </Stack>
-      </form>
+      <Form submit={() => save.mutate()}>
+        <Text size="sm">These settings apply to the next statements. Finalized ones stay as they are.</Text>
+        <SimpleGrid cols={{ base: 1, sm: 2 }}>
+          <Party legend="Seller" of={s.seller} may={may} change={(seller) => change({ seller })} />
+          <Party legend="Buyer" of={s.buyer} may={may} change={(buyer) => change({ buyer })} />
+          <TextInput label="Invoice number prefix" placeholder={s.numbers ? "" : "not numbered"} readOnly={!may} value={s.numbers?.prefix ?? ""}
+            onChange={({ currentTarget: { value } }) => change({ numbers: value || data.numbers ? { digits: 4, ...data.numbers, prefix: value } : undefined })} />
+          <NumberInput label="Days until due" placeholder="no due date" min={0} max={3650} allowDecimal={false} hideControls readOnly={!may} value={s.due_days || ""} onChange={(v) => change({ due_days: Number(v) })} />
+          <TextInput label="Currency" placeholder="USD" maxLength={3} readOnly={!may} value={s.currency ?? ""}
+            onChange={(e) => change({ currency: e.currentTarget.value.toUpperCase(), exchange_rate: undefined })} />
+          <TextInput label={`Exchange rate (${currency} for 1 ${costUnit(s.capability)})`} placeholder="not converted" inputMode="decimal"
+            readOnly={!may} disabled={currency === costUnit(s.capability)} value={s.exchange_rate ?? ""}
+            onChange={(e) => change({ exchange_rate: e.currentTarget.value.trim() || undefined })} />
+          <TextInput label="Tax rate (%)" placeholder="no tax line" readOnly={!may} value={s.tax?.percent ?? ""}
+            onChange={({ currentTarget: { value } }) => change({ tax: value.trim() ? { ...s.tax, percent: value.trim() } : undefined })} />
+          <TextInput label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(e) => change({ tax: s.tax && { ...s.tax, name: e.currentTarget.value } })} />
+        </SimpleGrid>
+        <InvoiceWarnings of={data} />
+        <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
+        <Checkbox label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(e) => change({ show_cost: e.currentTarget.checked })} />
+        <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
+        <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
+        <Failure error={save.error} />
+        {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}
+        <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, from: form.from, body }} />
+      </Form>
     </Box>
   );
 }

@@ -1,12 +1,13 @@
 // How long the ledger keeps its lines.
-import { Button, Checkbox, Group, NumberInput, Stack, Text } from "@mantine/core";
+import { Button, Checkbox, Group, NumberInput, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
-import { date, moment } from "../../api/time";
+import { moment } from "../../api/time";
 import { Box } from "../../parts/Card";
+import { Form } from "../../parts/Form";
 import { Failure, Waiting } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
 
@@ -28,17 +29,15 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
   const save = useChange((_: void, a) => form.save(["accounts", a, "retention"]));
   return (
     <Box>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          <Text size="sm">The ledger has {Number(r.last_seq ?? 0).toLocaleString("en")} lines and takes about {size(Number(r.disk_bytes?.total ?? 0))} on this node's disk.{r.dropped_until ? ` Those up to ${moment(r.dropped_until, zone)} were dropped.` : ""}</Text>
-          <Checkbox label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(e) => setDays(e.currentTarget.checked ? null : 400)} />
-          {days !== null && <NumberInput label="Days to keep a line" description="At least 30. Only lines of finalized months are dropped." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
-          {days !== null && <Checkbox label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={(e) => setExported(e.currentTarget.checked)} />}
-          <Failure error={save.error} />
-          {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}
-          <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, from: form.from, body }} />
-        </Stack>
-      </form>
+      <Form submit={() => save.mutate()}>
+        <Text size="sm">The ledger has {Number(r.last_seq ?? 0).toLocaleString("en")} lines and takes about {size(Number(r.disk_bytes?.total ?? 0))} on this node's disk.{r.dropped_until ? ` Those up to ${moment(r.dropped_until, zone)} were dropped.` : ""}</Text>
+        <Checkbox label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(e) => setDays(e.currentTarget.checked ? null : 400)} />
+        {days !== null && <NumberInput label="Days to keep a line" description="At least 30. Only lines of finalized months are dropped." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
+        {days !== null && <Checkbox label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={(e) => setExported(e.currentTarget.checked)} />}
+        <Failure error={save.error} />
+        {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}
+        <Same cli={`retention set ${quote(account)} ${days === null ? "--for-ever" : `--days ${days}${exported ? " --require-export" : ""}`}`} call={{ method: "PUT", path: `/v1/accounts/${account}/retention`, from: form.from, body }} />
+      </Form>
     </Box>
   );
 }

@@ -7,6 +7,7 @@ import { useAccount, useAsk, useChange } from "../../api/queries";
 import { date } from "../../api/time";
 import { Box } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
+import { Form, SaveButtons } from "../../parts/Form";
 import { Failure, Waiting } from "../../parts/Say";
 import { Copyable, quote, Same } from "../../parts/Same";
 import { usePaged } from "../../parts/usePaged";
@@ -68,20 +69,17 @@ function NewToken({ close }: { close: () => void }) {
   const body = { name, role, account: own ? account : null };
   const create = useChange((_: void) => take(api.POST("/v1/tokens", { body })));
   return (
-    <Modal opened onClose={close} title={create.data ? `The token “${create.data.name}”` : "New token"} closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={create.data ? `The token “${create.data.name}”` : "New token"} closeOnClickOutside={!create.data}>
       {create.data ? (
         <Stack gap="sm"><Text size="sm">Copy it now. It is not shown again.</Text><Copyable text={create.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
       ) : (
-        <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
-          <Stack gap="sm">
-            <TextInput label="Name" placeholder="e.g. chat-backend" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-            <Select label="Role" value={role} allowDeselect={false} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
-            {me.everywhere && role !== "backup" && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
-            <Failure error={create.error} />
-            <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name}>Create</Button></Group>
-            <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />
-          </Stack>
-        </form>
+        <Form submit={() => create.mutate()}>
+          <TextInput label="Name" placeholder="e.g. chat-backend" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+          <Select label="Role" value={role} allowDeselect={false} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
+          {me.everywhere && role !== "backup" && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+          <SaveButtons save={create} label="Create" disabled={!name} close={close} />
+          <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />
+        </Form>
       )}
     </Modal>
   );

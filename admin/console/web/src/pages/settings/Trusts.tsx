@@ -1,5 +1,5 @@
 // Issuers whose tokens the gateway accepts in place of API keys.
-import { Alert, Badge, Button, Group, JsonInput, Modal, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, JsonInput, SegmentedControl, Select, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
@@ -10,6 +10,7 @@ import { trustPresets } from "../../api/trusts";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
+import { FormDialog } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
@@ -107,41 +108,37 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
   const complete = id && !exists && !ownerWrong && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
   const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: allClaims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
   return (
-    <Modal opened onClose={close} title={t ? `Edit “${t.id}”` : "New trust"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          {t?.unsafe && <Alert color="red" title="Strangers can spend through this trust">Its {t.unsafe}.</Alert>}
-          {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
-          <Group grow align="start">
-            {!t && <TextInput label="Name" placeholder="ci" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a trust with this name"} required data-autofocus />}
-            <TextInput label="Audience" placeholder={`bursar:${account}`} value={audience} onChange={(e) => setAudience(e.currentTarget.value)} required />
-          </Group>
-          {preset && <TextInput label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={(e) => setOwner(e.currentTarget.value)} error={!!owner && ownerWrong && preset.owner.fix} required />}
-          <TextInput label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
-          <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="A * stands for any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern"} />
-          <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
-          {asMember ? (
-            <Group grow align="start">
-              <TextInput label="Claim with the member’s email" value={memberClaim} onChange={(e) => setMemberClaim(e.currentTarget.value)} required />
-              <EntityField label="Charge to" placeholder="Each member’s own project" value={entity} onChange={setEntity} />
-            </Group>
-          ) : <Select
-            {...longPicker}
-            label="Key"
-            description="Its budgets and policies apply."
-            value={key}
-            onChange={setKey}
-            data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices}
-            nothingFoundMessage="Create a key first"
-            required
-          />}
-          <TagsInput label="Subjects from claims" description="Each value can have a default budget, and callers cannot forge it." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a subject, = and a claim"} />
-          <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
-          <Failure error={save.error ?? keys.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, from: form.from, body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={t ? `Edit “${t.id}”` : "New trust"} size="lg" close={close} submit={() => save.mutate()}>
+      {t?.unsafe && <Alert color="red" title="Strangers can spend through this trust">Its {t.unsafe}.</Alert>}
+      {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
+      <Group grow align="start">
+        {!t && <TextInput label="Name" placeholder="ci" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a trust with this name"} required data-autofocus />}
+        <TextInput label="Audience" placeholder={`bursar:${account}`} value={audience} onChange={(e) => setAudience(e.currentTarget.value)} required />
+      </Group>
+      {preset && <TextInput label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={(e) => setOwner(e.currentTarget.value)} error={!!owner && ownerWrong && preset.owner.fix} required />}
+      <TextInput label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
+      <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="A * stands for any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern"} />
+      <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
+      {asMember ? (
+        <Group grow align="start">
+          <TextInput label="Claim with the member’s email" value={memberClaim} onChange={(e) => setMemberClaim(e.currentTarget.value)} required />
+          <EntityField label="Charge to" placeholder="Each member’s own project" value={entity} onChange={setEntity} />
+        </Group>
+      ) : <Select
+        {...longPicker}
+        label="Key"
+        description="Its budgets and policies apply."
+        value={key}
+        onChange={setKey}
+        data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices}
+        nothingFoundMessage="Create a key first"
+        required
+      />}
+      <TagsInput label="Subjects from claims" description="Each value can have a default budget, and callers cannot forge it." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a subject, = and a claim"} />
+      <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
+      <Failure error={save.error ?? keys.error} />
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
+      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, from: form.from, body }} />
+    </FormDialog>
   );
 }

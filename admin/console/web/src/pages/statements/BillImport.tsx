@@ -100,7 +100,6 @@ export function BillImport({ close }: { close: () => void }) {
       title="Book a vendor’s bill"
       size="xl"
       closeOnClickOutside={false}
-      closeButtonProps={{ "aria-label": "Close" }}
     >
       <Stack
         gap="sm"

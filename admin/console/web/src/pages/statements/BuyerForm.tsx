@@ -1,10 +1,11 @@
 // Whom an entity's part of the next statements is addressed to.
-import { Button, Group, Modal, Stack, Text } from "@mantine/core";
+import { Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useEdit } from "../../api/edit";
 import { useName } from "../../api/names";
 import { useAccount, useAsk, useChange } from "../../api/queries";
+import { FormDialog } from "../../parts/Form";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 import { Party } from "../settings/Invoice";
@@ -19,16 +20,12 @@ export function BuyerForm({ entity, close }: { entity: string; close: () => void
   const form = useEdit(!!data, body, !changed);
   const save = useChange((_: void, a) => form.save(["accounts", a, "buyers", entity]), close);
   return (
-    <Modal opened onClose={close} title={`Invoice details of ${name}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(undefined); }}>
-        <Stack gap="sm">
-          <Text size="sm">They appear on the next invoices. Final ones stay as they are. If they are empty, invoices go to the account’s buyer.</Text>
-          {data ? <Party legend="Bill to" of={body} may change={change} /> : !error && <Waiting />}
-          <Failure error={error ?? save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!changed}>Save</Button></Group>
-          <Same cli={`statement buyer ${quote(account)} ${quote(entity)}${flags({ name: body.name, address: body.address, "tax-id": body.tax_id, contact: body.contact }) || " --clear"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/buyers/${entity}`, from: form.from, body }} />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Invoice details of ${name}`} close={close} submit={() => save.mutate(undefined)}>
+      <Text size="sm">They appear on the next invoices. Final ones stay as they are. If they are empty, invoices go to the account’s buyer.</Text>
+      {data ? <Party legend="Bill to" of={body} may change={change} /> : !error && <Waiting />}
+      <Failure error={error ?? save.error} />
+      <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!changed}>Save</Button></Group>
+      <Same cli={`statement buyer ${quote(account)} ${quote(entity)}${flags({ name: body.name, address: body.address, "tax-id": body.tax_id, contact: body.contact }) || " --clear"}`} call={{ method: "PUT", path: `/v1/accounts/${account}/buyers/${entity}`, from: form.from, body }} />
+    </FormDialog>
   );
 }

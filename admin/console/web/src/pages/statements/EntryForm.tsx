@@ -59,7 +59,7 @@ export function EntryForm({ month, close }: { month: string; close: () => void }
     reason,
   });
   return (
-    <Modal opened onClose={close} title="New manual entry" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title="New manual entry" size="lg">
       <Stack gap="sm">
         <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={["Refund", "Fee", "Move"]} />
         {moves && <SideFields title="From" side={from} change={setFrom} />}

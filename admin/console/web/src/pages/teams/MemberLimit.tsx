@@ -2,7 +2,8 @@
 import { Button, Stack, Text } from "@mantine/core";
 import { useChange, type Kin } from "../../api/queries";
 import { dollarLimit } from "../../api/words";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
+import { Form, SaveButtons } from "../../parts/Form";
 import { Failure } from "../../parts/Say";
 import { EachMember, SharedLimits } from "../../tasks/limits";
 import { run, type Step } from "../../tasks/steps";
@@ -25,27 +26,20 @@ export function MemberLimit({ chain, close }: { chain: Kin[]; close: () => void 
   }
   const usual = limit.usual == null ? "no limit" : dollarLimit(limit.usual, limit.cadence);
   return (
-    <form
-      onSubmit={(e) => {
-        e.preventDefault();
-        if (ready) save.submit();
-      }}
-    >
-      <Stack gap="sm">
-        <div>
-          <EachMember chain={chain} />
-          <SharedLimits chain={chain} />
-        </div>
-        {limit.field("Newcomers too. Their usage is kept, and so is a person’s own limit.")}
-        {limit.reset && (
-          <Button variant="light" loading={reset.isPending} onClick={() => reset.mutate(limit.reset!)}>
-            Return to {usual}
-          </Button>
-        )}
-        <Failure error={reset.error} />
-        <SaveButtons save={save} label="Save" disabled={!ready} close={close} />
-        {ready && <SameSteps steps={limit.steps} />}
-      </Stack>
-    </form>
+    <Form submit={() => ready && save.submit()}>
+      <div>
+        <EachMember chain={chain} />
+        <SharedLimits chain={chain} />
+      </div>
+      {limit.field("Newcomers too. Their usage is kept, and so is a person’s own limit.")}
+      {limit.reset && (
+        <Button variant="light" loading={reset.isPending} onClick={() => reset.mutate(limit.reset!)}>
+          Return to {usual}
+        </Button>
+      )}
+      <Failure error={reset.error} />
+      <SaveButtons save={save} label="Save" disabled={!ready} close={close} />
+      {ready && <SameSteps steps={limit.steps} />}
+    </Form>
   );
 }

@@ -1,12 +1,13 @@
 // The models that only some teams may call, as one team has them.
-import { Button, Modal, Stack, Text, TextInput } from "@mantine/core";
+import { Button, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { useMe } from "../../api/me";
 import { useAccount, type Kin } from "../../api/queries";
 import { slug } from "../../api/words";
 import { Card } from "../../parts/Card";
-import { SaveButtons, useCheckedSave } from "../../parts/CheckedSave";
+import { useCheckedSave } from "../../parts/CheckedSave";
+import { FormDialog, SaveButtons } from "../../parts/Form";
 import { Name } from "../../parts/Name";
 import { WritePreview } from "../../parts/Preview";
 import { quote, Same } from "../../parts/Same";
@@ -63,36 +64,27 @@ function Restrict({ team, policies, close }: { team: Kin; policies: Policy[]; cl
   const name = team.name || team.id;
   const others = stored?.models_except?.filter((other) => other !== team.id) ?? [];
   return (
-    <Modal opened onClose={close} title={`Restrict a model to ${name}`} closeButtonProps={{ "aria-label": "Close" }}>
-      <form
-        onSubmit={(e) => {
-          e.preventDefault();
-          if (model) save.submit();
-        }}
-      >
-        <Stack gap="sm">
-          <TextInput
-            label="Model"
-            description="A name, or a pattern with *."
-            placeholder="claude-opus-*"
-            value={text}
-            onChange={(e) => setText(e.currentTarget.value)}
-            data-autofocus
-          />
-          <Text size="sm">
-            The members and shared keys of <Name id={[team.id, ...others]} /> can call it. Everybody else is refused
-            from now on.
-          </Text>
-          <WritePreview write={!!model && writeOf(write)} />
-          <SaveButtons save={save} label="Restrict" disabled={!model} close={close} />
-          <Same
-            previewed
-            cli={`policy restrict ${quote(account)} ${quote(model || "MODEL")} --to ${quote(team.id)} --id ${id}`}
-            call={write.call}
-            further={[bind.call]}
-          />
-        </Stack>
-      </form>
-    </Modal>
+    <FormDialog title={`Restrict a model to ${name}`} close={close} submit={() => model && save.submit()}>
+      <TextInput
+        label="Model"
+        description="A name, or a pattern with *."
+        placeholder="claude-opus-*"
+        value={text}
+        onChange={(e) => setText(e.currentTarget.value)}
+        data-autofocus
+      />
+      <Text size="sm">
+        The members and shared keys of <Name id={[team.id, ...others]} /> can call it. Everybody else is refused
+        from now on.
+      </Text>
+      <WritePreview write={!!model && writeOf(write)} />
+      <SaveButtons save={save} label="Restrict" disabled={!model} close={close} />
+      <Same
+        previewed
+        cli={`policy restrict ${quote(account)} ${quote(model || "MODEL")} --to ${quote(team.id)} --id ${id}`}
+        call={write.call}
+        further={[bind.call]}
+      />
+    </FormDialog>
   );
 }
